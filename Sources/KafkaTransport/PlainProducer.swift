@@ -16,11 +16,8 @@ package final class PlainProducer {
             options, .producer(transactionalID: nil), clientID: "rfmd-\(name)",
             extra: [("enable.idempotence", "true"), ("message.timeout.ms", String(PlainProducer.patience))])
         client.callbacks.onDelivery = { [unowned self] message in
-            let error = message.pointee.err
-            if error != RD_KAFKA_RESP_ERR_NO_ERROR && undelivered == nil {
-                undelivered = TransportFailure(
-                    error, "a message to \(String(cString: rd_kafka_topic_name(message.pointee.rkt)))")
-            }
+            let delivery = Delivery(message)
+            if !delivery.isStored && undelivered == nil { undelivered = delivery.failure }
         }
     }
 

@@ -26,6 +26,8 @@ package final class TransactionalProducer: TransactionSink {
         var tooLarge: [MessageRoom.Refused] = []
         /// The first message that was not delivered, and why.
         var undelivered: String?
+        /// librdkafka takes a message for delivered that may not be, and would commit without it.
+        var hasGap = false
         /// librdkafka takes no more messages: the transaction is lost already, and what follows is not sent. The reason is told by the calls that
         /// would end it. The client never outlives it, and so nothing of what was not taken is reported.
         var refusal: TransportFailure?
@@ -57,14 +59,17 @@ package final class TransactionalProducer: TransactionSink {
         client.callbacks.onDelivery = { [unowned self] message in
             let mark = Mark(message.pointee._private)
             unreported.forget(mark.block)
-            // Nearly every message ends here: it was delivered, and nobody asks for its offset.
-            if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR && !mark.isTracked { return }
+            let delivery = Delivery(message)
+            if delivery.isStored {
+                if mark.isTracked { open?.offsets[mark.number] = message.pointee.offset }
+                return
+            }
+            if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR { open?.hasGap = true }
             switch message.pointee.err {
-            case RD_KAFKA_RESP_ERR_NO_ERROR: open?.offsets[mark.number] = message.pointee.offset
             case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
                 open?.tooLarge.append(.init(number: mark.number, bytes: message.pointee.len + message.pointee.key_len))
             case RD_KAFKA_RESP_ERR__PURGE_QUEUE, RD_KAFKA_RESP_ERR__PURGE_INFLIGHT: break
-            default: if open?.undelivered == nil { open?.undelivered = TransactionalProducer.text(message) }
+            default: if open?.undelivered == nil { open?.undelivered = delivery.failure.text }
             }
         }
     }
@@ -173,6 +178,9 @@ package final class TransactionalProducer: TransactionSink {
         do throws(TransportFailure) {
             try sendPositions(inputs)
             if let refusal = open?.refusal { throw refusal }
+            // The commit would wait for the reports too, but then it is too late to heed them. Messages time out with their transaction.
+            rd_kafka_flush(client.pointer, -1)
+            if open?.hasGap == true { throw .abort("a transaction may not be whole, and is not committed") }
             if let error = rd_kafka_commit_transaction(client.pointer, -1) {
                 throw TransportFailure(taking: error, "commit").asAbort
             }
@@ -213,14 +221,6 @@ package final class TransactionalProducer: TransactionSink {
     private static let flushMilliseconds: Int32 = 30_000
 
     private var hasTooLarge: Bool { open?.tooLarge.isEmpty == false }
-
-    /// What became of a message: `TOPIC[PARTITION]: why`.
-    private static func text(_ message: UnsafePointer<rd_kafka_message_t>) -> String {
-        let topic = message.pointee.rkt.map { String(cString: rd_kafka_topic_name($0)) } ?? "a topic"
-        let partition = TopicPartition(topic: topic, partition: message.pointee.partition)
-        let why = String(cString: rd_kafka_err2str(message.pointee.err))
-        return "\(partition): \(why)"
-    }
 
     /// Of a failure librdkafka says little: what became of a message, and whether a topic is gone, is found here.
     private func explained(_ failure: TransportFailure) -> TransportFailure {

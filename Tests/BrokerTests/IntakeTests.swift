@@ -74,6 +74,7 @@ extension BrokerTests {
             try scene.awaitDrained(last, group: "\(scene.group)-intake", inputs: scene.inputs)
             try scene.awaitDrained(last, inputs: [scene.outputs.events])
             try last.stop()
+            try #require(try scene.read(scene.inputs[0]).count == count, "the source does not hold what was sent")
             let ids = try made(scene)
             #expect(ids.count == count && Set(ids).count == count, "seed \(dice.seed)")
             let audit = try Auditor(scene, inputs: [scene.outputs.events]).run(try #require(collector))

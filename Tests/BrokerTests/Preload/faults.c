@@ -4,10 +4,11 @@
 // is done, TIMES times at most.
 //   PLACE   "before CALL" or "after CALL" of a wrapped function, "inside write" (half of it is written), "sent REQUEST" (a request of Kafka's
 //           protocol has left, its answer has not come), "deadline" (an event that a deadline caused is about to be produced), "malloc",
-//           or "clock" (the time of day is read).
+//           "clock" (the time of day is read), or "batch to TOPIC" (a request with messages for that topic is about to leave).
 //   ACTION  kill: SIGKILL. stop: SIGSTOP. sleep: MILLISECONDS. deaf: the connection's answers are lost. lose: the request is not sent, and
 //           nobody is told (at "sent REQUEST" alone, as deaf is). fail: there is no memory (at "malloc" alone). shift: from here on the
-//           time of day is MILLISECONDS later than it is (at "clock" alone).
+//           time of day is MILLISECONDS later than it is (at "clock" alone). refuse: the broker does not know the partition, as one that is about to
+//           lead it, and its answers are MILLISECONDS late (at "batch to TOPIC" alone).
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -218,6 +219,26 @@ static const char *request_name(int key) {
   }
 }
 
+// Each connection has a thread of its own.
+static _Thread_local long long late_until;
+
+static long long elapsed(void) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+// Behind the name of its topic a request to produce has the number of its partitions, and then the first of them: that becomes one which there is not.
+static void refuse_batch(const struct iovec *head) {
+  static const char when[] = "batch to ";
+  if (strncmp(place, when, sizeof when - 1) != 0) return;
+  const char *topic = place + sizeof when - 1;
+  char *name = memmem(head->iov_base, head->iov_len, topic, strlen(topic) + 1);
+  if (!name || !is_due(when, topic)) return;
+  name[strlen(topic) + sizeof(uint32_t)] = 1;
+  late_until = elapsed() + milliseconds;
+}
+
 ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
   static ssize_t (*next)(int, const struct msghdr *, int);
   if (!next) next = real("sendmsg");
@@ -232,6 +253,7 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
     // What is left of a request that was sent in pieces does not begin so.
     if (ntohl(length) + sizeof length == total) name = request_name(ntohs(key));
   }
+  if (name && strcmp(name, "Produce") == 0) refuse_batch(&message->msg_iov[0]);
   if (!name || !is_asked_for("sent ", name) || !is_due("sent ", name)) return next(descriptor, message, flags);
   if (strcmp(action, "lose") == 0) return (ssize_t)total;
   if (strcmp(action, "deaf") == 0 && descriptor < (int)sizeof deaf) atomic_store(&deaf[descriptor], 1);
@@ -245,6 +267,10 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
 ssize_t recvmsg(int descriptor, struct msghdr *message, int flags) {
   static ssize_t (*next)(int, struct msghdr *, int);
   if (!next) next = real("recvmsg");
+  if (late_until && elapsed() < late_until) {
+    errno = EAGAIN;
+    return -1;
+  }
   ssize_t result = next(descriptor, message, flags);
   // The end of a connection is seen; what came before it is not.
   if (result <= 0 || descriptor >= (int)sizeof deaf || !atomic_load(&deaf[descriptor])) return result;

@@ -10,6 +10,8 @@ struct PlannedFault: CustomStringConvertible {
         case deaf, lose
         /// No memory for one request; the time of day is wrong from here on.
         case fail, shift
+        /// A broker refuses one batch of messages, and takes those behind it.
+        case refuse
     }
 
     var action: Action
@@ -18,7 +20,7 @@ struct PlannedFault: CustomStringConvertible {
     /// At every so many-th coming to the place, and at most so often.
     var every = 1
     var times = 1
-    /// ms, of `sleep` and `shift`.
+    /// ms, of `sleep`, `shift` and `refuse`.
     var milliseconds: Int64 = 0
 
     var description: String { "\(action) at '\(place)', every \(every), \(times) times" }

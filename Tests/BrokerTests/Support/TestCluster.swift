@@ -188,6 +188,11 @@ final class TestCluster: @unchecked Sendable {
             topics.map { TopicSpecification(name: $0, partitions: partitions, configuration: configuration) })
         // Other brokers hear of it a little later.
         try wait(for: "topics \(topics)") { try topics.allSatisfy { try admin.topics()[$0] == partitions } }
+        // And leaders take it up later still: who writes before that may lose his first batch (docs/development/decisions/0038).
+        let reader = try reader()
+        defer { reader.close() }
+        let all = topics.flatMap { topic in (0..<partitions).map { TopicPartition(topic: topic, partition: $0) } }
+        try wait(for: "leaders of \(topics)") { (try? reader.highWatermarks(of: all)) != nil }
     }
 
     func delete(_ topic: String) throws {

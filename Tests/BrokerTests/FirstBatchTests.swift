@@ -1,0 +1,57 @@
+// A broker refuses a producer's first batch for a partition and stores the second: librdkafka reports both as delivered.
+import Foundation
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct FirstBatches {
+        /// Several batches of a partition are under way at once only if they have few messages.
+        private let smallBatches = ("batch.num.messages", "1")
+
+        private func refusal(of topic: String) -> PlannedFault {
+            PlannedFault(action: .refuse, place: "batch to \(topic)", milliseconds: 500)
+        }
+
+        @Test(arguments: [false, true]) func noTransactionIsCommittedWithoutItsFirstBatch(ofIntake: Bool) throws {
+            let scene = try Scene("first-batch", partitions: 1)
+            let customers = (10..<30).map { "c\($0)" }
+            try scene.producer().send(
+                customers.map { NewRecord($0, purchase($0, "e-\($0)", "10", "2025-01-01T00:00:00Z")) },
+                to: scene.inputs[0])
+            let tiers = try #require(scene.outputs.ladders["tier"])
+            let daemon = try scene.start(
+                {
+                    $0.properties.append(smallBatches)
+                    $0.inputYAML = "  - { topic: \(scene.inputs[0]), intake: true }"
+                    $0.more = "partitions: 1"
+                }, fault: refusal(of: ofIntake ? scene.outputs.events : tiers)
+            ).awaitReady()
+            try scene.awaitDrained(daemon, group: "\(scene.group)-intake")
+            try scene.awaitDrained(daemon, inputs: [scene.outputs.events])
+            try daemon.stop()
+            #expect(try scene.read(tiers).map { String(decoding: $0.key ?? [], as: UTF8.self) } == customers)
+            #expect(daemon.log.contains("no broker has confirmed it"))
+        }
+
+        @Test func anImportDoesNotCallItSent() throws {
+            let scene = try Scene("first-orders", partitions: 1)
+            let folder = try TemporaryFolder()
+            let yaml = scene.yaml {
+                $0.properties.append(smallBatches)
+                $0.more = "money: { currency: EUR }"
+            }
+            let orders = "order no,date,customer,total\n" + (1...20).map { "\($0),2025-03-14,\($0),30.00\n" }.joined()
+            let command = [
+                try Repository.binary(), "import", try folder.write(orders, to: "orders.csv"), "--zone", "UTC",
+                "--send",
+                "--config", try folder.write(yaml, to: "rfmd.yaml"),
+            ]
+            let fault = try refusal(of: scene.inputs[0]).environment.map { "\($0)=\($1)" }
+            let first = try Command.run("env", fault + command)
+            #expect(first.status == 1 && first.errorText.contains("Run the same command again"), "\(first.errorText)")
+            #expect(try Command.run("env", command).status == 0)
+            #expect(try Set(scene.read(scene.inputs[0]).map(\.key)).count == 20)
+        }
+    }
+}
