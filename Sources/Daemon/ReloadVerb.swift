@@ -33,7 +33,8 @@ enum ReloadVerb {
         guard let answers = LocalMailbox(at: ReloadAnswer.address(of: getpid())) else {
             return fail("cannot listen for an answer: \(String(cString: strerror(errno)))")
         }
-        guard kill(process, SIGHUP) == 0 else {
+        // Queued, so that the daemon can tell it from the end of its terminal.
+        guard sigqueue(process, SIGHUP, sigval()) == 0 else {
             return fail("the process \(process): \(String(cString: strerror(errno)))")
         }
         let until = TrustedClock.monotonic() + patience

@@ -4,15 +4,21 @@ import Glibc
 struct StopSignals {
     private var set = sigset_t()
     private let onHangup: ((pid_t) -> Void)?
+    /// What a hangup means that does not come from `rfmd reload`.
+    private let plainHangup: Meaning
+
+    private enum Meaning { case nothing, stop, reload }
 
     /// Blocks them in this thread and all that it makes: they are heard by `wait` only. A hangup is the end of the terminal in which the process was
-    /// started, and stops it, too. Of what runs in none, as a service, it is the wish of another process, which `onHangup` is told.
+    /// started, and stops it, too, but not under `nohup`. Of what runs in none, as a service, it is the wish of another process, which `onHangup` is
+    /// told; so is that of `rfmd reload` everywhere.
     init(onHangup: ((pid_t) -> Void)? = nil) {
-        self.onHangup = StopSignals.hasTerminal ? nil : onHangup
+        self.onHangup = onHangup
+        plainHangup =
+            StopSignals.isIgnored(SIGHUP) ? .nothing : onHangup == nil || StopSignals.hasTerminal ? .stop : .reload
         sigemptyset(&set)
-        for number in [SIGTERM, SIGINT] { sigaddset(&set, number) }
-        // A blocked signal is heard even where it is ignored, and `nohup` wants that it is not.
-        if !StopSignals.isIgnored(SIGHUP) { sigaddset(&set, SIGHUP) }
+        // A blocked signal is heard even where it is ignored.
+        for number in [SIGTERM, SIGINT, SIGHUP] { sigaddset(&set, number) }
         pthread_sigmask(SIG_BLOCK, &set, nil)
         for number in StopSignals.meaningless where StopSignals.hasNoHandler(number) { signal(number, SIG_IGN) }
     }
@@ -52,10 +58,9 @@ struct StopSignals {
         var time = timespec(tv_sec: milliseconds / 1_000, tv_nsec: milliseconds % 1_000 * 1_000_000)
         var origin = siginfo_t()
         let number = sigtimedwait(&set, &origin, &time)
-        if number == SIGHUP, let onHangup {
-            onHangup(origin._sifields._kill.si_pid)
-            return false
-        }
-        return number > 0
+        guard number == SIGHUP else { return number > 0 }
+        let meaning = origin.si_code == SI_QUEUE ? .reload : plainHangup
+        if meaning == .reload { onHangup?(origin._sifields._kill.si_pid) }
+        return meaning == .stop
     }
 }

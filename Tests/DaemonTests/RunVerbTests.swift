@@ -87,11 +87,14 @@ import Testing
         let path = try configuration("127.0.0.1:1")
         let log = folder.url("in-terminal")
         try Data().write(to: log)
-        let command = "exec '\(try Repository.binary())' run --config '\(path)' 2>> '\(log.path)'"
+        let process = folder.url("pid")
+        let command =
+            "printf $$ > '\(process.path)'; exec '\(try Repository.binary())' run --config '\(path)' 2>> '\(log.path)'"
         let terminal = try start(
             ["-c", "import pty, sys; pty.spawn(['/bin/sh', '-c', sys.argv[1]])", command], of: "/usr/bin/python3")
         let inside = Running(child: terminal.child, log: log)
         try inside.await("no broker can be reached")
+        try expectAnAnswer(toReloadOf: try String(contentsOf: process, encoding: .utf8))
         terminal.child.signal(SIGKILL)
         try wait(for: "its end", seconds: 20) { try inside.output().contains("NOTICE stopped") }
     }
@@ -103,8 +106,7 @@ import Testing
         try service.await("no broker can be reached")
         service.child.signal(SIGHUP)
         try service.await("a new configuration is refused, and the one before stays in force")
-        let reload = try Command.run(try Repository.binary(), ["reload", String(service.child.pid)])
-        #expect(reload.status == 1 && reload.errorText.contains("rfmd has not begun to work yet"), "\(reload)")
+        try expectAnAnswer(toReloadOf: String(service.child.pid))
         #expect(service.stop().status == 0)
         let cockpit = try start(["cockpit", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
         try cockpit.await("the cockpit answers")
@@ -144,7 +146,14 @@ import Testing
         // It looks for signals ten times a second.
         usleep(500_000)
         #expect(running.child.process.isRunning)
+        #expect(try !running.output().contains("a new configuration"))
+        try expectAnAnswer(toReloadOf: String(running.child.pid))
         #expect(running.stop().status == 0)
+    }
+
+    private func expectAnAnswer(toReloadOf process: String) throws {
+        let reload = try Command.run(try Repository.binary(), ["reload", process])
+        #expect(reload.status == 1 && reload.errorText.contains("rfmd has not begun to work yet"), "\(reload)")
     }
 
     /// Who sets librdkafka's `debug` sees what it says.
