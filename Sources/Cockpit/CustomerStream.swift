@@ -11,6 +11,8 @@ final class CustomerStream: @unchecked Sendable {
     private let wanted: CustomerQuestion
     private let candidates: Candidates
     private let format: RowFormat
+    /// Its reader goes on with the events, and has to know which warnings none of them will end.
+    private let isFirstLoad: Bool
     /// Shards that are still to be gone through, and whom of the first of them is next.
     private var left: [Int32]
     private var next = 0
@@ -21,8 +23,9 @@ final class CustomerStream: @unchecked Sendable {
 
     init(
         _ shards: FollowedShards, _ wanted: CustomerQuestion, of candidates: Candidates, _ format: RowFormat,
-        head: [UInt8]
+        head: [UInt8], isFirstLoad: Bool = false
     ) {
+        self.isFirstLoad = isFirstLoad
         (self.shards, self.wanted, self.candidates, self.format) = (shards, wanted, candidates, format)
         self.head = head.isEmpty ? nil : head
         left = shards.status.flatMap(\.shards).map(\.index).sorted()
@@ -41,9 +44,9 @@ final class CustomerStream: @unchecked Sendable {
         }
         while let index = left.first {
             let (piece, from) = (Piece(), next)
-            shards.ask { [wanted, candidates, format] shard in
+            shards.ask { [self] shard in
                 guard shard.index == index else { return }
-                CustomerStream.write(shard, wanted, candidates, format, from: from, to: piece)
+                write(shard, from: from, to: piece)
             }
             guard let bytes = piece.bytes else { return .broken }
             next = piece.isLast ? 0 : from + CustomerStream.stride
@@ -53,21 +56,22 @@ final class CustomerStream: @unchecked Sendable {
         return .end
     }
 
-    private static func write(
-        _ shard: AskedShard, _ wanted: CustomerQuestion, _ candidates: Candidates, _ format: RowFormat, from: Int,
-        to piece: Piece
-    ) {
+    private func write(_ shard: AskedShard, from: Int, to piece: Piece) {
         guard let question = try? wanted.compiled(for: shard.engine.rules) else { return }
         let reader = CustomerReader(shard.engine, question, at: shard.instant ?? 0)
         let writer = RowWriter(format, question.rules)
         let out = ByteBuffer(capacity: 1 << 16)
         let count = candidates.count(reader)
-        let end = min(count, from + stride)
+        let end = min(count, from + CustomerStream.stride)
         for place in min(from, end)..<end {
             guard let ordinal = candidates.ordinal(place, reader) else { continue }
             if wanted.idPart != nil && !reader.withID(ordinal, wanted.matches) { continue }
             if !question.selects(reader.features(ordinal)) { continue }
-            reader.withCustomer(ordinal) { writer.append($0, to: out) }
+            let muted = isFirstLoad ? reader.mutedWarnings(of: ordinal) : []
+            let fields = { (json: JSONWriter) in
+                json.array("muted_warnings") { for name in muted { json.text(nil, name) } }
+            }
+            reader.withCustomer(ordinal) { writer.append($0, to: out, fields: muted.isEmpty ? nil : fields) }
         }
         piece.isLast = end == count
         piece.bytes = out.array

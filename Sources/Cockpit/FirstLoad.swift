@@ -48,7 +48,7 @@ struct FirstLoad {
             }
         }
         let stream = CustomerStream(
-            shards, CustomerQuestion([:]), of: .all, .ndjson, head: head.out.array + [0x0A])
+            shards, CustomerQuestion([:]), of: .all, .ndjson, head: head.out.array + [0x0A], isFirstLoad: true)
         return HTTPAnswer(200, .parts { stream.part() }, type: RowFormat.ndjson.type)
     }
 

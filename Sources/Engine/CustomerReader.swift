@@ -142,6 +142,15 @@ package final class CustomerReader {
         return raised
     }
 
+    /// Names of his open warnings that history raised: no event told of them, and none will tell of their end.
+    package func mutedWarnings(of ordinal: Int) -> [String] {
+        var keys: [UInt64] = []
+        engine.store.forEach(of: engine.table.row(ordinal)) { entry in
+            if entry.kind == .warning, entry.flags.contains([.open, .muted]) { keys.append(entry.key) }
+        }
+        return question.rules.warnings.filter { keys.contains($0.key) }.map(\.source.name)
+    }
+
     /// When the open episode of one warning was raised, ms.
     package func episode(of ordinal: Int, warning: Int) -> Int64? {
         let key = question.rules.warnings[warning].key

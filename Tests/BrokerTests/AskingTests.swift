@@ -80,6 +80,30 @@ extension BrokerTests {
             #expect(try shop.asked().count == 9)
         }
 
+        @Test func aFirstLoadNamesTheWarningsThatNoEventWillEnd() throws {
+            let scene = try Scene("muted", partitions: 1)
+            let history = [RecordHeader(name: "rfm-backfill", value: Array("true".utf8))]
+            try scene.producer().send(
+                [("old", history), ("new", [])].map {
+                    NewRecord($0, purchase($0, "e", "10", "2025-01-01T00:00:00Z"), headers: $1)
+                },
+                to: scene.inputs[0])
+            let daemon = try scene.start {
+                $0.more = """
+                    warnings: [{ name: once, severity: low, when: "orders_total == 1" }]
+                    cockpit: { socket: "\(scene.folder.url("socket").path)" }
+                    """
+            }.awaitReady()
+            try scene.awaitDrained(daemon)
+            let load = try Command.run(
+                try Repository.binary(), ["query", "--json", "--offsets", "--config", daemon.configuration])
+            let ends = load.outputText.split(separator: "\n").dropFirst().map {
+                $0.split(separator: "\"warnings\":").last
+            }
+            #expect(ends == [#"["once"],"muted_warnings":["once"]}"#, #"["once"]}"#], "\(load.errorText)")
+            try daemon.stop()
+        }
+
         /// Orders come in all the while.
         @Test func aFirstLoadGoesOnWithTheEvents() throws {
             let shop = try FollowedShop("loaded")
