@@ -32,7 +32,7 @@ package struct Mapping: Sendable, Equatable {
         case constant(String)
     }
 
-    package enum Kind: Sendable, Equatable, CaseIterable {
+    package enum Kind: Int, Sendable, Equatable, CaseIterable {
         case purchase, refund, click
         /// An order as it now stands.
         case order

@@ -36,11 +36,10 @@ struct CockpitMetrics {
         metrics.add(
             "rfmd_cockpit_brokers_reachable", .gauge, "1 if the brokers can be reached.",
             !followers.isEmpty && followers.allSatisfy { $0.connectionProblem == nil } ? 1 : 0)
-        metrics.addHistogram(
+        metrics.add(
             "rfmd_cockpit_question_duration_seconds",
             "How long an answer took, or, where it comes in parts, its beginning.",
-            zip(Durations.bounds, questions.counts).map { (Double($0) / 1_000, $1) }, count: questions.count,
-            sum: Double(questions.sum) / 1_000)
+            questions)
         metrics.add(
             "rfmd_cockpit_memory_limit_bytes", .gauge, "Memory that this process may have.", Double(memoryLimit))
         ProcessFigures.now().add(to: &metrics)

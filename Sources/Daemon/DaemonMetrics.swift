@@ -42,6 +42,8 @@ struct DaemonMetrics {
             "rfmd_config_last_reload_success_timestamp_seconds", .gauge,
             "When the configuration that is in force was read.", Double(settings.readAt) / 1_000)
         addRecords(to: &metrics)
+        addInputs(to: &metrics)
+        addOutputs(to: &metrics)
         addTrouble(to: &metrics)
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
@@ -54,7 +56,7 @@ struct DaemonMetrics {
     // MARK: Counts
 
     /// Each reason has its place from the beginning, whether it occurs or not: there are never more of them.
-    private func byReason(_ count: (RejectionReason) -> UInt64) -> [(labels: [(String, String)], value: Double)] {
+    func byReason(_ count: (RejectionReason) -> UInt64) -> [(labels: [(String, String)], value: Double)] {
         RejectionReason.allCases.map { ([("reason", $0.name)], Double(count($0))) }
     }
 
@@ -76,15 +78,16 @@ struct DaemonMetrics {
             "rfmd_deadlines_fired_total", .counter, "Customers who were judged anew because time alone had passed.",
             Double(totals.deadlines))
         metrics.add("rfmd_batches_total", .counter, "Batches that were committed.", Double(totals.batches))
-        func add(_ name: String, _ help: String, _ durations: Durations) {
-            metrics.addHistogram(
-                name, help, zip(Durations.bounds, durations.counts).map { (Double($0) / 1_000, $1) },
-                count: durations.count, sum: Double(durations.sum) / 1_000)
-        }
-        add(
+        metrics.add(
             "rfmd_commit_duration_seconds", "From the end of a batch to the certainty that it is committed.",
             totals.commits)
-        add(
+        metrics.add(
+            "rfmd_event_lateness_seconds", "From when an event happened to the Kafka timestamp of its record.",
+            totals.lateness)
+        metrics.add(
+            "rfmd_event_processing_duration_seconds",
+            "From when a batch's first record is taken up to the certainty that it is committed.", totals.processing)
+        metrics.add(
             "rfmd_emission_latency_seconds",
             "From the Kafka timestamp of a batch's oldest record to the certainty that its events are sent.",
             totals.emissions)
@@ -96,10 +99,15 @@ struct DaemonMetrics {
             "rfmd_recoveries_total", .counter, "How often a worker began anew from the last commit.",
             Double(totals.recoveries))
         if let longest = workers.compactMap(\.recoveryMilliseconds).max() {
-            metrics.add(
-                "rfmd_recovery_duration_seconds", .gauge,
-                "How long the last recovery took, until every shard worked on new records.", Double(longest) / 1_000)
+            for name in ["rfmd_restore_duration_seconds", "rfmd_recovery_duration_seconds"] {
+                metrics.add(
+                    name, .gauge, "How long the last recovery took, until every shard worked on new records.",
+                    Double(longest) / 1_000)
+            }
         }
+        metrics.add(
+            "rfmd_kafka_rebalances_total", .counter, "How often the group dealt out shards to a worker.",
+            Double(totals.rebalances))
         metrics.add(
             "rfmd_snapshot_waits_total", .counter, "How often a worker waited for a slow snapshot.",
             Double(totals.snapshotWaits))
@@ -123,6 +131,7 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_shards", .gauge, "Shards that this process has.", Double(workers.flatMap(\.shards).count))
         add("rfmd_customers", "Customers of a shard.", to: &metrics) { Double($0.customers) }
+        add("rfmd_timers_pending", "Customers of a shard who have a deadline.", to: &metrics) { Double($0.deadlines) }
         add("rfmd_state_bytes", "Memory of a shard's state.", to: &metrics) { Double($0.stateBytes) }
         if let limit = settings.shardState {
             metrics.add(
@@ -142,7 +151,7 @@ struct DaemonMetrics {
         }
     }
 
-    private func seconds(lag: Int64, since: Int64?) -> Double? {
+    func seconds(lag: Int64, since: Int64?) -> Double? {
         lag == 0 ? 0 : since.map { Double(max(0, now - $0)) / 1_000 }
     }
 
@@ -181,7 +190,7 @@ struct DaemonMetrics {
             ])
         metrics.add(
             "rfmd_intake_records_rejected_total", .counter, "Records of sources that were rejected, by reason.",
-            byReason { intake.reasons[Int($0.rawValue)] })
+            byReason { intake.unused.total[$0] })
         metrics.add("rfmd_intake_events_total", .counter, "Events that were made of them.", Double(intake.events))
         guard intake.isHere else { return }
         metrics.add("rfmd_intake_waits", .gauge, "1 if a record cannot be read yet.", intake.problem == nil ? 0 : 1)

@@ -41,7 +41,7 @@ struct DaemonView {
                 "customers",
                 "\(number("customers")) in \(number("shards")) shards, \(DaemonView.bytes(figures.sum("state_bytes")))",
             ],
-            ["lag", "\(lag("lag_records", "lag_seconds"))"],
+            ["lag", figures["shards"] == 0 ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
             [
                 "records",
                 "\(number("records_total"))\(rate("records_total", since: before)): "
@@ -179,7 +179,7 @@ struct DaemonView {
 
     // MARK: For programs
 
-    /// One object: figures by their names without `rfmd_`, and by their label where they have one.
+    /// One object: figures by their names without `rfmd_`, and by their labels where they have some.
     var json: String {
         let buffer = ByteBuffer()
         buffer.append(contentsOf: "{\"ready\":")

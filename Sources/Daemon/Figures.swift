@@ -1,7 +1,7 @@
 // What a running daemon answers at /metrics, read back: figures by their names and labels.
 
 struct Figures {
-    /// The value of the one label, or "", and the figure.
+    /// The values of its labels with `/` between them, and the figure.
     private var samples: [String: [(label: String, value: Double)]] = [:]
 
     init(_ text: String) {
@@ -11,8 +11,9 @@ struct Figures {
             }
             let name = line[..<space].prefix { $0 != "{" }
             // Only the daemon's own are read: a label's value has no quotes in it.
-            let label = line[..<space].split(separator: "\"", omittingEmptySubsequences: false)
-            samples[String(name), default: []].append((label.count > 1 ? String(label[1]) : "", value))
+            let parts = line[..<space].split(separator: "\"", omittingEmptySubsequences: false)
+            let labels = stride(from: 1, to: parts.count, by: 2).map { parts[$0] }
+            samples[String(name), default: []].append((labels.joined(separator: "/"), value))
         }
     }
 
@@ -33,7 +34,7 @@ struct Figures {
     /// Those that every program has.
     func process(_ name: String) -> Double? { samples["process_\(name)"]?.first?.value }
 
-    var version: String { samples["rfmd_build_info"]?.first?.label ?? "" }
+    var version: String { String(samples["rfmd_build_info"]?.first?.label.prefix { $0 != "/" } ?? "") }
 
     /// Without those of a histogram's buckets and of what is a label alone; `rfmd_` is left out.
     var named: [(name: String, samples: [(label: String, value: Double)])] {

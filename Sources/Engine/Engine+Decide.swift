@@ -26,6 +26,7 @@ extension Engine {
             let before = row.pointee.rung(ladder)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
+                headcount.move(on: ladder, from: before, to: UInt8(rung))
                 if mute == .none {
                     emit(
                         decision, .rungChanged, name: names.ladders[ladder], from: rungName(ladder, before),
@@ -39,6 +40,7 @@ extension Engine {
             due = min(due, decideWarning(warning, table.warnings[warning], row, outlook, decision))
             if outlook.heedsClicks { heedsClicks = true }
         }
+        headcount.moveDeadline(from: row.pointee.due, to: due)
         row.pointee.due = due
         row.pointee.ignoresClicks = !heedsClicks
     }

@@ -261,6 +261,8 @@ extension Engine {
             * StateSize.places(for: Int(customer.image.entryCount))
         row.pointee.queued = CustomerRow.never
         wheel.file(ordinal, table.rows)
+        headcount.moveDeadline(from: CustomerRow.never, to: row.pointee.due)
+        if row.pointee.version == UInt8(truncatingIfNeeded: versionNumber) { headcount.addRungs(of: row) }
     }
 
     private static func unlikely(_ ordinal: Int) -> DamagedState {

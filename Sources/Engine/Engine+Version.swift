@@ -37,6 +37,7 @@ extension Engine {
         names = RuleNames(new)
         versionNumber += 1
         forgetDays()
+        headcount.forgetRungs()
         guard let clock, table.count > 0 else { return }
         sweep = Sweep(cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1)
     }
@@ -66,6 +67,7 @@ extension Engine {
         guard let sweep else { preconditionFailure("a customer of an old version after the sweep") }
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         translateRungs(row, sweep)
+        headcount.addRungs(of: row)
         let kept = store.open(row)
         defer { store.close(row, kept) }
         let entries = store.entries(of: row)

@@ -17,6 +17,7 @@ package final class Engine {
     var store = EntryStore()
     var wheel = DeadlineWheel()
     var ahead = Lookahead()
+    var headcount = Headcount()
 
     package internal(set) var rules: Ruleset
     var names: RuleNames
@@ -106,6 +107,7 @@ package final class Engine {
         store.deallocate()
         wheel.deallocate()
         ahead.deallocate()
+        headcount.deallocate()
         windowValues.deallocate()
         ladderTexts.deallocate()
     }

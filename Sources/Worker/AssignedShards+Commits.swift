@@ -11,6 +11,8 @@ extension AssignedShards {
         let ready = shards.filter { !$0.shard.isRedoing && !$0.shard.pending.isEmpty }
         guard !ready.isEmpty, life.committer.isIdle else { return }
         oldestRecord = ready.compactMap(\.shard.pending.oldestRecord).min()
+        takenUpAt = ready.filter { $0.shard.pending.records > 0 }.compactMap(\.shard.pending.slices.first?.reading)
+            .min()
         commit(ready) { $0.seal() }
         pace.noteHandedOver()
         for active in ready where active.isSnapshotDue { beginSnapshot(active) }
@@ -37,11 +39,16 @@ extension AssignedShards {
         do throws(TransportFailure) {
             guard let taken = try life.committer.takeReport() else { return }
             report = taken
-        } catch { throw .transport(error) }
+        } catch {
+            life.control.board.update { $0.totals.failures[error.kind, default: 0] += 1 }
+            throw .transport(error)
+        }
         life.control.board.update {
             $0.totals.batches += 1
             $0.totals.events += UInt64(report.events)
             $0.totals.letters += UInt64(report.letters)
+            $0.totals.sent.add(report.sent)
+            if let takenUpAt { $0.totals.processing.add(max(0, ports.clock.now() - takenUpAt)) }
             $0.totals.commits.add(ports.clock.elapsed() - handedOverAt)
             if let oldestRecord, report.events > 0 { $0.totals.emissions.add(max(0, ports.clock.now() - oldestRecord)) }
         }

@@ -19,6 +19,8 @@ final class AssignedShards {
     var handedOverAt: Int64 = 0
     /// The Kafka timestamp of the oldest record of the batch that is on its way, ms.
     var oldestRecord: Int64?
+    /// The machine's clock when its first slice was fixed, ms; nil if it has no record.
+    var takenUpAt: Int64?
     private let memory: MemoryToucher
     private var clockWait = Reminder()
 

@@ -8,6 +8,7 @@ final class BatchWriter: TransactionWriter {
     private let run: RunWriter
     private let letterWriter: LetterWriter
     private(set) var events = 0
+    private var sent = SentCounts()
     var letters: Int { letterWriter.count }
     var truncated: Int { letterWriter.truncated }
 
@@ -26,7 +27,7 @@ final class BatchWriter: TransactionWriter {
 
     func send(_ batch: SealedBatch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport {
         let offsets = try commit(batch, isGivenUp: isGivenUp)
-        var report = CommitReport(events: events, letters: letters, truncated: truncated)
+        var report = CommitReport(events: events, letters: letters, truncated: truncated, sent: sent)
         // The journal records alone are tracked, one of each part.
         for (part, offset) in zip(batch.parts, offsets) { report.journalOffsets[part.shard] = offset }
         return report
@@ -64,7 +65,7 @@ final class BatchWriter: TransactionWriter {
     private func write(_ batch: SealedBatch) throws(TransportFailure) {
         run.removeAll()
         letterWriter.begin()
-        events = 0
+        (events, sent) = (0, SentCounts())
         for version in batch.versions {
             try run.add(
                 topic: run.topicNumber(topics.versions), partition: 0,
@@ -82,6 +83,7 @@ final class BatchWriter: TransactionWriter {
         for (place, part) in batch.parts.enumerated() {
             try writeEvents(part, batch.encoders, &written[place], upTo: .max)
             events += written[place].count
+            sent.add(part.letters)
             for letter in part.letters { try letterWriter.write(letter, partition: part.shard) }
         }
     }
@@ -113,6 +115,8 @@ final class BatchWriter: TransactionWriter {
             }
             // By subject: the topic's number, once it was asked for.
             var topicNumbers = [Int?](repeating: nil, count: encoder.subjects)
+            var tally = EffectTally()
+            defer { tally.add(to: &sent, encoder) }
             while written.effects.offset < end {
                 if written.count == last { return }
                 let effect: Effect
@@ -124,6 +128,7 @@ final class BatchWriter: TransactionWriter {
                 topicNumbers[subject] = topic
                 try write(effect, subject, topic, written.idPrefix, written.count, encoder, part.shard)
                 written.count += 1
+                tally.count(effect, subject: subject)
             }
         }
     }

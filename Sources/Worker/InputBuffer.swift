@@ -20,6 +20,18 @@ struct InputBuffer {
 
     var waiting: Int { records.count - head }
 
+    /// The timestamp of the next record, if one is in hand; ms.
+    var waitsSince: Int64? { waiting > 0 ? records[head].timestamp : nil }
+
+    /// What is not applied yet; nil if it is not known where the partition ends.
+    func lag(_ source: any RecordSource) -> PartitionLag? {
+        guard let end = source.end(of: partition) else { return nil }
+        // Behind the last record there may be control records, which would look like a lag for ever.
+        let isDone = readUpTo >= end.offset && waiting == 0
+        return PartitionLag(
+            partition: partition, records: isDone ? 0 : max(0, end.offset - position), since: waitsSince)
+    }
+
     /// Keys and values of what waits.
     var waitingBytes: Int { records[head...].reduce(0) { $0 + $1.bytes } }
 
@@ -60,5 +72,13 @@ struct InputBuffer {
             return nil
         }
         return min(answer.askedAt, answer.readUntil ?? .max)
+    }
+}
+
+extension [InputBuffer] {
+    /// Records of all of them that are not applied yet; nil if it is not known where one ends.
+    func lag(_ source: any RecordSource) -> Int64? {
+        let known = compactMap { $0.lag(source)?.records }
+        return known.count == count ? known.reduce(0, +) : nil
     }
 }

@@ -20,6 +20,19 @@ package enum TransportFailure: Error, Equatable, Sendable {
     /// The brokers refuse what they are asked for, and would again: a start ends with it. The text names the way out.
     case denied(String)
 
+    /// A word for figures, which must not grow with the texts.
+    package var kind: String {
+        switch self {
+        case .retriable, .abort: "aborted"
+        case .fenced: "fenced"
+        case .missing: "missing"
+        case .fatal: "fatal"
+        case .denied: "denied"
+        }
+    }
+
+    package static let kinds = [abort, fenced, missing, fatal, denied].map { $0("").kind }
+
     package var text: String {
         switch self {
         case .retriable(let text), .abort(let text), .fenced(let text), .missing(let text), .fatal(let text),

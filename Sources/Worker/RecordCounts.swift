@@ -51,3 +51,32 @@ package struct RecordCounts: Sendable, Equatable {
         for index in reasons.indices { reasons[index] += other.reasons[index] }
     }
 }
+
+/// The same of one topic, and what its events were.
+package struct TopicRecordCounts: Sendable, Equatable {
+    package var records = RecordCounts()
+    private var kinds = SIMD4<UInt64>.zero
+
+    package init() {}
+
+    /// Of those that were accepted, or duplicates.
+    @inline(__always)
+    package subscript(kind: Mapping.Kind) -> UInt64 {
+        get { kinds[kind.rawValue] }
+        set { kinds[kind.rawValue] = newValue }
+    }
+
+    package mutating func add(_ other: TopicRecordCounts) {
+        records.add(other.records)
+        kinds &+= other.kinds
+    }
+}
+
+extension [String: TopicRecordCounts] {
+    /// Of all topics.
+    package var total: RecordCounts { values.reduce(into: RecordCounts()) { $0.add($1.records) } }
+
+    package mutating func add(_ other: Self) {
+        for (topic, counts) in other { self[topic, default: TopicRecordCounts()].add(counts) }
+    }
+}

@@ -37,6 +37,7 @@ package struct CommitReport: Sendable, Equatable {
     package var events = 0
     package var letters = 0
     package var truncated = 0
+    package var sent = SentCounts()
     /// Where the journal records lie, by shard.
     package var journalOffsets: [Int32: Int64] = [:]
 }

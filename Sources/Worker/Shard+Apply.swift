@@ -22,16 +22,18 @@ extension Shard {
         pending.oldestRecord = (oldest + [pending.oldestRecord].compactMap(\.self)).min()
         var places = inputs.indices.map { Place(at: starts[$0], end: ends[$0], sentUpTo: sentUpTo(inputs[$0])) }
         if inputs.count == 1 {
-            apply(upTo: ends[0], of: 0, &places[0], slice.reading, &counts, headers)
+            apply(upTo: ends[0], of: 0, &places[0], slice.reading, headers)
         } else {
             var at = starts
             while let input = next(at, ends, slice.reading) {
                 at[input] += 1
-                apply(upTo: at[input], of: input, &places[input], slice.reading, &counts, headers)
+                apply(upTo: at[input], of: input, &places[input], slice.reading, headers)
             }
         }
         engine.finishSlice(advancingTo: slice.endedAt)
         for index in inputs.indices {
+            counts.add(places[index].counts.records)
+            self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(places[index].counts)
             release(inputs[index].records[starts[index]..<ends[index]])
             inputs[index].head = ends[index]
             inputs[index].position = slice.ranges[index].upperBound
@@ -56,6 +58,7 @@ extension Shard {
         /// Records before it were announced to the engine, and read ahead by the decoder.
         var announced: Int
         var readAhead: Int
+        var counts = TopicRecordCounts()
 
         init(at: Int, end: Int, sentUpTo: Int64) {
             (self.at, self.end, self.sentUpTo) = (at, end, sentUpTo)
@@ -65,7 +68,7 @@ extension Shard {
 
     /// Applies the next records of an input, those before `last`.
     private func apply(
-        upTo last: Int, of input: Int, _ place: inout Place, _ reading: Int64, _ counts: inout RecordCounts,
+        upTo last: Int, of input: Int, _ place: inout Place, _ reading: Int64,
         _ headers: (RawRecord) -> [RecordHeader]
     ) {
         let (applier, engine, decoder) = (applier, engine, applier.decoders[input])
@@ -85,10 +88,26 @@ extension Shard {
                 let texts = headers(record)
                 if !texts.isEmpty { context.take(texts, decoder.mapping) }
                 let disposition = applier.apply(record.value, context, decoder)
-                counts.count(disposition)
-                if case .rejected(let rejection) = disposition { reject(record, input, rejection, headers) }
+                place.counts.records.count(disposition)
+                switch disposition {
+                case .accepted, .unmatchedRefund, .duplicate:
+                    place.counts[decoder.event.pointee.kind] &+= 1
+                    // One of each slice costs nothing, and in a quiet shop that is every one.
+                    if place.at == place.end && !context.isBackfill {
+                        noteLateness(decoder, record.timestamp ?? reading)
+                    }
+                case .rejected(let rejection): reject(record, input, rejection, headers)
+                case .skipped: break
+                }
             }
         }
+    }
+
+    /// How long the event that was just decoded took to reach Kafka. Of an order as it stands the change is what happened.
+    private func noteLateness(_ decoder: RecordDecoder, _ timestamp: Int64) {
+        let event = decoder.event.pointee
+        let happened = event.kind == .order ? decoder.standing.pointee.updatedAt : event.occurredAt
+        if let happened, !event.isBackfill { lateness.add(max(0, timestamp - max(0, happened))) }
     }
 
     /// The key of a usable record is its customer's id.
@@ -151,6 +170,5 @@ extension Shard {
             pending.marks.append(count)
         }
         pending.records += Int(counts.consumed)
-        self.counts.add(counts)
     }
 }

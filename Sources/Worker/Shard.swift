@@ -35,7 +35,9 @@ final class Shard {
     /// Batches of the journal that are still to be redone: committed, and not in this state yet.
     var toRedo: ArraySlice<JournalRecord> = []
     var pending = ShardBatch()
-    var counts = RecordCounts()
+    /// Since they were last published, by topic.
+    var counts: [String: TopicRecordCounts] = [:]
+    var lateness = Durations(bounds: Durations.long)
     /// Deadlines of the engine that are counted already.
     var toldDeadlines: UInt64 = 0
 
@@ -87,7 +89,7 @@ final class Shard {
 
     /// Kafka's timestamp of the oldest record that waits, ms. Where none is in hand yet, the shard is as far behind as its clock.
     var waitsSince: Int64? {
-        let known = inputs.filter { $0.waiting > 0 }.compactMap { $0.records[$0.head].timestamp }.min()
+        let known = inputs.compactMap(\.waitsSince).min()
         return known ?? engine.clock
     }
 

@@ -3,7 +3,18 @@ import Codec
 import Model
 import Synchronization
 
+/// Records of a partition that wait to be read.
+package struct PartitionLag: Sendable, Equatable {
+    package var partition: TopicPartition
+    package var records: Int64
+    /// The timestamp of the oldest, ms; nil if it is not in hand.
+    package var since: Int64?
+}
+
 package struct WorkerStatus: Sendable, Equatable {
+    /// The ladder whose rungs are told.
+    package static let tierLadder = "tier"
+
     package enum Phase: String, Sendable {
         case starting = "starting"
         case joining = "waiting for the consumer group"
@@ -30,6 +41,12 @@ package struct WorkerStatus: Sendable, Equatable {
         package var snapshot: Snapshot?
         /// When the first batch was committed that no snapshot holds, in ms of `TrustedClock.elapsed`; nil if the newest holds everything.
         package var unsavedSince: Int64?
+        /// Those of which it is known where they end.
+        package var inputs: [PartitionLag] = []
+        /// Customers by their tier; nil while that is not known.
+        package var tiers: [String: Int]?
+        /// Customers who have one.
+        package var deadlines = 0
     }
 
     package struct Snapshot: Sendable, Equatable {
@@ -56,6 +73,15 @@ package struct WorkerStatus: Sendable, Equatable {
         package var commits = Durations()
         /// From the Kafka timestamp of a batch's oldest record to the certainty that its events are sent.
         package var emissions = Durations()
+        /// From when a batch's first slice was fixed to the certainty that its records are committed.
+        package var processing = Durations()
+        /// From when an event happened to the Kafka timestamp of its record.
+        package var lateness = Durations(bounds: Durations.long)
+        package var sent = SentCounts()
+        /// Transactions that failed, by `TransportFailure.kind`.
+        package var failures: [String: UInt64] = [:]
+        /// How often the group dealt out shards.
+        package var rebalances: UInt64 = 0
 
         package init() {}
 
@@ -69,13 +95,19 @@ package struct WorkerStatus: Sendable, Equatable {
             deadlines += other.deadlines
             commits.add(other.commits)
             emissions.add(other.emissions)
+            processing.add(other.processing)
+            lateness.add(other.lateness)
+            sent.add(other.sent)
+            failures.merge(other.failures, uniquingKeysWith: +)
+            rebalances += other.rebalances
         }
     }
 
     package var phase = Phase.starting
     package var shards: [Shard] = []
     /// Since the process began; what is applied again after a recovery counts again.
-    package var counts = RecordCounts()
+    package var topics: [String: TopicRecordCounts] = [:]
+    package var counts: RecordCounts { topics.total }
     package var totals = Totals()
     package var connectionProblem: String?
     /// How long the last recovery took, until every shard worked on new records, ms.

@@ -89,6 +89,7 @@ final class WorkerLife {
     }
 
     private func note(_ assignment: Assignment) throws(WorkerFailure) {
+        context.control.board.update { $0.totals.rebalances += 1 }
         switch stage {
         case .joining(let kept), .assigned(_, let kept): stage = .assigned(assignment, kept: kept)
         case .recovering, .running, .stopping, .ended:

@@ -47,57 +47,53 @@ struct WorkerTelling {
     }
 
     private mutating func publish(_ life: WorkerLife) {
+        let source = life.context.member.source
         let shards = life.shards.map { active in
-            let lag = WorkerTelling.lag(active, life.context.member.source)
+            let lag = active.shard.inputs.lag(source).map { $0 + Int64(active.shard.pending.records) }
             return WorkerStatus.Shard(
                 index: active.shard.index, batch: active.committed, clock: active.shard.engine.clock,
                 customers: active.shard.engine.customerCount, stateBytes: active.shard.engine.stateBytes,
                 lag: lag, waitsSince: lag == 0 ? nil : active.shard.waitsSince, isRedoing: active.shard.isRedoing,
-                snapshot: active.lastWritten, unsavedSince: active.unsavedSince)
+                snapshot: active.lastWritten, unsavedSince: active.unsavedSince,
+                inputs: active.shard.inputs.compactMap { $0.lag(source) },
+                tiers: active.shard.engine.customers(on: WorkerStatus.tierLadder),
+                deadlines: active.shard.engine.pendingDeadlines)
         }
         var recovery: Int64?
         if let since = recoversSince, case .running = life.stage, !shards.contains(where: \.isRedoing) {
             (recovery, recoversSince) = (life.context.ports.clock.elapsed() - since, nil)
         }
         var deadlines: UInt64 = 0
-        var fresh = RecordCounts()
+        var fresh: [String: TopicRecordCounts] = [:]
+        var lateness = Durations(bounds: Durations.long)
         tellLimits(life)
         for active in life.shards {
             fresh.add(active.shard.counts)
-            active.shard.counts = RecordCounts()
+            lateness.add(active.shard.lateness)
+            (active.shard.counts, active.shard.lateness) = ([:], Durations(bounds: Durations.long))
             deadlines += active.shard.engine.firedDeadlines - active.shard.toldDeadlines
             active.shard.toldDeadlines = active.shard.engine.firedDeadlines
         }
         life.context.control.board.update {
             $0.shards = shards
-            $0.counts.add(fresh)
+            $0.topics.add(fresh)
+            $0.totals.lateness.add(lateness)
             $0.totals.deadlines += deadlines
             $0.recoveryMilliseconds = recovery ?? $0.recoveryMilliseconds
         }
-        for (reason, count) in fresh.reasons.enumerated() { told[reason] += count }
+        for (reason, count) in fresh.total.reasons.enumerated() { told[reason] += count }
     }
 
     private func tellLimits(_ life: WorkerLife) {
         for reason in RejectionReason.ofTheState {
-            var met = life.shards.filter { $0.shard.counts[reason] > 0 }.map(\.shard.index)
+            var met = life.shards.filter { $0.shard.counts.values.contains { $0.records[reason] > 0 } }.map(
+                \.shard.index)
             if met.isEmpty { continue }
             life.context.control.board.update { status in
                 met.removeAll { !status.limitsReached.insert(.init(shard: $0, reason: reason)).inserted }
             }
             if !met.isEmpty { life.context.observe(.limitReached(reason, shards: met)) }
         }
-    }
-
-    /// Records that are not yet committed; nil if it is not known where an input ends.
-    private static func lag(_ active: ActiveShard, _ source: any RecordSource) -> Int64? {
-        var lag: Int64 = 0
-        for input in active.shard.inputs {
-            guard let end = source.end(of: input.partition) else { return nil }
-            // All records are applied. Behind the last one there may be control records, which would look like a lag for ever.
-            if input.readUpTo >= end.offset && input.waiting == 0 { continue }
-            lag += max(0, end.offset - input.position)
-        }
-        return lag + Int64(active.shard.pending.records)
     }
 
     private mutating func tellRejected(_ life: WorkerLife) {

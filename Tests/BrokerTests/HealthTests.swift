@@ -2,6 +2,7 @@
 import Foundation
 import TestSupport
 import Testing
+import Worker
 
 extension BrokerTests {
     @Suite struct Health {
@@ -15,6 +16,57 @@ extension BrokerTests {
             return figures
         }
 
+        private func address(of daemon: DaemonProcess) throws -> String {
+            try daemon.awaitLog("figures and health are answered over HTTP")
+            return String(try #require(daemon.log.firstMatch(of: #/http://127\.0\.0\.1:\d+/#)).0)
+        }
+
+        @Test func figuresSayWhatWasReadAndSent() throws {
+            let scene = try Scene("figures", partitions: 1)
+            let (source, events) = (scene.inputs[0], scene.outputs.events)
+            let at = ISO8601DateFormatter().string(from: Date() - 120)
+            let orders = [1, 2, 3, 4, 5, 5].map { NewRecord("ann", purchase("ann", "e\($0)", "200", at)) }
+            let others = [
+                NewRecord("bo", click("bo", "k", at)), NewRecord("bo", "no JSON"), NewRecord(key: nil, value: nil),
+            ]
+            try scene.producer().send(orders + others, to: source)
+            let daemon = try scene.start {
+                $0.inputYAML = "  - { topic: \(source), intake: true }"
+                $0.more = """
+                    partitions: 1
+                    http: { listen: "127.0.0.1:0" }
+                    warnings: [{ name: eager, severity: high, when: "orders_total == 2" }]
+                    """
+            }
+            let address = try address(of: daemon)
+            let expected: [String: Double] = [
+                "events_received_total{topic='\(events)',type='purchase'}": 6,
+                "events_received_total{topic='\(events)',type='click'}": 1,
+                "events_received_total{topic='\(source)',type='none'}": 2,
+                "events_rejected_total{topic='\(source)',reason='not_json'}": 1,
+                "events_duplicate_total": 1, "events_skipped_total": 1, "dlq_records_total{reason='not_json'}": 1,
+                "kafka_consumer_lag{topic='\(source)',partition='0'}": 0, "kafka_rebalances_total": 1,
+                "tier_customers{tier='high_value'}": 1, "tier_customers{tier='potential'}": 1,
+                "tier_changes_total{from='none',to='potential'}": 2,
+                "tier_changes_total{from='potential',to='high_value'}": 1,
+                "emitted_events_total{sink='kafka',type='rfm.tier.changed.v1'}": 3,
+                "emitted_events_total{sink='kafka',type='rfm.churn.warning.resolved.v1'}": 1,
+                "churn_warnings_total{level='high'}": 1, "timers_pending{shard='0'}": 2,
+                "event_lateness_seconds_bucket{le='60'}": 0,
+            ]
+            var found: [String: Double] = [:]
+            func missing() -> [String: Double] {
+                expected.filter { found["rfmd_\($0)".replacing("'", with: "\"")] != $1 }
+            }
+            try wait(for: "the figures", seconds: 60, context: "\(missing())") {
+                found = figures(try Web.ask("\(address)/metrics").body)
+                return missing().isEmpty
+            }
+            #expect(found["rfmd_event_lateness_seconds_bucket{le=\"600\"}"] ?? 0 > 0)
+            #expect(found["rfmd_event_processing_duration_seconds_count"] ?? 0 > 0)
+            try daemon.stop()
+        }
+
         @Test func aDaemonTellsHowItIs() throws {
             let scene = try Scene("health", partitions: 2)
             let producer = try scene.producer()
@@ -23,9 +75,7 @@ extension BrokerTests {
                 (0..<20).map { NewRecord("c\($0)", purchase("c\($0)", "e\($0)", "10", at)) }, to: scene.inputs[0])
             try producer.send([NewRecord("c1", "no JSON")], to: scene.inputs[0])
             let daemon = try scene.start { $0.more += "\nhttp: { listen: \"127.0.0.1:0\" }" }
-            try daemon.awaitLog("figures and health are answered over HTTP")
-            let found = try #require(daemon.log.firstRange(of: #/http://127\.0\.0\.1:\d+/#))
-            let address = String(daemon.log[found])
+            let address = try address(of: daemon)
             #expect(try Web.ask("\(address)/livez").status == 200)
             try daemon.awaitReady()
             try scene.awaitDrained(daemon)

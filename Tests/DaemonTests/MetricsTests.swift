@@ -1,6 +1,7 @@
 // The daemon's figures: in the form that Prometheus wants, and those that its alerts, its dashboard and its manual speak of.
 import Codec
 import Foundation
+import Model
 import TestSupport
 import Testing
 
@@ -12,7 +13,7 @@ import Testing
     static func text(_ change: (inout WorkerStatus) -> Void = { _ in }) -> String {
         var worker = WorkerStatus()
         worker.phase = .running
-        worker.counts.count(.rejected(Rejection(.notJSON)))
+        worker.topics["shop", default: .init()].records.count(.rejected(Rejection(.notJSON)))
         worker.totals.commits.add(7)
         worker.totals.commits.add(70_000)
         worker.recoveryMilliseconds = 1_500
@@ -21,7 +22,12 @@ import Testing
                 index: index, batch: 3, clock: 1_796_083_200_000, customers: 10, stateBytes: 1 << 20, lag: 5,
                 waitsSince: 1_796_083_200_000 - 90_000, isRedoing: false,
                 snapshot: .init(writtenAt: 1_000_000 - 60_000, milliseconds: 250, bytes: 4_096),
-                unsavedSince: 1_000_000 - 30_000)
+                unsavedSince: 1_000_000 - 30_000,
+                inputs: [PartitionLag(partition: TopicPartition(topic: "shop", partition: index), records: 4)],
+                tiers: ["gold": 3, "plain": 7], deadlines: 9)
+        }
+        for (kind, type) in [(EffectKind.warningRaised, "raised"), (.warningResolved, "resolved")] {
+            worker.totals.sent.events[.init(kind: kind, type: type, name: "overdue", from: "", to: "medium")] = 2
         }
         change(&worker)
         var sources = IntakeStatus()
@@ -93,6 +99,14 @@ import Testing
             }
         }
         #expect(idle.contains("rfmd_lag_seconds{shard=\"0\"} 0\n") && !idle.contains("rfmd_lag_seconds{shard=\"1\"}"))
+    }
+
+    @Test func shardsAreSummedOnlyWhereAllOfThemTell() {
+        let figures = Figures(Self.text())
+        #expect(figures["tier_customers", "gold"] == 6 && figures["tier_changes_total", "gold/plain"] == 0)
+        #expect(figures["churn_warnings_total", "medium"] == 2 && figures.sum("emitted_events_total") == 4)
+        #expect(figures["kafka_consumer_lag", "shop/1"] == 4 && figures["kafka_consumer_lag_seconds", "shop/1"] == 90)
+        #expect(Figures(Self.text { $0.shards[1].tiers = nil }).all("tier_customers").isEmpty)
     }
 
     /// A figure that was renamed would silence an alert for ever.

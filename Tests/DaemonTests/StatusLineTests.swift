@@ -13,8 +13,8 @@ import Testing
             WorkerStatus.Shard(
                 index: $0, batch: 7, clock: 1_000, customers: 50, stateBytes: 1_024, lag: 3, isRedoing: $0 == 1)
         }
-        for _ in 0..<10 { status.counts.count(.accepted) }
-        status.counts.count(.duplicate)
+        for _ in 0..<10 { status.topics["shop", default: .init()].records.count(.accepted) }
+        status.topics["shop", default: .init()].records.count(.duplicate)
         status.totals.batches = 4
         status.totals.events = 5
         status.totals.letters = 2
@@ -32,8 +32,8 @@ import Testing
         troubled.totals.recoveries = 1
         troubled.totals.snapshotWaits = 9
         troubled.shards[0].lag = nil
-        for _ in 0..<3 { troubled.counts.count(.rejected(Rejection(.limitBytes))) }
-        troubled.counts.count(.rejected(Rejection(.notJSON)))
+        for _ in 0..<3 { troubled.topics["shop", default: .init()].records.count(.rejected(Rejection(.limitBytes))) }
+        troubled.topics["shop", default: .init()].records.count(.rejected(Rejection(.notJSON)))
         troubled.limitsReached = [.init(shard: 0, reason: .limitBytes), .init(shard: 1, reason: .limitBytes)]
         #expect(
             StatusLine.text([troubled])

@@ -98,7 +98,10 @@ import Worker
         let readiness = "[+]loops ok\n[+]brokers ok\ncheck passed\n"
         let first = DaemonView(askedAt: 10, metrics: MetricsTests.text(), readiness: readiness)
         let second = DaemonView(
-            askedAt: 12, metrics: MetricsTests.text { for _ in 0..<3_000 { $0.counts.count(.accepted) } },
+            askedAt: 12,
+            metrics: MetricsTests.text {
+                for _ in 0..<3_000 { $0.topics["shop", default: .init()].records.count(.accepted) }
+            },
             readiness: readiness)
         let text = second.text(at: "here", since: first, rows: 1)
         #expect(text.contains("\nready\n"))

@@ -50,7 +50,10 @@ final class IntakeWriter: TransactionWriter {
             try write(batch)
             switch try run.commit(batch.inputs) {
             case .committed:
-                return CommitReport(events: batch.events.count, letters: letters.count, truncated: letters.truncated)
+                var report = CommitReport(
+                    events: batch.events.count, letters: letters.count, truncated: letters.truncated)
+                report.sent.add(batch.letters)
+                return report
             case .refused(let messages):
                 guard letters.shorten(messages) else {
                     throw .fatal("the broker refuses an event of the intake for its size: raise max.message.bytes")

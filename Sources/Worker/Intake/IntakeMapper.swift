@@ -21,12 +21,9 @@ final class IntakeMapper {
     private let partitions: Int32
     private let maxFuture: Int64
     private let followsTheWall: Bool
-    /// Records that were dealt with.
+    /// Records that became events, and by topic those that were skipped or rejected.
     private(set) var used: UInt64 = 0
-    private(set) var skipped: UInt64 = 0
-    private(set) var rejected: UInt64 = 0
-    /// By RejectionReason.
-    private(set) var reasons = [UInt64](repeating: 0, count: 32)
+    private(set) var unused: [String: TopicRecordCounts] = [:]
     var telling = IntakeTelling()
 
     init(_ options: IntakeOptions, _ owners: OwnerBook, _ schemas: (any SchemaSource)?, _ placement: KeyPlacement) {
@@ -55,11 +52,10 @@ final class IntakeMapper {
                 let isHistory = headers.contains { $0.name == "rfm-backfill" }
                 for event in mapper.events { add(event, timestamp, isHistory, &batch) }
             case .skipped:
-                skipped += 1
+                unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
                 telling.countSkipped(partition.topic)
             case .rejected(let rejection):
-                rejected += 1
-                reasons[Int(rejection.reason.rawValue)] += 1
+                unused[partition.topic, default: TopicRecordCounts()].records.count(.rejected(rejection))
                 telling.countRejected(rejection.reason)
                 let letter = DeadLetter(
                     source: partition, offset: record.offset, timestamp: record.timestamp,

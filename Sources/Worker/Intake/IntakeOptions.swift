@@ -73,12 +73,13 @@ package struct IntakeStatus: Sendable, Equatable {
     package var waitsSince: Int64?
     /// Every source was read to its end at this instant, ms.
     package var readUntil: Int64?
-    /// Records that were dealt with since the process began: those that became events, were skipped, were rejected.
+    /// What waits in each partition of which it is known where it ends.
+    package var sources: [PartitionLag] = []
+    /// Records since the process began: those that became events, and by topic those that were skipped or rejected.
     package var used: UInt64 = 0
-    package var skipped: UInt64 = 0
-    package var rejected: UInt64 = 0
-    /// The rejected by RejectionReason.
-    package var reasons = [UInt64](repeating: 0, count: 32)
+    package var unused: [String: TopicRecordCounts] = [:]
+    package var skipped: UInt64 { unused.total.skipped }
+    package var rejected: UInt64 { unused.total.rejected }
     /// Events that were made of them.
     package var events: UInt64 = 0
     /// Why a record waits to be read, as when a schema registry does not answer.

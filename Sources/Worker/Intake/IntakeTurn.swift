@@ -234,6 +234,7 @@ final class IntakeTurn {
         do throws(TransportFailure) {
             if let report = try committer.takeReport() {
                 events += UInt64(report.events)
+                control.board.update { $0.totals.sent.add(report.sent) }
                 if report.truncated > 0 {
                     ports.observer.observe(.truncated(letters: report.truncated), worker: IntakeTurn.workerNumber)
                 }
@@ -330,9 +331,7 @@ final class IntakeTurn {
     private var counts: IntakeStatus {
         var status = earlier
         status.used += mapper.used
-        status.skipped += mapper.skipped
-        status.rejected += mapper.rejected
-        for (reason, count) in mapper.reasons.enumerated() { status.reasons[reason] += count }
+        status.unused.add(mapper.unused)
         return status
     }
 
@@ -355,7 +354,8 @@ final class IntakeTurn {
         let event = silence.event(of: sources, at: now, reading: ports.clock.now(), end: member.source.end)
         if let event { ports.observer.observe(event, worker: IntakeTurn.workerNumber) }
         var status = counts
-        (status.isHere, status.lag, status.readUntil) = (true, records.lag(member.source), readUntil)
+        (status.isHere, status.lag, status.readUntil) = (true, records.inputs.lag(member.source), readUntil)
+        status.sources = records.inputs.compactMap { $0.lag(member.source) }
         status.waitsSince = status.lag == 0 ? nil : records.waitsSince ?? readUntil
         status.problem = waitsFor
         status.events += events

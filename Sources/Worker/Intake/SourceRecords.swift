@@ -16,7 +16,7 @@ struct SourceRecords {
     var hasWaiting: Bool { inputs.contains { $0.waiting > 0 } }
 
     /// The timestamp of the oldest record in hand, ms.
-    var waitsSince: Int64? { inputs.filter { $0.waiting > 0 }.compactMap { $0.records[$0.head].timestamp }.min() }
+    var waitsSince: Int64? { inputs.compactMap(\.waitsSince).min() }
 
     /// Takes what has arrived, as far as there is room; false if that is nothing.
     mutating func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
@@ -104,16 +104,5 @@ struct SourceRecords {
             earliest = min(earliest, answer.askedAt)
         }
         return inputs.isEmpty ? nil : earliest
-    }
-
-    /// Records that wait in the sources; nil if it is not known where one ends.
-    func lag(_ source: any RecordSource) -> Int64? {
-        var lag: Int64 = 0
-        for input in inputs {
-            guard let end = source.end(of: input.partition) else { return nil }
-            if input.readUpTo >= end.offset && input.waiting == 0 { continue }
-            lag += max(0, end.offset - input.position)
-        }
-        return lag
     }
 }

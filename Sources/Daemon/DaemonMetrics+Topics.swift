@@ -1,0 +1,110 @@
+// The daemon's figures of what it reads, by topic, and of what it sends, by what that says (docs/development/decisions/0039).
+import Codec
+import Model
+import Rules
+import Telemetry
+import Worker
+
+/// Sums by the values of some labels.
+private struct Series {
+    private let labels: [String]
+    private var sums: [[String]: Double] = [:]
+
+    /// `known` are there from the beginning: Prometheus sees no increase in a series' first value.
+    init(_ labels: String..., known: [[String]] = []) {
+        self.labels = labels
+        for values in known { sums[values] = 0 }
+    }
+
+    mutating func add(_ count: some BinaryInteger, to values: String...) { sums[values, default: 0] += Double(count) }
+
+    var samples: [(labels: [(String, String)], value: Double)] {
+        sums.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { (Array(zip(labels, $0.key)), $0.value) }
+    }
+}
+
+extension DaemonMetrics {
+    /// In place of the type of a record that is no event, and of the tier of who is new.
+    private static let none = "none"
+    private static let sink = "kafka"
+
+    /// What the intake could use is counted where shards read it, so nothing counts twice.
+    func addInputs(to metrics: inout MetricsText) {
+        let lags = lags
+        var topics = Dictionary(lags.map { ($0.partition.topic, TopicRecordCounts()) }) { $1 }
+        topics.add(intake?.intake?.unused ?? [:])
+        for worker in workers { topics.add(worker.topics) }
+        var (received, rejected) = (Series("topic", "type"), Series("topic", "reason"))
+        for (topic, counts) in topics {
+            for kind in Mapping.Kind.allCases { received.add(counts[kind], to: topic, kind.name) }
+            received.add(counts.records.skipped + counts.records.rejected, to: topic, DaemonMetrics.none)
+            for reason in RejectionReason.allCases { rejected.add(counts.records[reason], to: topic, reason.name) }
+        }
+        metrics.add("rfmd_events_received_total", .counter, "Records that were read.", received.samples)
+        metrics.add("rfmd_events_rejected_total", .counter, "Records that were rejected.", rejected.samples)
+        metrics.add(
+            "rfmd_events_duplicate_total", .counter, "Records that were known.", Double(topics.total.duplicates))
+        metrics.add("rfmd_events_skipped_total", .counter, "Records that were skipped.", Double(topics.total.skipped))
+
+        func add(_ name: String, _ help: String, _ value: (PartitionLag) -> Double?) {
+            let samples = lags.compactMap { lag in
+                value(lag).map {
+                    ([("topic", lag.partition.topic), ("partition", String(lag.partition.partition))], $0)
+                }
+            }
+            metrics.add(name, .gauge, help, samples)
+        }
+        add("rfmd_kafka_consumer_lag", "Records that wait in a partition; absent while that is not known.") {
+            Double($0.records)
+        }
+        add("rfmd_kafka_consumer_lag_seconds", "How old the oldest of them is.") {
+            seconds(lag: $0.records, since: $0.since)
+        }
+    }
+
+    /// Where no record is in hand, a partition is as far behind as whoever reads it.
+    private var lags: [PartitionLag] {
+        var readers = workers.flatMap(\.shards).sorted { $0.index < $1.index }.map { ($0.inputs, $0.waitsSince) }
+        if let intake = intake?.intake, intake.isHere { readers.append((intake.sources, intake.waitsSince)) }
+        return readers.flatMap { lags, since in
+            lags.map {
+                var lag = $0
+                lag.since = lag.since ?? since
+                return lag
+            }
+        }
+    }
+
+    func addOutputs(to metrics: inout MetricsText) {
+        let totals = StatusLine.sum(workers + [intake].compactMap(\.self)).1
+        let shards = workers.flatMap(\.shards)
+        var customers = Series("tier")
+        for (tier, count) in shards.flatMap({ $0.tiers ?? [:] }) { customers.add(count, to: tier) }
+        // A sum of some shards would look as if customers had left.
+        if shards.allSatisfy({ $0.tiers != nil }) {
+            metrics.add("rfmd_tier_customers", .gauge, "Customers of this process by their tier.", customers.samples)
+        }
+
+        let tiers = Set(shards.flatMap { ($0.tiers ?? [:]).keys })
+        let moves = tiers.flatMap { to in (tiers.subtracting([to]) + [DaemonMetrics.none]).map { [$0, to] } }
+        var changes = Series("from", "to", known: moves)
+        var warnings = Series("level", known: WarningSource.Severity.allCases.map { [$0.rawValue] })
+        var emitted = Series("sink", "type")
+        for (change, count) in totals.sent.events {
+            emitted.add(count, to: DaemonMetrics.sink, change.type)
+            if change.kind == .warningRaised { warnings.add(count, to: change.to) }
+            if change.kind == .rungChanged && change.name == WorkerStatus.tierLadder {
+                changes.add(count, to: change.from.isEmpty ? DaemonMetrics.none : change.from, change.to)
+            }
+        }
+        var errors = Series("sink", "reason")
+        for kind in TransportFailure.kinds { errors.add(totals.failures[kind] ?? 0, to: DaemonMetrics.sink, kind) }
+        metrics.add("rfmd_emitted_events_total", .counter, "Events that were sent.", emitted.samples)
+        metrics.add("rfmd_tier_changes_total", .counter, "Changes of tier that were sent.", changes.samples)
+        metrics.add("rfmd_churn_warnings_total", .counter, "Warnings that were raised and sent.", warnings.samples)
+        metrics.add("rfmd_emission_errors_total", .counter, "Transactions of workers that failed.", errors.samples)
+        metrics.add(
+            "rfmd_dlq_records_total", .counter, "Dead letters that were sent, also by the intake.",
+            byReason { totals.sent.letters[$0] ?? 0 })
+    }
+}

@@ -1,0 +1,12 @@
+// Durations as a histogram for Prometheus, which counts in seconds.
+import Telemetry
+import Worker
+
+extension MetricsText {
+    mutating func add(_ name: String, _ help: String, _ durations: Durations) {
+        addHistogram(
+            name, help, zip(durations.bounds, durations.counts).map { (Double($0) / 1_000, $1) },
+            count: durations.count,
+            sum: durations.sum / 1_000)
+    }
+}
