@@ -73,7 +73,8 @@ final class FileRecords: GivenRecords {
         var record = GivenRecord(
             origin: origin, offset: Int64(linesBefore + number), line: number, hasKnownKey: false,
             value: line)
-        guard line.first != UInt8(ascii: "{"), let start = FileRecords.valueStart(line) else { return record }
+        if line.elementsEqual("null".utf8) { record.value = nil }
+        guard let start = FileRecords.valueStart(line) else { return record }
         let fields = line[..<(start - 1)].split(separator: 0x09, omittingEmptySubsequences: false)
         record.value = UnsafeRawBufferPointer(rebasing: line[start...])
         if record.value?.elementsEqual("null".utf8) == true { record.value = nil }
@@ -92,10 +93,13 @@ final class FileRecords: GivenRecords {
 
     /// Where the value begins behind a key; nil if there is no such thing.
     private static func valueStart(_ line: UnsafeRawBufferPointer) -> Int? {
+        guard let base = line.baseAddress, memchr(base, 0x09, line.count) != nil else { return nil }
         var at = 0
         while let tab = line[at...].firstIndex(of: 0x09) {
             let rest = line[(tab + 1)...]
-            if rest.first == UInt8(ascii: "{") || rest.elementsEqual("null".utf8) { return tab + 1 }
+            // A key may be an object, as Debezium's are. Inside of one no value follows a brace.
+            let isBehindKey = line.first != UInt8(ascii: "{") || line[tab - 1] == UInt8(ascii: "}")
+            if isBehindKey, rest.first == UInt8(ascii: "{") || rest.elementsEqual("null".utf8) { return tab + 1 }
             at = tab + 1
         }
         return nil

@@ -184,7 +184,9 @@ final class MappingCompiler {
         reading.digits = written.digits
         reading.isLowercased = written.isLowercased
         reading.idSign = written.after?.utf8.first
-        reading.prefix = written.prefix?.value ?? ""
+        // An address is the same person's in every shop.
+        let isOfShop = field == .orderID || field == .customerID && !written.isLowercased
+        reading.prefix = (written.prefix ?? (isOfShop ? own.prefix ?? format?.prefix : nil))?.value ?? ""
         if !written.statuses.isEmpty {
             func names(_ kind: String) -> [TextPattern] { patterns(written.statuses[kind] ?? []) }
             reading.statuses = .init(counts: names("counts"), gone: names("gone"), pending: names("pending"))

@@ -88,7 +88,11 @@ final class RecordAccountant {
             // What the mapper expected it says with its place.
             let field = rejection.expected == nil ? Field.allCases.first { $0.name == rejection.field } : nil
             let finding = mapper.mapper.findings.first
-            if rejection.reason == .missingField, missing == nil, let finding { missing = lacking(finding) }
+            // The order of a refund may lie before the sample: then nothing is wrong with the mapping.
+            let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true
+            if rejection.reason == .missingField, !lacksOrder, missing == nil, let finding {
+                missing = lacking(finding)
+            }
             let place = field.flatMap { finding?.places[$0] }
             return [RecordAccount(outcome: .rejected(rejection, at: place.map { "at \($0)" } ?? ""))]
         case .skipped(let reason): return [skipped(reason, mapper.mapper.findings)]

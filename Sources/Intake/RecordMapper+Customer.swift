@@ -3,6 +3,9 @@ import Codec
 import Model
 
 extension RecordMapper {
+    /// What a rejection expects where a record is whole, and its order is not known.
+    package static let unknownOrder = "the customer of the order"
+
     /// What is remembered as the customer of an order that has none: no customer can be called so.
     func nobody() -> Range<Int> {
         let start = fields.texts.count
@@ -43,7 +46,7 @@ extension RecordMapper {
                 throw Rejection(
                     .missingField, field: Field.customerID.name,
                     expected:
-                        "the customer of the order '\(name)', of which no record was read in the inputs of the shop '\(mapping.shop)'"
+                        "\(RecordMapper.unknownOrder) '\(name)', of which no record was read in the inputs of the shop '\(mapping.shop)'"
                 )
             }
             if sources.contains(where: { if case .nobody = $0 { true } else { false } }) { return nil }

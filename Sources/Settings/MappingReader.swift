@@ -22,6 +22,7 @@ struct MappingReader {
         mapping.namesAreLoose = section.choice("names", Names.self).map { $0 == .loose }
         mapping.zone = section.nonEmpty("zone")
         mapping.shop = section.nonEmpty("shop")
+        mapping.prefix = section.nonEmpty("prefix")
         if let node = section.node("test") { mapping.tests = alternatives(node, section.full("test")) }
         if let node = section.node("backfill") { mapping.backfills = alternatives(node, section.full("backfill")) }
         if var kind = section.section("kind") {

@@ -63,6 +63,8 @@ package struct MappingSettings: Sendable {
     package var namesAreLoose: Bool?
     package var zone: Placed<String>?
     package var shop: Placed<String>?
+    /// Before the numbers of orders and customers, wherever they are found.
+    package var prefix: Placed<String>?
     /// All conditions of one of them.
     package var tests: [[Condition]]?
     package var backfills: [[Condition]]?

@@ -4,7 +4,7 @@ import Model
 
 extension SettingsLoader {
     /// Keys that only the intake has.
-    private static let keys = ["each", "events", "test", "backfill", "zone", "names", "shop"]
+    private static let keys = ["each", "events", "test", "backfill", "zone", "names", "shop", "prefix"]
 
     /// nil for an input that is read directly: one that asks for nothing else.
     static func intake(_ section: inout Section, _ node: YAMLNode) -> IntakeSettings? {

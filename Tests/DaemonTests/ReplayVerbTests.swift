@@ -43,7 +43,9 @@ import Testing
     }
 
     /// As editors, shells and web pages leave it.
-    @Test(arguments: ["UTF-16LE", "UTF-16BE", "CR", "blanks", "comma", "key", "everything of the console"])
+    @Test(arguments: [
+        "UTF-16LE", "UTF-16BE", "CR", "blanks", "comma", "key", "object as key", "everything of the console",
+    ])
     func whatPeopleSaveIsRead(form: String) throws {
         let text = ReplayVerbTests.line.replacing("c1", with: "Zoë 𝄞") + ReplayVerbTests.line
         let plain = try replay("-", input: text)
@@ -55,6 +57,7 @@ import Testing
             case "CR": Array(text.replacing("\n", with: "\r").utf8)
             case "blanks": Array(text.replacing(":\"", with: ":\u{A0}\"").utf8)
             case "comma": Array(text.replacing("}\n", with: "},\n").utf8)
+            case "object as key": Array(text.replacing("{", with: "{\"id\":1}\t{").utf8)
             case "key": Array(text.replacing("{", with: "c1\t{").utf8)
             default: Array(text.replacing("{", with: "CreateTime:1767225600000\tPartition:0\tNO_HEADERS\tnull\t{").utf8)
             }

@@ -23,6 +23,6 @@ events:
 fields:
   event_id: /event_id
   # Who is logged in, else the browser; neither of whoever did not consent.
-  customer_id: [/user_id, /domain_userid, /network_userid, { of: nobody }]
+  customer_id: [/user_id, /contexts_com_snowplowanalytics_snowplow_ecommerce_user_1/*/id, /domain_userid, /network_userid, { of: nobody }]
   # Corrected by the collector's clock.
   occurred_at: [/derived_tstamp, /collector_tstamp]

@@ -35,6 +35,7 @@ fields:
     - /customer
     - /user
     - { at: [/customer/email, /customer_email, /email], case: lower }
+    - /buyer_id
   # What is left to pay after a discount comes before the sum of what was ordered.
   amount: [/grand_total, /final_total, /final_amount, /final_price, /pay_amount, /pay_price, /total, /amount, /total_amount, /total_price, /order_total]
   returned:

@@ -12,6 +12,11 @@ events:
       amount: /grand_total
       # By the REST interface the order is told a moment before its credit memo is made.
       occurred_at: { at: /created_at, earlier: 10s }
+  # An order is closed also when its items went back and its postage did not.
+  - type: order
+    when: { /increment_id: "*", /order_id: null, /state: closed, /total_refunded: "*" }
+    fields:
+      status: [{ at: /total_refunded, gone: [0, "0.0", "0.00*"], counts: ["*"] }]
   # Invoices and shipments have a number too, and name their order.
   - type: order
     when: { /increment_id: "*", /order_id: null }

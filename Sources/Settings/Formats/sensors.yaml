@@ -10,6 +10,7 @@ events:
       /event:
         - $AppInstall
         - $AppEnd
+        - $AppStartPassively
         - $AppCrashed
         - $AppPageLeave
         - $WebStay

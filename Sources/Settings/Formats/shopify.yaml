@@ -28,6 +28,19 @@ events:
     fields:
       status: { value: gone }
       returned: { value: 0 }
+  # Money that went back without any item, as a goodwill, is not taken off current_total_price. Transactions are in the buyer's currency.
+  - type: order
+    when:
+      /financial_status: partially_refunded
+      /total_price: "*"
+      "/refunds/[refund_line_items=null]/transactions/[kind=refund]": "*"
+      # An edit that takes items out stands among the refunds, without money.
+      "/refunds/[transactions=null]": null
+    fields:
+      amount: [/total_price_set/presentment_money/amount, /total_price]
+      currency: /total_price_set/presentment_money/currency_code
+      returned:
+        sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
   # What the order comes to today: edits and refunds are taken off already.
   - type: order
     when:

@@ -5,10 +5,19 @@ events:
   # One charge speaks several times: when it succeeds, when it is captured, when money goes back. An invoice, a checkout and a payment intent are
   # the same sale once more.
   - type: order
+    when:
+      /type: [charge.succeeded, charge.refunded]
+      /data/object/captured: true
+      /api_version: [null, "201*", "2020-*", "2021-*", "2022-*", "2023-*", "2024-*", "*.acacia"]
+    fields:
+      # In these versions what was not captured is in amount_refunded.
+      returned: { at: /data/object/amount_refunded, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
+  - type: order
     when: { /type: [charge.succeeded, charge.refunded], /data/object/captured: true }
     fields:
+      amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
       returned: { at: /data/object/amount_refunded, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
-  # Of a charge that is captured in part the rest is in amount_refunded from now on.
+  # It may be captured in part.
   - type: order
     when: { /type: charge.captured }
     fields:

@@ -1,5 +1,6 @@
 # 淘宝, 天猫: messages of the open platform (taobao_trade_*, taobao_refund_*).
 zone: Asia/Shanghai
+names: loose
 events:
   # All others say again what these said: that a trade was shipped, done, or closed after its money had gone back.
   - type: purchase
@@ -16,4 +17,4 @@ fields:
   customer_id: [/content/buyer_open_uid, /content/buyer_nick, { of: order }]
   amount: /content/payment
   currency: { value: CNY }
-  occurred_at: /pub_time
+  occurred_at: { at: [/pub_time, /time], unit: any }

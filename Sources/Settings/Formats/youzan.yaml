@@ -4,7 +4,7 @@ test: { /test: true }
 events:
   # Later messages of a trade repeat it.
   - type: purchase
-    when: { /type: trade_TradePaid }
+    when: { /type: [trade_TradePaid, trade_TradeBuyerPay] }
   # What the seller agreed to, gave back himself, or youzan did for him; each is told once, by an older message or a newer one. None names its customer.
   - type: refund
     when: { /type: [trade_refund_RefundSuccess, trade_refund_RefundSellerAgree, trade_refund_RefundSellerCreated, trade_refund_SysRefund, youzan_trade_RefundSuccess] }
