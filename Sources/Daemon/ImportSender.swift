@@ -10,11 +10,13 @@ struct ImportSender {
     private let configuration: Configuration
     private let client: ClientOptions
     private let progress: ImportProgress
+    /// As the user named it.
+    private let shop: String?
 
     private var hasIntake: Bool { !configuration.sources.isEmpty }
 
-    init(_ configuration: Configuration, _ progress: ImportProgress) {
-        (self.configuration, self.progress) = (configuration, progress)
+    init(_ configuration: Configuration, shop: String?, _ progress: ImportProgress) {
+        (self.configuration, self.shop, self.progress) = (configuration, shop, progress)
         client = ClientOptions(configuration, instance: "import")
     }
 
@@ -53,7 +55,7 @@ struct ImportSender {
         }
         do throws(TransportFailure) {
             // Before the orders themselves: one that the shop changes meanwhile would be two people's.
-            let isTold = try ImportedOwners(configuration, client).tell(importer)
+            let isTold = try ImportedOwners(configuration, shop: shop, client).tell(importer)
             let count = try write(importer, to: topic, partitions, placement)
             let hint =
                 isTold

@@ -2,6 +2,7 @@
 import Codec
 import Glibc
 import Import
+import Intake
 import Model
 import Options
 import Settings
@@ -26,6 +27,7 @@ enum ImportVerb {
             configuration.help(&surroundings)
         }
         do throws(FileFailure) {
+            if let shop = invocation.value("shop") { surroundings.prefixes = try prefixes(of: shop, configuration) }
             try run(invocation, choices, surroundings, configuration, progress)
         } catch {
             progress.end()
@@ -33,6 +35,20 @@ enum ImportVerb {
             return ExitCode.failed
         }
         return ExitCode.done
+    }
+
+    private static func prefixes(of shop: String, _ configuration: Configuration?) throws(FileFailure) -> ShopPrefixes {
+        guard let sources = configuration?.sources else {
+            throw FileFailure(message: "--shop needs the configuration of your rfmd: --config FILE")
+        }
+        let shops = Set(sources.map(\.shop)).sorted()
+        guard shops.contains(shop) else {
+            let known =
+                shops.isEmpty
+                ? "no input goes through the intake: leave it out" : "say one of \(shops.joined(separator: ", "))"
+            throw FileFailure(message: "--shop: the configuration has no shop '\(shop)'; \(known)")
+        }
+        return ShopPrefixes(sources.filter { $0.shop == shop })
     }
 
     private static func choices(_ invocation: Invocation) throws(Refusal) -> ImportChoices {
@@ -98,6 +114,11 @@ enum ImportVerb {
         for currency in importer.currencies where configuration?.knows(currency) == false {
             tell("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")
         }
+        if invocation.value("shop") == nil, let shops = configuration?.shopsToName, !shops.isEmpty {
+            tell(
+                "If these are the orders of \(shops.joined(separator: " or of ")), add --shop with that name: what its inputs tell of them would not find them otherwise\n"
+            )
+        }
         if isStream {
             let output = Output.standard()
             importer.writeEvents(to: output.buffer) { output.flushIfLong() }
@@ -116,7 +137,7 @@ enum ImportVerb {
                 throw FileFailure(message: "nothing is sent: \(currency) needs a rate in money.rates")
             }
             if let undecided = importer.undecided { throw FileFailure(message: "nothing is sent: \(undecided)") }
-            tell(try ImportSender(configuration, progress).send(importer))
+            tell(try ImportSender(configuration, shop: invocation.value("shop"), progress).send(importer))
         } else if target == nil {
             tell("Nothing is written: add --output FILE, or --send\n")
         }
@@ -129,6 +150,14 @@ extension Configuration {
         let isSaid = { (place: Place) in place != Place(line: 1, column: 1) }
         if isSaid(settings.time.zone.place) { surroundings.zone = version.zone }
         if isSaid(settings.money.currency.place) { surroundings.currency = version.money.currency }
+    }
+
+    /// Those whose history is not taken for theirs by itself.
+    fileprivate var shopsToName: [String] {
+        let shops = Dictionary(grouping: sources, by: \.shop)
+        return shops.filter {
+            ShopPrefixes($1) != ShopPrefixes() || shops.count > 1 && $1.contains(where: \.asksForOwners)
+        }.keys.sorted()
     }
 
     fileprivate func knows(_ currency: String) -> Bool {

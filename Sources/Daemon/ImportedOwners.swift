@@ -9,16 +9,17 @@ import Worker
 struct ImportedOwners {
     private let topic: String
     private let client: ClientOptions
-    /// Whose orders they are; nil if no input asks who placed one, or those of several shops do.
+    /// Whose orders they are; nil if no input asks who placed one, or there are several shops and none was named.
     private let shop: String?
     private static let patience: Int64 = 30_000
     private static let messageBytes = 1 << 20
 
-    init(_ configuration: Configuration, _ client: ClientOptions) {
+    init(_ configuration: Configuration, shop named: String?, _ client: ClientOptions) {
         self.client = client
         topic = configuration.outputs.intake
-        let shops = Set(configuration.sources.map(\.shop))
-        shop = shops.count == 1 && configuration.sources.contains(where: \.asksForOwners) ? shops.first : nil
+        let sources = configuration.sources.filter { named == nil || $0.shop == named }
+        let shops = Set(sources.map(\.shop))
+        shop = shops.count == 1 && sources.contains(where: \.asksForOwners) ? shops.first : nil
     }
 
     /// False if this user may not: then all is as if nobody had told it.

@@ -23,6 +23,8 @@ extension ColumnFinder {
             let isPlain = AmountWords.plain.contains { name.plain.contains($0) }
             if ColumnFinder.documents.contains(where: name.plain.contains) && !name.has(.total) && !isPlain { return 0 }
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
+            // `Sales order no`.
+            if name.has(.number) && name.has(.deal) && !name.has(.total) && !isPlain && !look.isMoney { return 0 }
             var score = name.has(.total) ? 50 : isPlain ? 40 : 30
             if name.has(.paid) { score = name.has(.total) || name.has(.amount) ? 65 : 40 }
             if name.has(.price) && !name.has(.total) { score = quantity == nil ? 30 : 0 }

@@ -26,7 +26,7 @@ extension ColumnFinder {
             let isOfPayment =
                 names[column].has(.paid)
                 || ["financial", "transaction"].contains(where: names[column].plain.contains)
-                    && !names[column].plain.contains("type")
+                    && !["type", "kind"].contains(where: names[column].plain.contains)
             if column == columns.chosenStatus || columns.chosenStatus != nil && !isOfPayment { continue }
             if isOfPlace(column) || isOfCustomer(column) { continue }
             let values = looks[column].values.filter { !StatusWords.saysNothing($0.key) }
@@ -44,6 +44,8 @@ extension ColumnFinder {
                 columns.statuses.append(column)
                 if names[column].has(.item) { columns.itemStatuses.insert(column) }
                 if isOfPayment { columns.payments.insert(column) }
+            } else if columns.chosenStatus == nil, leavesSomeOut(column) {
+                throw unknownStatus(column)
             } else if columns.chosenStatus == nil, values.count <= 20, !names[column].has(.item),
                 tellsCanceled || isNumbered
                     || values.count > 1
@@ -68,7 +70,8 @@ extension ColumnFinder {
                 && Set(answers).count == 2
                 && looks[column].values.count <= 4
         }
-        findOwed(&columns)
+        // Who names orders that wait for their money as sales, as with cash on delivery, knows that it is owed.
+        if !choices.sales.contains(where: { StatusWords.meaning($0) == .open }) { findOwed(&columns) }
         if columns.statuses.isEmpty && columns.isPaid == nil { findPayment(&columns) }
         // That an invoice was sent does not say that it was paid.
         if isOfInvoices(columns), columns.chosenStatus == nil {
@@ -81,6 +84,20 @@ extension ColumnFinder {
                 }
         }
     }
+
+    /// Most of its words are not known, and those that are show that not every row is a sale.
+    private func leavesSomeOut(_ column: Int) -> Bool {
+        let (name, words) = (names[column], looks[column].values.keys)
+        guard words.count <= ColumnFinder.mostStatuses, !name.has(.item) else { return false }
+        // `New` and `Transfer` are kinds of customers and of payments too.
+        if ["typ", "tipo", "soort", "类型"].contains(where: name.plain.contains) {
+            return !name.has(.paid) && words.contains(where: StatusWords.isKind)
+                && words.contains { [.gone, .refund].contains(StatusWords.meaning($0)) }
+        }
+        return name.has(.order) && words.contains { [.open, .gone, .returned].contains(StatusWords.meaning($0)) }
+    }
+
+    private static let mostStatuses = 50
 
     /// Marked where it holds, and empty elsewhere.
     func isTicked(_ column: Int, _ isWord: (String) -> Bool) -> Bool {
@@ -146,7 +163,17 @@ extension ColumnFinder {
             let name = names[column].plain
             return column != amount && looks[column].isAmount && looks[column].nonzero > 0
                 && (isOwed(column)
-                    || isOfInvoices && ["balance", "open balance", "due"].contains(name))
+                    || isOfInvoices && ["balance", "open balance", "due"].contains(name)
+                        && !isOfAccount(column, beside: amount))
+        }
+    }
+
+    /// The balance of an account grows beyond single amounts, and that of an invoice does not.
+    private func isOfAccount(_ balance: Int, beside amount: Int) -> Bool {
+        table.sample.contains { row in
+            guard let amount = value(row[amount]), amount.coefficient > 0 else { return false }
+            let more = value(row[balance])?.adding(Decimal(coefficient: -amount.coefficient, scale: amount.scale))
+            return more?.coefficient ?? 0 > 0
         }
     }
 
@@ -196,8 +223,9 @@ extension ColumnFinder {
 
     /// `values`: some that stand in the column, and one of them at least is not known.
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
-        let unknown = values.filter { StatusWords.meaning($0) == nil }.prefix(8)
-        let all = Set(values + table.looks[column].values.keys.prefix(50))
+        // All at once: whoever copies the advice decides about those that it does not name, too.
+        let all = Set(values + table.looks[column].values.keys.sorted().prefix(mostStatuses))
+        let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.saysNothing($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
         func list(_ words: some Sequence<String>) -> String { "'\(words.joined(separator: ","))'" }
         return Refusal(

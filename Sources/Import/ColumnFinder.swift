@@ -25,11 +25,13 @@ struct ColumnFinder {
 
     func find() throws(Refusal) -> Finding {
         if table.isOfOffers { return .none(.things, "nobody bought what was offered") }
+        if table.sample.isEmpty { return .none(.things, "it names its columns, and has no rows below them") }
         let times = orderTimes()
         let (key, id) = orderNumbers()
         if let reason = summary(key, times) { return .none(.customers, reason) }
-        let customers = try self.customers()
-        let amount = try self.amount()
+        // Nobody is asked to choose among the columns of what has no orders anyway, as a pivot table.
+        let customers = times.isEmpty ? (try? self.customers()) ?? [] : try self.customers()
+        let amount = times.isEmpty || customers.isEmpty ? try? self.amount() : try self.amount()
         guard let amount, !times.isEmpty, !customers.isEmpty else {
             let masked = names.indices.first { looks[$0].isMasked && names[$0].hasAny([.customer, .email, .phone]) }
             let hint = masked.map { ", for '\(names[$0].text)' is masked, as in '\(looks[$0].example)'" } ?? ""
@@ -243,12 +245,27 @@ struct ColumnFinder {
             {
                 return 0
             }
-            return name.has(.number) ? 70 : look.isEmail ? 48 : look.isName || look.isWord ? 25 : 50
+            if name.has(.number) { return 70 }
+            if look.isEmail { return 48 }
+            if look.isMoney { return 0 }
+            return isTrait(column) ? 3 : look.isName || look.isWord ? 25 : 50
         }
         guard let first = best(score) else { return [] }
         let email = best { $0 != first && names[$0].has(.email) ? score($0) : 0 }
         let phone = best { $0 != first && names[$0].has(.phone) ? score($0) : 0 }
         return score(first) < 30 ? [first] : [first] + [email, phone].compactMap { $0 }
+    }
+
+    /// `Customer age`, `Notas del comprador`: whatever the other word means, a column of addresses or names tells many more people apart.
+    private func isTrait(_ column: Int) -> Bool {
+        let words = names[column].plain.split(separator: " ")
+        guard words.contains(where: { $0.count > 2 && ColumnName(String($0)).concepts.isEmpty }) else { return false }
+        return names.indices.contains { other in
+            let namesPeople =
+                looks[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
+            return namesPeople && !names[other].has(.other)
+                && looks[other].values.count * 2 >= looks[column].values.count * 3
+        }
     }
 
     private static let accounts: Set<String> = [

@@ -13,6 +13,8 @@ struct ColumnLook {
     private(set) var clocks = 0
     private(set) var amounts = 0
     private(set) var nonzero = 0
+    /// With cents, or 0.00: a spreadsheet may make 17.00 of a number, and never these.
+    private(set) var cents = 0
     private(set) var emails = 0
     private(set) var currencies = 0
     /// And signs and names: €, Euro.
@@ -53,6 +55,10 @@ struct ColumnLook {
         if let amount = WrittenAmount.look(bytes) {
             amounts += 1
             if amount.hasValue { nonzero += 1 }
+            if let sign = amount.decimalSign, bytes.dropLast(2).last == sign, !text.hasSuffix("00") || !amount.hasValue
+            {
+                cents += 1
+            }
         }
         if let at = bytes.firstIndex(of: 0x40), at > 0, bytes[at...].contains(0x2E) { emails += 1 }
         if bytes.count == 3, Currencies.exponent(text.uppercased()) != nil { currencies += 1 }
@@ -78,6 +84,7 @@ struct ColumnLook {
     var isSerialTime: Bool { nearlyAll(serials + times) }
     var isClock: Bool { nearlyAll(clocks) }
     var isAmount: Bool { nearlyAll(amounts) && !isTime }
+    var isMoney: Bool { isAmount && cents * 2 > filled }
     var isEmail: Bool { emails * 2 > filled }
     var isCurrency: Bool { nearlyAll(currencies) }
     var isName: Bool { phrases * 2 > filled }

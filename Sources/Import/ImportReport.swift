@@ -58,6 +58,8 @@ extension Importer {
         for column in columns.statuses { add("status", column) }
         add("paid", columns.paidAt, "not paid where it is empty")
         add("paid", columns.isPaid, "yes or no")
+        add("paid", columns.paid, "not paid where it is 0")
+        add("owed", columns.owed, "not paid where it is the whole amount")
         add("canceled", columns.isCancelled ?? columns.cancelledAt)
         for column in unread(table, columns).prefix(5) {
             let why =

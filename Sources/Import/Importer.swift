@@ -11,6 +11,7 @@ package struct ImportSurroundings {
     /// Those of the configuration, for what neither the files nor the user say.
     package var zone: ZoneTable?
     package var currency: String?
+    package var prefixes = ShopPrefixes()
     /// Hears how many rows of a table were read.
     package var progress: (String, Int) -> Void
 
@@ -103,6 +104,8 @@ package final class Importer {
             let names = try KnownCustomers(passedOver[place].table)
             passedOver[place].named = self.customers.count { names.number(of: $0) != nil }
         }
+        book.add(surroundings.prefixes)
+        known.add(surroundings.prefixes)
     }
 
     /// Those of the orders that count.
@@ -126,7 +129,7 @@ package final class Importer {
         let names = tables.flatMap { read in read.columns.statuses.map { "'\(read.table.columns[$0].text)'" } }
         return names.isEmpty
             ? ""
-            : ". Whether orders count is taken from \(names.joined(separator: " and ")): --sales names the words for those that do"
+            : ". Whether orders count is taken from \(Set(names).sorted().joined(separator: " and ")): --sales names the words for those that do"
     }
 
     func tellGone(where isMeant: (SettledOrder) -> Bool) { gone = settlement.gone.filter(isMeant) }

@@ -41,6 +41,8 @@ struct KnownCustomers {
         }
     }
 
+    mutating func add(_ prefixes: ShopPrefixes) { numbers = numbers.mapValues(prefixes.customer) }
+
     /// nil if nobody is known by it.
     func number(of name: String) -> String? { numbers.isEmpty ? nil : numbers[name.lowercased()] }
 

@@ -87,6 +87,8 @@ struct Return {
     var product: Int32
     var pieces: Int32
     var row: Int32
+
+    func repeats(_ other: Return) -> Bool { (order, units, time) == (other.order, other.units, other.time) }
 }
 
 struct Restored: Hashable {
@@ -127,7 +129,10 @@ final class OrderBook {
     private var products: [String: Int32] = [:]
 
     func customer(_ id: String) -> Int32 {
-        OrderBook.place(OrderBook.key(id), &customerPlaces) { self.customers.append(id) }
+        if let known = place(ofCustomer: id) { return known }
+        customerPlaces[OrderBook.key(id)] = Int32(customers.count)
+        customers.append(id)
+        return Int32(customers.count - 1)
     }
 
     /// nil if nobody in the book is named so.
@@ -153,13 +158,19 @@ final class OrderBook {
 
     func customer(alsoNamed name: String) -> Int32? { otherNames[name].flatMap { $0 < 0 ? nil : $0 } }
 
-    func product(_ name: String) -> Int32 { OrderBook.place(name, &products) {} }
+    /// Once all tables are read: orders and customers get the names that they have among those of several shops.
+    func add(_ prefixes: ShopPrefixes) {
+        if prefixes == ShopPrefixes() { return }
+        for place in orders.indices { orders[place].id = prefixes.order(orders[place].id) }
+        customers = customers.map(prefixes.customer)
+        customerPlaces = Dictionary(zip(customers.map(OrderBook.key), 0...), uniquingKeysWith: min)
+        otherNames = Dictionary(otherNames.map { (prefixes.customer($0), $1) }, uniquingKeysWith: min)
+    }
 
-    private static func place(_ name: String, _ places: inout [String: Int32], _ isNew: () -> Void) -> Int32 {
-        if let known = places[name] { return known }
-        let place = Int32(places.count)
-        places[name] = place
-        isNew()
+    func product(_ name: String) -> Int32 {
+        if let known = products[name] { return known }
+        let place = Int32(products.count)
+        products[name] = place
         return place
     }
 

@@ -191,9 +191,13 @@ struct Settlement {
 
     private mutating func giveBack(_ tables: [ReadTable]) {
         let sales = Sales(book, orders, settled)
+        // Where the total of an invoice stands on each of its rows, so does that of a credit note.
+        let repeating = Set(
+            book.orders.lazy.filter { $0.amount.rows > 1 && !tables[Int($0.table)].isSummed }.map(\.table))
         let places = book.returns.indices.filter {
             let order = book.orders[Int(book.returns[$0].order)]
-            return order.isReturn && !order.isReplaced
+            let isRepeated = $0 > 0 && repeating.contains(order.table) && book.returns[$0].repeats(book.returns[$0 - 1])
+            return order.isReturn && !order.isReplaced && !isRepeated
         }
         let sorted = places.sorted {
             (book.returns[$0].time ?? 0, $0) < (book.returns[$1].time ?? 0, $1)

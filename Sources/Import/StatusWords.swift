@@ -104,6 +104,9 @@ package enum StatusWords {
         "disputed": .sale, "in dispute": .sale, "boleto vencido": .gone, "deposited": .sale, "attending": .sale,
         "checked in": .sale, "checked out": .sale, "renewal": .sale, "past due": .open, "kladde": .open,
         "te laat": .open, "da saldare": .open, "not attending": .gone, "oninbaar": .gone,
+        "other fee": .gone, "shipping label": .gone, "postage label": .gone, "a enviar": .sale, "to ship": .sale,
+        "recibido": .sale,
+        "abierta": .open, "archivada": .sale, "已收清": .sale, "已结清": .sale, "部分收款": .sale,
     ]
     private static let paid: Set<String> = [
         "paid", "bezahlt", "paye", "payee", "pagado", "pagada", "pagato", "pagata", "pago", "paga", "betaald", "betald",
@@ -194,7 +197,8 @@ package enum StatusWords {
 
     /// The first that has a word of the text says what it means.
     private static let meanings: [(OrderStatus, [Vocabulary.Stem])] = [
-        (.gone, stems("删除")),
+        // Beside sales an account of PayPal has what the shop spends.
+        (.gone, stems("删除, debit card transaction, cash back")),
         // Documents that give back, though their names speak of invoices.
         (
             .refund,
@@ -204,7 +208,7 @@ package enum StatusWords {
                 dobropis, nota de credit, nota di credito, note de credit, facture d avoir, factura rectificativa, hyvityslasku, 红字, 赤伝
                 """)
         ),
-        (.sale, stems("没有申请退款, 无退款, 未申请退款, 未退款, 退款关闭, 退款中, 处理退款, 无售后, 未售后")),
+        (.sale, stems("没有申请退款, 无退款, 未申请退款, 未退款, 退款关闭, 退款中, 处理退款, 无售后, 未售后, pode pedir uma devolucao")),
         (
             .partlyReturned,
             stems(
@@ -232,7 +236,8 @@ package enum StatusWords {
                 not paid, unpaid, unbezahlt, nicht bezahlt, non pay, no pagad, non pagat, impaye, awaiting payment, waiting for payment, \
                 payment pending, pending payment, payment due, requires, 未付款, 待付款, 等待买家付款, 未支付, 待支付, 入金待ち, 未入金, 결제대기, \
                 입금대기, waiting payment, zahlung offen, zahlung ausstehend, en attente de paiement, pendiente de pago, in attesa di pagamento, \
-                no payment, authorized, authorised, autorisiert, on hold, payment review, incomplete, unvollstandig, not completed, uncaptured
+                no payment, authorized, authorised, autorisiert, on hold, payment review, incomplete, unvollstandig, not completed, uncaptured, \
+                authorization, authorisation
                 """)
         ),
         (

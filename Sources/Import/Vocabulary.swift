@@ -73,7 +73,7 @@ enum Vocabulary {
             .order,
             stems(
                 """
-                παραγγελ, طلب, הזמנ, คำสั่งซื้อ, ออเดอร์, don hang, pesanan, order, bestell, auftrag, commande, pedido, ordine, encomenda, \
+                παραγγελ, طلب, הזמנ, คำสั่งซื้อ, ออเดอร์, don hang, pesanan, order, bestell, auftrag, commande, pedido, =orden, ordine, encomenda, \
                 zamowieni, objednavk, ordre, tilaus, siparis, rendeles, comand, comenz, заказ, 订单, 訂單, 注文, 受注, 주문
                 """)
         ),
@@ -124,7 +124,7 @@ enum Vocabulary {
         (
             .login,
             stems(
-                "username, user name, =login, 会员名, 會員名, =handle, benutzername, nutzername, nombre de usuario, nome utente, 用户名, 账号, 帐号, 帳號, 아이디"
+                "username, user name, =login, 会员名, 會員名, =handle, benutzername, nutzername, nome de usuario, nombre de usuario, nome utente, 用户名, 账号, 帐号, 帳號, 아이디"
             )
         ),
         (
@@ -261,7 +261,8 @@ enum Vocabulary {
                 you received, subtotal, sub total, zwischensumme, sous total, =cargo, comision, guthaben, poplat, kosten, =fee, =fees, gebuhr, commission, \
                 provision, 手续费, 佣金, points, punkte, 积分, 積分, =tip, =tips, trinkgeld, balance, outstanding, saldo, =cash, gift, =cost, \
                 =costs, einkauf, margin, =marge, profit, gewinn, weight, gewicht, 重量, insurance, =credit, =credits, adjust, surcharge, subsid, \
-                补贴, probability, percent, =rate, =card, deposit, budget, =ht, compare, =due
+                补贴, probability, percent, =rate, =card, deposit, budget, =ht, compare, =due, \
+                peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, =taxa
                 """)
         ),
         (
@@ -287,7 +288,7 @@ enum Vocabulary {
                 καταστασ, حالة, סטטוס, สถานะ, trang thai, status, situac, =tila, allapot, =state, =stage, =phase, zustand, =statut, =estado, \
                 =stato, =stav, =durum, etat, belegart, belegtyp, auftragsart, =tipo, =soort, =vorgang, 单据类型, 状態, dokumentart, dokumenttyp, vorgangsart, vorgangstyp, transaktionsart, \
                 transaktionstyp, reporting category, 状态, 狀態, 状況, ステータス, 상태, статус, event type, =type, =typ, =outcome, =result, \
-                =captured, =success
+                =captured, =success, transaction kind
                 """)
         ),
         (.zone, stems("time zone, timezone, zeitzone, 时区, 時區, タイムゾーン, fuseau, huso")),
@@ -323,7 +324,7 @@ enum Vocabulary {
                 """
                 city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
                 gruppe, message, comment, tags, since, language, segment, description, beschreibung, marketing, notiz, 留言, 备注, 備考, risk, \
-                source, channel, method, methode, device, website
+                source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan
                 """)
         ),
         (

@@ -159,6 +159,8 @@ package enum OptionTable {
                 Option("amount", "COLUMN", help: "the column with what was paid"),
                 Option("buyer", "COLUMN", help: "the column that says who bought"),
                 Option(
+                    "shop", "NAME", help: "whose orders they are, where the configuration has inputs of several shops"),
+                Option(
                     "named-once", help: "a customer is named on his first row only: an empty cell means the one above"),
                 Option(
                     "customers", "FILE",

@@ -6,11 +6,11 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Imports {
-        private func send(_ orders: String, _ config: String) throws -> Command {
+        private func send(_ orders: String, _ config: String, _ options: String...) throws -> Command {
             let folder = try TemporaryFolder()
             let file = try folder.write(orders, to: "orders.csv")
             return try Command.run(
-                try Repository.binary(), ["import", file, "--zone", "UTC", "--send", "--config", config])
+                try Repository.binary(), ["import", file, "--zone", "UTC", "--send", "--config", config] + options)
         }
 
         /// What a topic of events comes to: each customer's orders, and what they came to.
@@ -140,6 +140,38 @@ extension BrokerTests {
             )
             try wait(for: "what changed", context: daemon.log) { try scene.read(events).count == 5 }
             #expect(try customers(scene, events) == ["ann@e.com": "3 55.00"])
+            try daemon.stop()
+        }
+
+        /// Both count their orders and customers from the same numbers.
+        @Test func eachOfTwoShopsHasItsOwnHistory() throws {
+            let shops = ["de", "fr"]
+            let scene = try Scene("shops", inputs: shops.map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
+            let daemon = try scene.start {
+                $0.inputYAML = zip(scene.inputs, shops).map {
+                    "  - { topic: \($0), format: shopify, shop: \($1), prefix: \($1)- }"
+                }.joined(separator: "\n")
+                $0.more = "money: { currency: EUR }\npartitions: 1"
+            }.awaitReady()
+            let old = ISO8601DateFormatter().string(from: Date() - 60 * 86_400)
+            let orders = "Order ID,Customer ID,Email,Created at,Total\n5,7,,\(old),30.00\n6,,bo@e.com,\(old),10.00\n"
+            #expect(
+                try send(orders, daemon.configuration, "--dry-run").outputText.contains("of de or of fr, add --shop"))
+            #expect(try send(orders, daemon.configuration, "--shop", "it").errorText.contains("say one of de, fr"))
+            for shop in shops + shops {
+                let sent = try send(orders, daemon.configuration, "--shop", shop)
+                #expect(sent.status == 0, "\(sent.errorText)")
+            }
+            let refund = """
+                {"id":900,"order_id":5,"created_at":"\(ISO8601DateFormatter().string(from: Date()))",
+                 "transactions":[{"kind":"refund","status":"success","amount":"5.00","currency":"EUR"}]}
+                """
+            try scene.producer().send([NewRecord(key: nil, value: Array(refund.utf8))], to: scene.inputs[1])
+            try wait(for: "the refund", context: daemon.log) { try scene.read(scene.outputs.events).count == 9 }
+            #expect(
+                try customers(scene, scene.outputs.events) == [
+                    "de-7": "1 30.00", "fr-7": "1 25.00", "bo@e.com": "2 20.00",
+                ])
             try daemon.stop()
         }
 

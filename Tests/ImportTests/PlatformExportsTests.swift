@@ -1,0 +1,132 @@
+// Columns and words of marketplaces, payment services and books, with invented rows: what is no customer, no amount and no sale among them.
+import Import
+import Testing
+
+@Suite struct PlatformExportsTests {
+    typealias Export = OrdinaryExportsTests.Export
+
+    static let exports = [
+        Export(
+            "Shopee: a weight is no amount, and a fee no buyer",
+            """
+            ID do pedido,Status do pedido,Data de criação do pedido,Peso total do pedido,Valor Total,Taxa de envio pagas pelo comprador,Nome de usuário (comprador)
+            A1,Entregue,2025-01-28 00:11,0.010,16.90,0.00,ana
+            A2,Enviado,2025-01-28 10:11,0.200,29.90,0.00,bia
+            A3,Entregue,2025-01-29 10:11,0.050,40.00,5.10,caio
+            """, orders: ["ana 16.90", "bia 29.90", "caio 40.00"]),
+        Export(
+            "Tiendanube: a note is no buyer",
+            """
+            Número de orden;Email;Fecha;Total;Notas del comprador
+            1;a@x.com;16/10/2025;100;Timbre 2
+            2;b@x.com;17/10/2025;200;Timbre 2
+            3;a@x.com;18/10/2025;300;
+            """, orders: ["a@x.com 100.00", "b@x.com 200.00", "a@x.com 300.00"]),
+        Export(
+            "Tiendanube: open, and paid",
+            """
+            Número de orden;Email;Fecha;Estado de la orden;Estado del pago;Estado del envío;Total;Fecha de pago
+            1;a@x.com;16/10/2025;Abierta;Recibido;No está empaquetado;100;16/10/2025
+            2;b@x.com;17/10/2025;Abierta;Recibido;Enviado;200;17/10/2025
+            """, orders: ["a@x.com 100.00", "b@x.com 200.00"]),
+        Export(
+            "what many customers have in common is none of them",
+            """
+            Order,Date,Customer Rating,Customer Name,Total
+            1,2025-01-14,5,Ann Lee,1.00
+            2,2025-01-15,5,Bo Lind,2.00
+            """, orders: ["Ann Lee 1.00", "Bo Lind 2.00"]),
+        Export(
+            "PayPal: invoices, and what the shop spends",
+            """
+            Date,Name,Type,Status,Currency,Gross,From Email Address,To Email Address,Transaction ID,Balance Impact
+            04/13/2022,Ann,Invoice Sent,Paid,USD,100.00,shop@x.com,a@x.com,T1,Memo
+            04/14/2022,Ann,Website Payment,Completed,USD,100.00,a@x.com,shop@x.com,T2,Credit
+            04/15/2022,Store,General PayPal Debit Card Transaction,Completed,USD,-30.00,shop@x.com,,T3,Debit
+            04/16/2022,,Reversal of General Account Hold,Pending,USD,-1.00,,,X1,Debit
+            04/16/2022,,General Authorization,Pending,USD,-1.00,,,X2,Debit
+            04/16/2022,,Account Hold for Open Authorization,Pending,USD,-1.00,,,X3,Debit
+            04/16/2022,,Debit Card Cash Back Bonus,Pending,USD,-1.00,,,X5,Debit
+            04/16/2022,,PayPal Here Payment,Pending,USD,-1.00,,,X7,Debit
+            04/16/2022,,ReAuthorization,Pending,USD,-1.00,,,X8,Debit
+            04/16/2022,,Void of Authorization,Pending,USD,-1.00,,,X9,Debit
+            04/16/2022,,Express Checkout Payment,Pending,USD,-1.00,,,X10,Debit
+            04/16/2022,,PreApproved Payment Bill User Payment,Pending,USD,-1.00,,,X11,Debit
+            04/16/2022,,Bank Deposit to PP Account ,Pending,USD,-1.00,,,X12,Debit
+            04/16/2022,,Non Reference Credit Payment,Pending,USD,-1.00,,,X13,Debit
+            04/16/2022,,Mobile Payment,Pending,USD,-1.00,,,X14,Debit
+            04/16/2022,,General Withdrawal,Pending,USD,-1.00,,,X15,Debit
+            """, orders: ["a@x.com 100.00"]),
+        Export(
+            "eBay: postage and fees do not go to the buyer",
+            """
+            Transaction date,Type,Order number,Buyer username,Payout status,Gross transaction amount
+            "Dec 12, 2022",Shipping label,01-00001-00001,ann,Funds sent,-22.8
+            "Dec 11, 2022",Other fee,01-00001-00001,ann,Funds sent,-4.52
+            "Dec 11, 2022",Order,01-00001-00001,ann,Funds sent,70.39
+            """, orders: ["ann 70.39"]),
+        Export(
+            "Xero: a credit note's total on each of its rows",
+            """
+            ContactName,EmailAddress,InvoiceNumber,Reference,InvoiceDate,DueDate,Total,TaxTotal,InvoiceAmountPaid,InvoiceAmountDue,Description,Quantity,UnitAmount,LineAmount,Currency,Type,Sent,Status
+            Acme,a@x.com,INV-1,,16/08/2026,30/08/2026,115.0000,15.0000,115.0000,0.0000,A,1.0000,60.0000,60.0000,ZAR,Sales invoice,Sent,Paid
+            Acme,a@x.com,INV-1,,16/08/2026,30/08/2026,115.0000,15.0000,115.0000,0.0000,B,1.0000,40.0000,40.0000,ZAR,Sales invoice,Sent,Paid
+            Acme,a@x.com,CN-2,,18/08/2026,,-23.0000,-3.0000,-23.0000,0.0000,A,1.0000,-12.0000,-12.0000,ZAR,Sales credit note,Unsent,Paid
+            Acme,a@x.com,CN-2,,18/08/2026,,-23.0000,-3.0000,-23.0000,0.0000,B,1.0000,-8.0000,-8.0000,ZAR,Sales credit note,Unsent,Paid
+            """, orders: ["a@x.com 115.00 -23.00"]),
+        Export(
+            "Shopify: transactions of two kinds",
+            """
+            Name,Email,Financial Status,Processed At,Transaction amount,Transaction kind,Transaction status
+            #1,a@x.com,paid,2018-01-04 15:51:23 -0800,1000,sale,success
+            #1,,,,500,refund,success
+            """, orders: ["a@x.com 1000.00 -500.00"]),
+        Export(
+            "books in Chinese",
+            """
+            订单号,客户名称,总金额,已收金额,未收金额,订单状态,订单日期
+            A1,甲,100,100,0,已收清,2025-01-05
+            A2,乙,200,0,200,未收款,2025-01-06
+            A3,丙,300,100,200,部分收款,2025-01-07
+            """, orders: ["甲 100.00", "丙 300.00"]),
+        Export(
+            "PayPal: the balance of the account is not owed",
+            """
+            Date,From Email Address,Gross,Transaction ID,Invoice Number,Balance
+            2025-01-14,a@x.com,10.00,T1,,10.00
+            2025-01-15,b@x.com,20.00,T2,,30.00
+            """, orders: ["a@x.com 10.00", "b@x.com 20.00"]),
+    ]
+
+    @Test(arguments: exports) func whoBoughtForHowMuch(export: Export) throws {
+        let events = try Told.events(export.files[0]) { $0.zone = "UTC" }
+        #expect(Told.orders(events) == export.orders)
+    }
+
+    private static func table(_ column: String, _ words: String...) -> String {
+        "Order no,Date,Customer,Total,\(column)\n"
+            + words.enumerated().map { "\($0 + 1),2025-01-14,c\($0),5.00,\($1)\n" }.joined()
+    }
+
+    @Test(arguments: [
+        ("SalesOrderNo,OrderDate,EmailAddress\n100000006,2025-01-14,a@x.com\n", "how much was paid"),
+        ("Order no,Date,Customer,Total\n", "has no rows"),
+        (table("Type", "Payment", "Withdrawal", "Xa", "Xb", "Xc"), "'Type' says 'Xa', 'Xb', 'Xc'"),
+        (table("订单状态", "未付款", "甲", "乙"), "which orders count?"),
+        (table("Status", "paid", "paid", "paid", "Xa", "Xb"), "--sales 'paid,Xa,Xb'"),
+    ]) func whatIsNotKnownIsRefused(table: String, reason: String) {
+        #expect(Told.refusal(table).contains(reason), "\(Told.refusal(table))")
+    }
+
+    @Test func ordersThatArePaidAtTheDoorMayBeNamedAsSales() throws {
+        let table =
+            "Name,Email,Financial Status,Total,Created at,Outstanding Balance\n#1,a@x.com,pending,9.00,2025-01-24,9.00\n"
+        #expect(Told.orders(try Told.events(table) { $0.sales = ["pending"] }) == ["a@x.com 9.00"])
+    }
+
+    @Test func aPivotTableBesideTheOrdersIsLeftOut() throws {
+        let pivot = MemoryFile("pivot.csv", Array("Region,Sum of Sales,Sum of Sales\nEast,10,20\n".utf8))
+        let importer = try Importer.read([pivot, MemoryFile(Self.table("Status", "paid"))], currency: "EUR")
+        #expect(Told.orders(importer.events) == ["c0 5.00"])
+    }
+}
