@@ -23,8 +23,9 @@ struct ImportSender {
     /// What is to be told when all is sent.
     func send(_ importer: Importer) throws(FileFailure) -> String {
         let mappings = configuration.version.mappings
-        // With an intake the last one is that of its events, which are kept for ever.
-        guard let topic = (hasIntake ? mappings.last : mappings.first { $0 == .native(topic: $0.topic) })?.topic else {
+        // The intake's events are kept for ever.
+        let native = mappings.first { $0 == .native(topic: $0.topic) }?.topic
+        guard let topic = hasIntake ? configuration.outputs.events : native else {
             throw FileFailure(
                 message:
                     "nothing is sent: no input of the configuration takes rfmd's own events. Add one: - { topic: shop.history }"

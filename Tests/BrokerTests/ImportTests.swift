@@ -143,6 +143,20 @@ extension BrokerTests {
             try daemon.stop()
         }
 
+        /// Inputs are in the order of their names, and one that is read directly would delete what is as old as history is.
+        @Test func historyGoesToTheIntakesTopicWhateverOthersAreCalled() throws {
+            let scene = try Scene(
+                "mixed", inputs: ["hooks", "till"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
+            let daemon = try scene.start {
+                $0.inputYAML = "  - { topic: \(scene.inputs[0]), intake: true }\n  - { topic: \(scene.inputs[1]) }"
+                $0.more = "money: { currency: EUR }"
+            }.awaitReady()
+            let sent = try send("order no,date,customer,total\n1,2025-03-14,17,30.00\n", daemon.configuration)
+            #expect(try scene.read(scene.outputs.events).count == 1, "\(sent.outputText)\(sent.errorText)")
+            #expect(try scene.read(scene.inputs[1]).isEmpty)
+            try daemon.stop()
+        }
+
         /// Both count their orders and customers from the same numbers.
         @Test func eachOfTwoShopsHasItsOwnHistory() throws {
             let shops = ["de", "fr"]

@@ -1,14 +1,14 @@
 # Rows of a table that Debezium captures (PostgreSQL, MySQL, SQL Server, Oracle): events with rfmd's own names, or, with intake: true, orders as they stand.
 # With the transformation ExtractNewRecordState the record is the row alone.
 # Decimals that are base64 without a schema need their scale: fields: { amount: { at: /total, scale: 2 } }
-each: [/after, /payload/after, record]
+each: [/after, record]
 names: loose
 # The first rows are what the table held before.
-backfill: [{ record/op: r }, { record/payload/op: r }, { /__op: r }]
+backfill: [{ record/op: r }, { /__op: r }]
 kind: { at: /type }
 events:
   - type: skip
-    when: [{ record/op: [d, t, m] }, { record/payload/op: [d, t, m] }, { /__deleted: true }]
+    when: [{ record/op: [d, t, m] }, { /__deleted: true }]
   # What an order holds has tables of its own, and their rows have its number.
   - type: skip
     when: { record/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
@@ -56,12 +56,6 @@ events:
       - { /cancellation_date: ["20*", "15*", "16*", "17*", "18*"] }
     fields:
       status: { value: gone }
-  # An event of rfmd's own says itself how young it is, whenever it was put into the table.
-  - type: order
-    when: { /type: order, /event_id: "*", /updated_at: "*" }
-    fields:
-      customer_id: { of: order }
-      updated_at: { at: /updated_at, unit: any, zone: input }
   - type: order
     fields:
       # Whoever was named first: a guest may register later.
@@ -98,7 +92,6 @@ fields:
   # Where no schema says what a number is, its size does. Debezium writes columns without a zone as what a clock showed.
   occurred_at: { at: [/occurred_at, /placed_at, /ordered_at, /order_date, /created_at], unit: any, zone: input }
   updated_at:
-    # One clock for all changes of a row: a column may be empty until the first, or have whole seconds.
-    - { at: [record/source/ts_ms, record/payload/source/ts_ms, /__source_ts_ms], unit: ms }
     - { at: [/updated_at, /changed_at, /modified_at], unit: any, zone: input }
-    - { at: [record/ts_ms, /__ts_ms], unit: ms }
+    # Many tables leave it empty until the first change.
+    - { at: [record/source/ts_ms, /__source_ts_ms, /__ts_ms], unit: ms }
