@@ -65,13 +65,12 @@ extension ColumnFinder {
             let answers = looks[column].values.keys.compactMap(ColumnLook.answer)
             let isOther = ["prepaid", " by ", " via ", " per "].contains(where: names[column].plain.contains)
             return names[column].has(.paid)
-                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned])
+                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned, .aside])
                 && !isOther && !isOwed(column)
                 && Set(answers).count == 2
                 && looks[column].values.count <= 4
         }
-        // Who names orders that wait for their money as sales, as with cash on delivery, knows that it is owed.
-        if !choices.sales.contains(where: { StatusWords.meaning($0) == .open }) { findOwed(&columns) }
+        findOwed(&columns)
         if columns.statuses.isEmpty && columns.isPaid == nil { findPayment(&columns) }
         // That an invoice was sent does not say that it was paid.
         if isOfInvoices(columns), columns.chosenStatus == nil {
@@ -87,9 +86,10 @@ extension ColumnFinder {
 
     /// Most of its words are not known, and those that are show that not every row is a sale.
     private func leavesSomeOut(_ column: Int) -> Bool {
-        let (name, words) = (names[column], looks[column].values.keys)
+        // What is new may be paid, or a place.
+        let (name, words) = (names[column], looks[column].values.keys.filter { !ColumnName.plain($0).hasPrefix("new") })
         guard words.count <= ColumnFinder.mostStatuses, !name.has(.item) else { return false }
-        // `New` and `Transfer` are kinds of customers and of payments too.
+        // `Transfer` is a way to pay, too.
         if ["typ", "tipo", "soort", "类型"].contains(where: name.plain.contains) {
             return !name.has(.paid) && words.contains(where: StatusWords.isKind)
                 && words.contains { [.gone, .refund].contains(StatusWords.meaning($0)) }
@@ -168,13 +168,13 @@ extension ColumnFinder {
         }
     }
 
-    /// The balance of an account grows beyond single amounts, and that of an invoice does not.
+    /// The balance of an account is mostly more than a single amount, and that of an invoice less.
     private func isOfAccount(_ balance: Int, beside amount: Int) -> Bool {
-        table.sample.contains { row in
-            guard let amount = value(row[amount]), amount.coefficient > 0 else { return false }
-            let more = value(row[balance])?.adding(Decimal(coefficient: -amount.coefficient, scale: amount.scale))
-            return more?.coefficient ?? 0 > 0
+        let differences = table.sample.compactMap { row -> Decimal? in
+            guard let amount = value(row[amount]), amount.coefficient > 0 else { return nil }
+            return value(row[balance])?.adding(Decimal(coefficient: -amount.coefficient, scale: amount.scale))
         }
+        return differences.count { $0.coefficient > 0 } > differences.count { $0.coefficient < 0 }
     }
 
     private func isOfInvoices(_ columns: Columns) -> Bool {
@@ -227,10 +227,12 @@ extension ColumnFinder {
         let all = Set(values + table.looks[column].values.keys.sorted().prefix(mostStatuses))
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.saysNothing($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
+        let others = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
         func list(_ words: some Sequence<String>) -> String { "'\(words.joined(separator: ","))'" }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
                 + "Say which of these are no sales, with commas between them: --no-sales \(list(unknown)). If they are, name them beside the "
-                + "others: --sales \(list(sales + unknown))")
+                + "others: --sales \(list(sales + unknown))"
+                + (others.isEmpty ? "" : ". \(list(others)) count only if they are named there too"))
     }
 }

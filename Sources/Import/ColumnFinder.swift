@@ -15,11 +15,13 @@ struct ColumnFinder {
     }
 
     /// What a table is that has no orders.
-    enum Other {
+    enum Other: Equatable {
         /// One row for each customer.
         case customers
         /// Nobody bought: products, stock, prices, the items of orders.
         case things
+        /// The numbers of orders that went back, in this column, and no more.
+        case returns(key: Int)
         case unclear
     }
 
@@ -31,14 +33,23 @@ struct ColumnFinder {
         if let reason = summary(key, times) { return .none(.customers, reason) }
         // Nobody is asked to choose among the columns of what has no orders anyway, as a pivot table.
         let customers = times.isEmpty ? (try? self.customers()) ?? [] : try self.customers()
-        let amount = times.isEmpty || customers.isEmpty ? try? self.amount() : try self.amount()
+        let hasMoney = names.indices.contains {
+            looks[$0].isAmount && names[$0].hasAny([.amount, .total, .price, .paid])
+        }
+        let isBeside = times.isEmpty || customers.isEmpty || table.sheet != nil && !hasMoney
+        let found = Result(catching: self.amount)
+        let amount = isBeside ? try? found.get() : try found.get()
+        if table.isOfReturns, let key, names[key].has(.order), !tellsParts(beside: key) {
+            return .none(.returns(key: key), "it names orders that went back: import it together with the orders")
+        }
         guard let amount, !times.isEmpty, !customers.isEmpty else {
             let masked = names.indices.first { looks[$0].isMasked && names[$0].hasAny([.customer, .email, .phone]) }
             let hint = masked.map { ", for '\(names[$0].text)' is masked, as in '\(looks[$0].example)'" } ?? ""
+            let lacksAmount = if case .success(let amount) = found { amount == nil } else { !hasMoney }
             let missing = [
                 customers.isEmpty ? "who bought (--buyer COLUMN says it\(hint))" : nil,
                 times.isEmpty ? "when\(unreadTime)" : nil,
-                amount == nil ? "how much was paid (--amount COLUMN says it)" : nil,
+                lacksAmount ? "how much was paid (--amount COLUMN says it)" : nil,
             ].compactMap { $0 }
             let all = names.map(\.text).filter { !$0.isEmpty }.prefix(40).joined(separator: ", ")
             return .none(
@@ -75,6 +86,13 @@ struct ColumnFinder {
         return .orders(columns)
     }
 
+    /// Items, or numbers that may be sums: then not all of an order need have gone back.
+    private func tellsParts(beside key: Int) -> Bool {
+        names.indices.contains {
+            $0 != key && (names[$0].has(.item) || looks[$0].nonzero > 0 && !looks[$0].isTime && !names[$0].has(.number))
+        }
+    }
+
     /// A column that is called so, and holds something else.
     private var unreadTime: String {
         let column = names.indices.first { names[$0].has(.time) && looks[$0].filled > 0 && !looks[$0].isAmount }
@@ -98,6 +116,11 @@ struct ColumnFinder {
         }
         let sums = names.filter { $0.has(.lifetime) || ColumnFinder.counts.contains($0.plain) }.map { "'\($0.text)'" }
         if sums.isEmpty { return nil }
+        // Who has several rows has one for each order, and what he came to on all of them.
+        if key != nil, let customer = try? customers().first, names[customer].has(.number), !looks[customer].isOnceEach
+        {
+            return nil
+        }
         return
             "it has one row for each customer and none for each order: \(sums.joined(separator: " and ")) say what a customer came to, "
             + "and not when. Take the orders export of the same shop"
@@ -141,6 +164,8 @@ struct ColumnFinder {
             if name.plain == "id" { score = 60 }
             if score == 0, name.plain == "name", look.isNumbered { score = 40 }
             if score == 0, name.has(.number), !name.has(.name), !isOfSeveralDays(column) { score = 10 }
+            // It may be a rank, or the buyer's own number; but it is more than the number of a house.
+            if score == 10 && name.plain.hasSuffix("orden") { score = 15 }
             // Words where a number should be: the name of a deal, or who it is made with.
             if look.isName || look.isPhrase || look.isWord && !look.isCode || name.has(.company) && !name.has(.number)
                 || name.has(.name) && name.plain != "name"
@@ -172,6 +197,7 @@ struct ColumnFinder {
             days[row[column]] = day
         }
         return other > same
+            || days.count * 2 < Set(table.sample.filter { !$0[column].isEmpty }.map { $0[time].prefix(10) }).count
     }
 
     /// The column is empty where a row goes on with the order of the one before, and only there.
@@ -196,7 +222,9 @@ struct ColumnFinder {
             if name.has(.later) { return name.has(.created) ? 30 : 5 }
             // A deal is made when it is closed.
             if isDeals && ["close", "closing", "won", "gewonnen"].contains(where: name.plain.contains) { return 65 }
-            if name.has(.created) { return 60 }
+            if name.has(.created) { return name.has(.order) ? 62 : 60 }
+            // A record may be made long after its sale.
+            if ColumnFinder.daysOfSale.contains(name.plain) && look.filled == look.rows { return 61 }
             if name.has(.paid) { return 30 }
             if name.hasAny([.order, .invoice, .deal]) { return 55 }
             return name.has(.time) ? 40 : 20
@@ -206,94 +234,10 @@ struct ColumnFinder {
         return [first] + [paid].compactMap { $0 }
     }
 
-    private func customers() throws(Refusal) -> [Int] {
-        if let wanted = choices.buyer { return [try column(named: wanted, "--buyer")] }
-        let named = names.indices.filter { names[$0].has(.customer) && looks[$0].isWord }.map { looks[$0].filled }.max()
-        func score(_ column: Int) -> Int {
-            let (name, look) = (names[column], looks[column])
-            guard look.filled > 0, !look.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item]) else {
-                return 0
-            }
-            if name.has(.other) && !["bill to", "sold to"].contains(where: name.plain.hasPrefix) { return 0 }
-            if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
-            // An account may be the buyer's, that of the books, or the shop's own.
-            if ColumnFinder.accounts.contains(name.plain) {
-                let isOfBooks = look.values.keys.contains { value in
-                    ColumnFinder.bookAccounts.contains(where: value.lowercased().contains)
-                }
-                let isOne = look.values.count == 1 && look.filled > 1 || isOfBooks
-                if isOne && look.isEmail || (isOne || name.plain.hasSuffix("code")) && isBeside(column) { return 0 }
-            }
-            // Who answers yes or no is nobody.
-            if look.isYesOrNo || look.isMasked || isOwed(column) { return 0 }
-            // Where few have one, their names tell more of them apart.
-            let isRare = look.filled * 2 < named ?? 0
-            if name.has(.email) { return look.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
-            if name.has(.aside) { return 0 }
-            // Shopify writes `Phone` in one form, and `Billing Phone` as it was typed.
-            if name.has(.phone) { return isRare ? 18 : name.plain == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
-            if name.has(.login) { return 60 }
-            if name.has(.name) {
-                return name.has(.customer)
-                    ? 12 : ColumnFinder.people.contains(name.plain) && (look.isWord || look.isPhrase) ? 5 : 0
-            }
-            if name.has(.company) && !name.has(.customer) { return name.has(.number) ? 28 : 14 }
-            guard name.has(.customer) else { return 0 }
-            let isOrderer = ColumnFinder.orderers.contains { name.plain.contains($0) }
-            if name.hasAny([.amount, .quantity, .tax]) || name.has(.paid) && look.isAmount
-                || name.has(.order) && !isOrderer
-            {
-                return 0
-            }
-            if name.has(.number) { return 70 }
-            if look.isEmail { return 48 }
-            if look.isMoney { return 0 }
-            return isTrait(column) ? 3 : look.isName || look.isWord ? 25 : 50
-        }
-        guard let first = best(score) else { return [] }
-        let email = best { $0 != first && names[$0].has(.email) ? score($0) : 0 }
-        let phone = best { $0 != first && names[$0].has(.phone) ? score($0) : 0 }
-        return score(first) < 30 ? [first] : [first] + [email, phone].compactMap { $0 }
-    }
-
-    /// `Customer age`, `Notas del comprador`: whatever the other word means, a column of addresses or names tells many more people apart.
-    private func isTrait(_ column: Int) -> Bool {
-        let words = names[column].plain.split(separator: " ")
-        guard words.contains(where: { $0.count > 2 && ColumnName(String($0)).concepts.isEmpty }) else { return false }
-        return names.indices.contains { other in
-            let namesPeople =
-                looks[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
-            return namesPeople && !names[other].has(.other)
-                && looks[other].values.count * 2 >= looks[column].values.count * 3
-        }
-    }
-
-    private static let accounts: Set<String> = [
-        "account", "account code", "account number", "account no", "account id", "konto", "kontonummer", "cuenta",
-        "compte", "conto",
+    private static let daysOfSale: Set<String> = [
+        "order date", "date ordered", "ordered at", "transaction date", "txn date", "sale date", "purchase date",
+        "bestelldatum", "订单日期",
     ]
-
-    private static let bookAccounts = [
-        "receivable", "undeposited", "checking", "forderungen", "debitoren", "clients divers", "cuentas por cobrar",
-    ]
-
-    /// Another column names whoever bought.
-    private func isBeside(_ account: Int) -> Bool {
-        names.indices.contains { column in
-            column != account && looks[column].filled * 2 > looks[account].filled
-                && !names[column].hasAny([.other, .aside, .item, .status, .time, .currency])
-                && (names[column].has(.email) && looks[column].isEmail
-                    || ColumnFinder.people.contains(names[column].plain)
-                    || names[column].has(.customer) && !ColumnFinder.accounts.contains(names[column].plain))
-        }
-    }
-
-    /// Whose name it is they do not say; beside orders it is mostly the buyer's.
-    private static let people: Set<String> = [
-        "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
-    ]
-    /// Whoever orders, where the name speaks of the order too.
-    private static let orderers = ["besteller", "注文者", "주문자", "下单人"]
 
     func column(named wanted: String, _ option: String) throws(Refusal) -> Int {
         let plain = ColumnName.plain(wanted)

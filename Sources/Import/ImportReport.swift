@@ -126,6 +126,10 @@ extension Importer {
     private var withoutOrders: String {
         var text = ""
         for other in passedOver {
+            if case .returns = other.what {
+                text += "\(other.table.name): no amounts. \(other.named) orders that it names went back whole\n"
+                continue
+            }
             let what = other.what == .customers ? "one row for each customer, and no orders" : "no orders"
             text += "\(other.table.name): \(what). It is left out\n"
             if other.named == 0 { continue }

@@ -27,7 +27,7 @@ struct PassedOver {
     var path: String
     var what: ColumnFinder.Other
     var reason: String
-    /// How many customers of the orders it names by number.
+    /// How many customers of the orders it names by number; of returns, how many orders.
     var named = 0
 }
 
@@ -92,6 +92,11 @@ package final class Importer {
         }
         book.joinCustomers(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
         book.settleTwins(tables.map(\.age), forms)
+        for (place, other) in passedOver.enumerated() {
+            if case .returns(let key) = other.what {
+                passedOver[place].named = try book.giveBack(namedIn: other.table, key: key)
+            }
+        }
         let sums = Settlement.sumsRows(book, tables)
         let led = Settlement.ledBySum(book, tables)
         for place in tables.indices { (tables[place].isSummed, tables[place].isLedBySum) = (sums[place], led[place]) }

@@ -72,6 +72,11 @@ extension OrderReader {
     /// Nothing was paid of it.
     private func isOwed(_ row: Row) -> Bool {
         guard columns.paid ?? columns.owed != nil, case .column(let amount) = columns.amount else { return false }
+        // Who names orders that wait for their money as sales, as with cash on delivery, knows that it is owed.
+        if let chosen = columns.chosenStatus, !openSales.isEmpty, openSales.contains(ColumnName.plain(row.text(chosen)))
+        {
+            return false
+        }
         func hasValue(_ column: Int) -> Bool? { WrittenAmount.look(row[column])?.hasValue }
         guard hasValue(amount) == true, !row.hasMinus(amount) else { return false }
         if let paid = columns.paid, hasValue(paid) == false { return true }

@@ -56,6 +56,8 @@ final class OrderReader {
     /// The first column that has a name.
     private let header: (column: Int, name: [UInt8])?
     let sales: Set<String>
+    /// Those of them that say that an order is not paid yet.
+    let openSales: Set<String>
     /// Statuses that the user says are no sales.
     let others: Set<String>
     let known: KnownCustomers
@@ -78,6 +80,7 @@ final class OrderReader {
         header = table.columns.firstIndex { !$0.text.isEmpty }.map { ($0, Array(table.columns[$0].text.utf8)) }
         isNamedOnce = choices.isNamedOnce
         sales = Set(choices.sales.map(ColumnName.plain))
+        openSales = sales.filter { StatusWords.meaning($0) == .open }
         others = Set(choices.otherStatuses.map(ColumnName.plain))
     }
 
@@ -118,10 +121,10 @@ final class OrderReader {
             // Where the newest rows stand first, it was not taken off yet.
             return book.restore(place, units: abs(amount))
         }
-        // A fee that the shop pays, a refund that failed.
-        if isReturn && status == .gone {
+        // A fee that the shop pays, a refund that failed, money that is held back for a while.
+        if isReturn && (status == .gone || status == .open) {
             if book.orders[place].amount.rows == 0 { book.orders[place].isReturn = true }
-            return leave(row, .gone)
+            return leave(row, status == .open ? .open : .gone)
         }
         if !isReturn && amount != nil && book.orders[place].isReturn { beginSale(place, row) }
         let isLeftOut = !isReturn && isLineLeftOut(status, place)
@@ -266,10 +269,11 @@ final class OrderReader {
     private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
         if let last, key == lastKey, isOf(customer, last), isOf(time, last) { return last }
         lastKey = key
-        let place = book.order(key, table: number, row: row.number)
+        var key = key
+        var place = book.order(key, table: number, row: row.number)
         if let time, !isOf(time, place) {
-            let name = "\(key)/\(CivilTime.text(time).prefix(10))"
-            return book.order(name, table: number, row: row.number)
+            key += "/\(CivilTime.text(time).prefix(10))"
+            place = book.order(key, table: number, row: row.number)
         }
         guard let customer, !isOf(customer, place) else { return place }
         let count = book.orders.count

@@ -189,15 +189,23 @@ struct Settlement {
         book.order(named: number).map { settled[$0] >= 0 } ?? false
     }
 
-    private mutating func giveBack(_ tables: [ReadTable]) {
-        let sales = Sales(book, orders, settled)
-        // Where the total of an invoice stands on each of its rows, so does that of a credit note.
+    /// Where the total of an invoice stands on each of its rows, so may that of a credit note: the places of all its rows but the first.
+    private func repeatedReturns(_ tables: [ReadTable]) -> Set<Int> {
         let repeating = Set(
             book.orders.lazy.filter { $0.amount.rows > 1 && !tables[Int($0.table)].isSummed }.map(\.table))
+        let notes = Dictionary(grouping: book.returns.indices) { book.returns[$0].order }.filter { note, rows in
+            repeating.contains(book.orders[Int(note)].table)
+                && rows.allSatisfy { book.returns[$0].repeats(book.returns[rows[0]]) }
+        }
+        return Set(notes.values.flatMap { $0.dropFirst() })
+    }
+
+    private mutating func giveBack(_ tables: [ReadTable]) {
+        let sales = Sales(book, orders, settled)
+        let repeated = repeatedReturns(tables)
         let places = book.returns.indices.filter {
             let order = book.orders[Int(book.returns[$0].order)]
-            let isRepeated = $0 > 0 && repeating.contains(order.table) && book.returns[$0].repeats(book.returns[$0 - 1])
-            return order.isReturn && !order.isReplaced && !isRepeated
+            return order.isReturn && !order.isReplaced && !repeated.contains($0)
         }
         let sorted = places.sorted {
             (book.returns[$0].time ?? 0, $0) < (book.returns[$1].time ?? 0, $1)

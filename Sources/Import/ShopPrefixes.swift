@@ -12,14 +12,16 @@ package struct ShopPrefixes: Sendable, Equatable {
     /// `sources`: those of the shop.
     package init(_ sources: [SourceMapping]) {
         let sales = sources.flatMap(\.events).filter { $0.kind == .order || $0.kind == .purchase }
-        func readings(_ field: Field) -> [SourceMapping.Reading] {
-            sales.flatMap { $0.fields[field] ?? [] }.compactMap {
-                if case .at(_, let reading) = $0 { reading } else { nil }
+        func prefix(_ field: Field, isAddress: Bool) -> String? {
+            for case .at(let places, let reading) in sales.flatMap({ $0.fields[field] ?? [] }) {
+                let namesAddress = reading.isLowercased || places.allSatisfy { ColumnName($0.text).has(.email) }
+                if field == .orderID || namesAddress == isAddress { return reading.prefix }
             }
+            return nil
         }
-        ofOrders = readings(.orderID).first?.prefix ?? ""
-        ofNumbers = readings(.customerID).first { !$0.isLowercased }?.prefix ?? ""
-        ofAddresses = readings(.customerID).first(where: \.isLowercased)?.prefix ?? ofNumbers
+        ofOrders = prefix(.orderID, isAddress: false) ?? ""
+        ofNumbers = prefix(.customerID, isAddress: false) ?? ""
+        ofAddresses = prefix(.customerID, isAddress: true) ?? ofNumbers
     }
 
     func order(_ id: String) -> String { ofOrders + id }

@@ -94,6 +94,11 @@ package enum StatusWords {
         return waits ? .sale : meaning
     }
 
+    static func speaksOfReturn(_ text: String) -> Bool {
+        let bytes = Array(ColumnName.plain(text).utf8)
+        return returning.contains { $0.stands(in: bytes) }
+    }
+
     private static let returning = stems(
         "refund, return, cancelation request, cancellation request, chargeback, dispute, erstattung, retoure")
     /// What says so only if nothing else stands there.
@@ -106,7 +111,8 @@ package enum StatusWords {
         "te laat": .open, "da saldare": .open, "not attending": .gone, "oninbaar": .gone,
         "other fee": .gone, "shipping label": .gone, "postage label": .gone, "a enviar": .sale, "to ship": .sale,
         "recibido": .sale,
-        "abierta": .open, "archivada": .sale, "已收清": .sale, "已结清": .sale, "部分收款": .sale,
+        "abierta": .open, "general authorization": .open, "re authorization": .open, "archivada": .sale, "已收清": .sale,
+        "已结清": .sale, "部分收款": .sale,
     ]
     private static let paid: Set<String> = [
         "paid", "bezahlt", "paye", "payee", "pagado", "pagada", "pagato", "pagata", "pago", "paga", "betaald", "betald",
@@ -198,7 +204,7 @@ package enum StatusWords {
     /// The first that has a word of the text says what it means.
     private static let meanings: [(OrderStatus, [Vocabulary.Stem])] = [
         // Beside sales an account of PayPal has what the shop spends.
-        (.gone, stems("删除, debit card transaction, cash back")),
+        (.gone, stems("删除, pal debit card, card cash back")),
         // Documents that give back, though their names speak of invoices.
         (
             .refund,
@@ -236,8 +242,7 @@ package enum StatusWords {
                 not paid, unpaid, unbezahlt, nicht bezahlt, non pay, no pagad, non pagat, impaye, awaiting payment, waiting for payment, \
                 payment pending, pending payment, payment due, requires, 未付款, 待付款, 等待买家付款, 未支付, 待支付, 入金待ち, 未入金, 결제대기, \
                 입금대기, waiting payment, zahlung offen, zahlung ausstehend, en attente de paiement, pendiente de pago, in attesa di pagamento, \
-                no payment, authorized, authorised, autorisiert, on hold, payment review, incomplete, unvollstandig, not completed, uncaptured, \
-                authorization, authorisation
+                no payment, authorized, authorised, autorisiert, on hold, payment review, incomplete, unvollstandig, not completed, uncaptured
                 """)
         ),
         (

@@ -73,7 +73,7 @@ enum Vocabulary {
             .order,
             stems(
                 """
-                παραγγελ, طلب, הזמנ, คำสั่งซื้อ, ออเดอร์, don hang, pesanan, order, bestell, auftrag, commande, pedido, =orden, ordine, encomenda, \
+                παραγγελ, طلب, הזמנ, คำสั่งซื้อ, ออเดอร์, don hang, pesanan, order, bestell, auftrag, commande, pedido, ordine, encomenda, \
                 zamowieni, objednavk, ordre, tilaus, siparis, rendeles, comand, comenz, заказ, 订单, 訂單, 注文, 受注, 주문
                 """)
         ),
@@ -118,7 +118,7 @@ enum Vocabulary {
                 debitor, debiteur, kunde, kaufer, acheteur, comprador, acquirente, klient, klant, zakaznik, =kund, kundnummer, asiakas, musteri, \
                 vasarlo, kundnr, =kd, nabywc, kontrahent, =partner, besteller, покупател, клиент, 买家, 買家, 客户, 客戶, 会员, 会員, 會員, 顧客, \
                 購入者, お客様, 고객, 구매자, 주문자, 注文者, member, mitglied, account, =konto, =user, userid, =contact, shopper, subscriber, \
-                =from, payer, bill to, =party, benutzer
+                =from, payer, bill to, =party, benutzer, =cust, =custid, =custno
                 """)
         ),
         (
@@ -262,7 +262,7 @@ enum Vocabulary {
                 provision, 手续费, 佣金, points, punkte, 积分, 積分, =tip, =tips, trinkgeld, balance, outstanding, saldo, =cash, gift, =cost, \
                 =costs, einkauf, margin, =marge, profit, gewinn, weight, gewicht, 重量, insurance, =credit, =credits, adjust, surcharge, subsid, \
                 补贴, probability, percent, =rate, =card, deposit, budget, =ht, compare, =due, \
-                peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, =taxa
+                peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, taxa de, cumul, kumul, running, =ytd
                 """)
         ),
         (
@@ -324,7 +324,8 @@ enum Vocabulary {
                 """
                 city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
                 gruppe, message, comment, tags, since, language, segment, description, beschreibung, marketing, notiz, 留言, 备注, 備考, risk, \
-                source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan
+                source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan, \
+                location, customer memo, gender
                 """)
         ),
         (

@@ -96,6 +96,78 @@ import Testing
             2025-01-14,a@x.com,10.00,T1,,10.00
             2025-01-15,b@x.com,20.00,T2,,30.00
             """, orders: ["a@x.com 10.00", "b@x.com 20.00"]),
+        Export(
+            "eBay: money is held back, and released",
+            """
+            Transaction date,Type,Order number,Buyer username,Gross transaction amount
+            2025-01-16,Hold,1,ann,5.00
+            2025-01-15,Hold,1,ann,-5.00
+            2025-01-14,Order,1,ann,20.00
+            """, orders: ["ann 20.00"]),
+        Export(
+            "equal items of a credit note are no total",
+            """
+            Invoice no,Date,Customer,Total
+            I1,2025-01-14,ann,90.00
+            I1,2025-01-14,ann,90.00
+            C1,2025-01-15,ann,-10.00
+            C1,2025-01-15,ann,-10.00
+            C1,2025-01-15,ann,-30.00
+            """, orders: ["ann 90.00 -50.00"]),
+        Export(
+            "a customer with two addresses",
+            """
+            Order,Date,Billing Customer,Email,Total
+            1,2025-01-14,C100,a@x.com,1.00
+            2,2025-01-15,C100,b@x.com,2.00
+            """, orders: ["C100 1.00", "C100 2.00"]),
+        Export(
+            "Taobao: the number of the shop is none of an order",
+            """
+            买家会员名,总金额,订单创建时间,店铺Id
+            a1,1.00,2025-01-14,7
+            a1,2.00,2025-01-14,7
+            a1,3.00,2025-01-15,7
+            a1,4.00,2025-01-15,7
+            a1,5.00,2025-01-16,7
+            a1,6.00,2025-01-16,7
+            """, orders: ["a1 1.00", "a1 2.00", "a1 3.00", "a1 4.00", "a1 5.00", "a1 6.00"]),
+        Export(
+            "a number that begins anew, for two customers on one day",
+            """
+            Order no,Date,Customer,Total
+            1,2025-01-14,ann,1.00
+            1,2025-07-14,bo,2.00
+            1,2025-07-14,cy,3.00
+            """, orders: ["ann 1.00", "bo 2.00", "cy 3.00"]),
+        Export(
+            "a word beside a name is no customer",
+            """
+            Order ID,Date,Customer Hometown,Customer Name,Total
+            1,2025-01-14,Miami,Ann Lee,1.00
+            2,2025-01-15,Boston,Ann Lee,2.00
+            """, orders: ["Ann Lee 1.00", "Ann Lee 2.00"]),
+        Export(
+            "Stripe: a way to pay that is saved or not",
+            """
+            id,Created,Amount,Status,cust_id,save_payment_method (metadata)
+            ch_1,2025-01-14,1.00,Paid,c1,false
+            ch_2,2025-01-15,2.00,Paid,c2,true
+            """, orders: ["c1 1.00", "c2 2.00"]),
+        Export(
+            "a sum that runs on",
+            """
+            Date,Customer,Amount,Running total
+            2025-01-14,ann,1.00,1.00
+            2025-01-15,ann,2.00,3.00
+            """, orders: ["ann 1.00", "ann 2.00"]),
+        Export(
+            "Recharge: how many orders he has, on each of them",
+            """
+            id,customer_id,created_at,total_price,orders_count
+            1,7,2025-01-14,1.00,2
+            2,7,2025-01-15,2.00,2
+            """, orders: ["7 1.00", "7 2.00"]),
     ]
 
     @Test(arguments: exports) func whoBoughtForHowMuch(export: Export) throws {
@@ -128,5 +200,19 @@ import Testing
         let pivot = MemoryFile("pivot.csv", Array("Region,Sum of Sales,Sum of Sales\nEast,10,20\n".utf8))
         let importer = try Importer.read([pivot, MemoryFile(Self.table("Status", "paid"))], currency: "EUR")
         #expect(Told.orders(importer.events) == ["c0 5.00"])
+    }
+
+    @Test func aSaleIsOfItsDayWheneverItWasEntered() throws {
+        let events = try Told.events(
+            "id,customer_id,created_at,transaction_date,total\n1,7,2025-03-20,2025-01-14,5.00\n")
+        #expect(events.map { $0["occurred_at"]?.prefix(10) } == ["2025-01-14"])
+    }
+
+    @Test(arguments: ["Returned,Order ID\nYes,2\nNo,1\n", "Order ID,Status\n1,Return rejected\n2,Returned\n"])
+    func returnsMayBeNothingButNumbers(returns: String) throws {
+        let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
+        let importer = try Importer.read(files, currency: "EUR")
+        #expect(Told.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
+        #expect(importer.report.contains("1 orders that it names went back whole"))
     }
 }

@@ -1,0 +1,94 @@
+// Which columns say who bought.
+
+extension ColumnFinder {
+    func customers() throws(Refusal) -> [Int] {
+        if let wanted = choices.buyer { return [try column(named: wanted, "--buyer")] }
+        let named = names.indices.filter { names[$0].has(.customer) && looks[$0].isWord }.map { looks[$0].filled }.max()
+        func score(_ column: Int) -> Int {
+            let (name, look) = (names[column], looks[column])
+            guard look.filled > 0, !look.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item]) else {
+                return 0
+            }
+            if name.has(.other) && !["bill to", "sold to"].contains(where: name.plain.hasPrefix) { return 0 }
+            if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
+            // An account may be the buyer's, that of the books, or the shop's own.
+            if ColumnFinder.accounts.contains(name.plain) {
+                let isOfBooks = look.values.keys.contains { value in
+                    ColumnFinder.bookAccounts.contains(where: value.lowercased().contains)
+                }
+                let isOne = look.values.count == 1 && look.filled > 1 || isOfBooks
+                if isOne && look.isEmail || (isOne || name.plain.hasSuffix("code")) && isBeside(column) { return 0 }
+            }
+            // Who answers yes or no is nobody.
+            if look.isYesOrNo || look.isMasked || isOwed(column) || name.plain.hasPrefix("是否") { return 0 }
+            if look.isAmount && ["payable", "receivable", "balance"].contains(where: name.plain.contains) { return 0 }
+            // Where few have one, their names tell more of them apart.
+            let isRare = look.filled * 2 < named ?? 0
+            if name.has(.email) { return look.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
+            if name.has(.aside) { return 0 }
+            // Shopify writes `Phone` in one form, and `Billing Phone` as it was typed.
+            if name.has(.phone) { return isRare ? 18 : name.plain == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
+            if name.has(.login) { return 60 }
+            if name.has(.name) {
+                return name.has(.customer)
+                    ? 12 : ColumnFinder.people.contains(name.plain) && (look.isWord || look.isPhrase) ? 5 : 0
+            }
+            if name.has(.company) && !name.has(.customer) { return name.has(.number) ? 28 : 14 }
+            guard name.has(.customer) else { return 0 }
+            let isOrderer = ColumnFinder.orderers.contains { name.plain.contains($0) }
+            if name.hasAny([.amount, .quantity, .tax]) || name.has(.paid) && look.isAmount
+                || name.has(.order) && !isOrderer
+            {
+                return 0
+            }
+            if name.has(.number) { return 70 }
+            if look.isEmail { return 48 }
+            if look.isMoney && name.plain.contains(" ") { return 0 }
+            return isTrait(column) ? 3 : look.isName || look.isWord ? 25 : 50
+        }
+        guard let first = best(score) else { return [] }
+        let email = best { $0 != first && names[$0].has(.email) ? score($0) : 0 }
+        let phone = best { $0 != first && names[$0].has(.phone) ? score($0) : 0 }
+        return score(first) < 30 ? [first] : [first] + [email, phone].compactMap { $0 }
+    }
+
+    /// `Customer age`, `Notas del comprador`: whatever the other word means, it holds no ids, and a column of addresses or names says who it is.
+    private func isTrait(_ column: Int) -> Bool {
+        if looks[column].isNumbered && looks[column].values.keys.contains(where: { $0.count > 3 }) { return false }
+        let words = names[column].plain.split(separator: " ")
+        guard words.contains(where: { $0.count > 2 && ColumnName(String($0)).concepts.isEmpty }) else { return false }
+        return names.indices.contains { other in
+            let namesPeople =
+                looks[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
+            let tellsMore = !looks[column].isNumbered || looks[other].values.count * 2 >= looks[column].values.count * 3
+            return namesPeople && !names[other].has(.other) && looks[other].filled >= looks[column].filled && tellsMore
+        }
+    }
+
+    private static let accounts: Set<String> = [
+        "account", "account code", "account number", "account no", "account id", "konto", "kontonummer", "cuenta",
+        "compte", "conto",
+    ]
+
+    private static let bookAccounts = [
+        "receivable", "undeposited", "checking", "forderungen", "debitoren", "clients divers", "cuentas por cobrar",
+    ]
+
+    /// Another column names whoever bought.
+    private func isBeside(_ account: Int) -> Bool {
+        names.indices.contains { column in
+            column != account && looks[column].filled * 2 > looks[account].filled
+                && !names[column].hasAny([.other, .aside, .item, .status, .time, .currency])
+                && (names[column].has(.email) && looks[column].isEmail
+                    || ColumnFinder.people.contains(names[column].plain)
+                    || names[column].has(.customer) && !ColumnFinder.accounts.contains(names[column].plain))
+        }
+    }
+
+    /// Whose name it is they do not say; beside orders it is mostly the buyer's.
+    private static let people: Set<String> = [
+        "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
+    ]
+    /// Whoever orders, where the name speaks of the order too.
+    private static let orderers = ["besteller", "注文者", "주문자", "下单人"]
+}
