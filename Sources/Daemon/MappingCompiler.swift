@@ -214,7 +214,7 @@ final class MappingCompiler {
     }
 
     private func conditions(_ written: [Written.Condition]) -> [SourceMapping.Condition] {
-        written.map { .init(places: paths($0.places), patterns: patterns($0.values)) }
+        written.map { .init(places: paths($0.places), patterns: patterns($0.values), unlike: paths($0.unlike)) }
     }
 
     private func paths(_ places: [Placed<String>]) -> [RecordPath] { places.compactMap(path) }

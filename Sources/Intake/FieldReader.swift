@@ -61,6 +61,12 @@ final class FieldReader {
     // MARK: Conditions
 
     func holds(_ condition: SourceMapping.Condition) -> Bool {
+        if !condition.unlike.isEmpty {
+            guard let own = scalar(condition.places).map({ Array($0.bytes.trimmed) }),
+                let other = scalar(condition.unlike)
+            else { return false }
+            return !own.elementsEqual(other.bytes.trimmed)
+        }
         for path in condition.places {
             let values = path.isSingle ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
             let written = values.filter(view.holdsSomething)

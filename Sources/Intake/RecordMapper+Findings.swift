@@ -75,7 +75,7 @@ extension RecordMapper {
     private func unread(of item: Found) -> [String] {
         let conditions = (mapping.tests + mapping.backfills + rules.flatMap(\.when)).joined()
         let sources = rules.flatMap { Field.allCases.flatMap($0.sources) }
-        let known = conditions.flatMap(\.places) + sources.flatMap(\.places)
+        let known = conditions.flatMap(\.allPlaces) + sources.flatMap(\.places)
         let names = known.filter { $0.root == .item }.compactMap(\.firstName)
         return view.names(in: item).filter { name in !names.contains { $0.isLike(Name(name.utf8)) } }
     }

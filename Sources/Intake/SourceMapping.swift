@@ -12,10 +12,15 @@ package struct SourceMapping: Sendable {
         package var places: [RecordPath]
         /// One of these.
         package var patterns: [TextPattern]
+        /// In place of patterns: both have a value, and they differ.
+        package var unlike: [RecordPath]
 
-        package init(places: [RecordPath], patterns: [TextPattern]) {
-            (self.places, self.patterns) = (places, patterns)
+        package init(places: [RecordPath], patterns: [TextPattern], unlike: [RecordPath] = []) {
+            (self.places, self.patterns, self.unlike) = (places, patterns, unlike)
         }
+
+        /// Wherever it looks.
+        var allPlaces: [RecordPath] { places + unlike }
     }
 
     /// How a value is read.

@@ -94,10 +94,15 @@ struct MappingReader {
         return section.namesWithValue.compactMap { name in
             guard let node = section.node(name) else { return nil }
             let key = section.full(name)
+            let own = [Placed(name, place: section.placeOfKey(name), key: key)]
+            if case .mapping = node.content {
+                var inner = Section(node, path: key, problems: problems)
+                defer { inner.finish() }
+                return inner.required("unlike", at: node.place).map { .init(places: own, values: [], unlike: [$0]) }
+            }
             let items: [YAMLNode]
             if case .sequence(let list) = node.content { items = list } else { items = [node] }
-            return .init(
-                places: [Placed(name, place: section.placeOfKey(name), key: key)], values: values(items, key, section))
+            return .init(places: own, values: values(items, key, section))
         }
     }
 

@@ -46,6 +46,8 @@ package struct MappingSettings: Sendable {
     package struct Condition: Sendable {
         package var places: [Placed<String>]
         package var values: [Value]
+        /// In place of values: where something else must stand.
+        package var unlike: [Placed<String>] = []
     }
 
     package struct Event: Sendable {

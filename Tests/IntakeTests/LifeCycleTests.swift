@@ -8,13 +8,13 @@ import Testing
         Shop(
             "Shopify: an item goes back, and then money without one", "format: shopify",
             """
-            {"id":1,"customer":{"id":7},"currency":"EUR","financial_status":"partially_refunded","total_price":"100.00","current_total_price":"70.00","created_at":"2025-09-01T10:00:00Z","refunds":[{"refund_line_items":[{"quantity":1}],"transactions":[{"kind":"refund","status":"success","amount":"30.00"}]},{"refund_line_items":[],"transactions":[{"kind":"refund","status":"success","amount":"5.00"}]}]}
+            {"id":1,"customer":{"id":7},"currency":"EUR","financial_status":"partially_refunded","total_price":"100.00","presentment_currency":"EUR","current_total_price":"70.00","created_at":"2025-09-01T10:00:00Z","refunds":[{"refund_line_items":[{"quantity":1}],"transactions":[{"kind":"refund","status":"success","amount":"30.00","currency":"EUR"}]},{"refund_line_items":[],"transactions":[{"kind":"refund","status":"success","amount":"5.00"}]}]}
             """, "7: 1 orders, 6500"),
         Shop(
             "Shopify: money goes back in the buyer's currency", "format: shopify",
             """
-            {"id":1,"customer":{"id":7},"currency":"EUR","financial_status":"partially_refunded","total_price":"100.00","current_total_price":"100.00","created_at":"2025-09-01T10:00:00Z","refunds":[{"refund_line_items":[],"transactions":[{"kind":"refund","status":"success","amount":"12.00"}]}],"total_price_set":{"presentment_money":{"amount":"120.00","currency_code":"USD"}}}
-            """, "7: 1 orders, 10800"),
+            {"id":1,"customer":{"id":7},"currency":"EUR","financial_status":"partially_refunded","total_price":"100.00","current_total_price":"100.00","created_at":"2025-09-01T10:00:00Z","refunds":[{"refund_line_items":[],"transactions":[{"kind":"refund","status":"success","amount":"120.00","currency":"SEK"}],"order_adjustments":[{"kind":"refund_discrepancy","amount_set":{"shop_money":{"amount":"-10.00"}}}]}],"presentment_currency":"SEK"}
+            """, "7: 1 orders, 9000"),
         Shop(
             "Shopify: what an edit took out is paid back once", "format: shopify",
             """
@@ -50,6 +50,7 @@ import Testing
             "Debezium: a payload without its schema", "format: debezium\nintake: true",
             """
             {"payload":{"after":{"id":1,"customer_id":5,"total":"9.90","currency":"EUR","status":"paid","created_at":"2025-09-01T10:00:00Z","updated_at":null},"source":{"ts_ms":1756720800400},"op":"c"}}
+            {"payload":{"after":{"id":8,"order_id":1,"total":"1.00","created_at":"2025-09-01T10:00:00Z"},"source":{"ts_ms":1756720800500,"table":"order_items"},"op":"c"}}
             """, "5: 1 orders, 990"),
         Shop(
             "Taobao: as its SDKs hand it on", "format: taobao",

@@ -105,6 +105,6 @@ extension SourceMapping {
     var readsKeys: Bool {
         let conditions = (tests + backfills + events.flatMap(\.when)).joined()
         let sources = events.flatMap { $0.fields.values.joined() }
-        return (each + conditions.flatMap(\.places) + sources.flatMap(\.places)).contains { $0.root == .key }
+        return (each + conditions.flatMap(\.allPlaces) + sources.flatMap(\.places)).contains { $0.root == .key }
     }
 }

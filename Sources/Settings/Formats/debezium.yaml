@@ -1,17 +1,19 @@
 # Rows of a table that Debezium captures (PostgreSQL, MySQL, SQL Server, Oracle): events with rfmd's own names, or, with intake: true, orders as they stand.
 # With the transformation ExtractNewRecordState the record is the row alone.
 # Decimals that are base64 without a schema need their scale: fields: { amount: { at: /total, scale: 2 } }
-each: [/after, record]
+each: [/after, /payload/after, record]
 names: loose
 # The first rows are what the table held before.
-backfill: [{ record/op: r }, { /__op: r }]
+backfill: [{ record/op: r }, { record/payload/op: r }, { /__op: r }]
 kind: { at: /type }
 events:
   - type: skip
-    when: [{ record/op: [d, t, m] }, { /__deleted: true }]
+    when: [{ record/op: [d, t, m] }, { record/payload/op: [d, t, m] }, { /__deleted: true }]
   # What an order holds has tables of its own, and their rows have its number.
   - type: skip
-    when: { record/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
+    when:
+      - { record/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
+      - { record/payload/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
   # One that its status takes back, or does not know of yet.
   - type: order
     when: { /type: purchase, /status: [cancelled, canceled, refunded, returned, voided, void, failed, rejected, expired] }
@@ -56,6 +58,14 @@ events:
       - { /cancellation_date: ["20*", "15*", "16*", "17*", "18*"] }
     fields:
       status: { value: gone }
+  # A new row is older than its first change, also where that has whole seconds.
+  - type: order
+    when: [{ record/op: c }, { record/payload/op: c }, { /__op: c }]
+    fields:
+      customer_id: { of: order }
+      updated_at:
+        - { at: [/updated_at, /changed_at, /modified_at], unit: any, zone: input }
+        - { at: [record/source/ts_ms, record/payload/source/ts_ms, /__source_ts_ms], unit: ms, earlier: 1s }
   - type: order
     fields:
       # Whoever was named first: a guest may register later.
@@ -94,4 +104,4 @@ fields:
   updated_at:
     - { at: [/updated_at, /changed_at, /modified_at], unit: any, zone: input }
     # Many tables leave it empty until the first change.
-    - { at: [record/source/ts_ms, /__source_ts_ms, /__ts_ms], unit: ms }
+    - { at: [record/source/ts_ms, record/payload/source/ts_ms, /__source_ts_ms, /__ts_ms, record/ts_ms], unit: ms }

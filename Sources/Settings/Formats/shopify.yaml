@@ -28,17 +28,26 @@ events:
     fields:
       status: { value: gone }
       returned: { value: 0 }
-  # Money that went back without any item, as a goodwill, is not taken off current_total_price. Transactions are in the buyer's currency.
+  # Money that went back without any item, as a goodwill, is not taken off current_total_price. Transactions are in the buyer's currency: where
+  # that is not the shop's, adjustments tell it. An edit that takes items out stands among the refunds too, without money.
+  - type: order
+    when:
+      /financial_status: partially_refunded
+      /current_total_price: "*"
+      "/refunds/*/transactions/*/currency": { unlike: /currency }
+      "/refunds/[transactions=null]": null
+    fields:
+      returned:
+        - sum: "/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
+        - value: 0
   - type: order
     when:
       /financial_status: partially_refunded
       /total_price: "*"
       "/refunds/[refund_line_items=null]/transactions/[kind=refund]": "*"
-      # An edit that takes items out stands among the refunds, without money.
       "/refunds/[transactions=null]": null
     fields:
-      amount: [/total_price_set/presentment_money/amount, /total_price]
-      currency: /total_price_set/presentment_money/currency_code
+      amount: /total_price
       returned:
         sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
   # What the order comes to today: edits and refunds are taken off already.
