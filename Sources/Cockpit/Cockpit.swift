@@ -167,6 +167,8 @@ package final class Cockpit: Sendable {
 
     /// Of an answer as many customers can be seen page by page.
     private static let mostKept = 10_000
+    /// As many can be had in their order as a file.
+    private static let mostRanked = 100_000
 
     private func customers(
         _ question: HTTPQuestion, _ visitor: Visitor, _ format: RowFormat
@@ -182,8 +184,18 @@ package final class Cockpit: Sendable {
         }
         if format != .json {
             let most = question.parameters["limit"].flatMap { Int($0) } ?? .max
-            note(question, visitor, rows: min(most, list.total))
-            if list.total > list.rows.count && most > list.rows.count {
+            let count = min(most, list.total)
+            if count > Cockpit.mostRanked && count < list.total {
+                throw .unknown(
+                    "limit", "\(most)", "at most \(Cockpit.mostRanked); without it everybody comes, in no order")
+            }
+            note(question, visitor, rows: count)
+            if count > list.rows.count && count <= Cockpit.mostRanked {
+                let search = CustomerSearch(
+                    wanted, of: try candidates(moved), format, most: count, isGone: question.isGone)
+                return whole(format, list.head, try search.run(shards).rows, question, "customers")
+            }
+            if count > list.rows.count {
                 let stream = CustomerStream(
                     shards, wanted, of: try candidates(moved), format, head: list.head)
                 return HTTPAnswer(

@@ -47,10 +47,13 @@ final class CustomerQuestions {
         }
     }
 
-    /// An answer without its moment would look new.
-    func tellAge() {
-        guard let status = try? ask(HTTPQuestion("/v1/status")).text,
-            let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
+    /// An answer without its moment would look new, and one of some shards whole.
+    func tellDoubts() {
+        guard own != nil || live?.client.isAnswered == true, let status = try? ask(HTTPQuestion("/v1/status")).text
+        else { return }
+        let away = status.ranges(of: #""state":"away""#).count
+        if away > 0 { printError("\(away) shards cannot be asked at the moment: their customers are missing\n") }
+        guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
         else { return }
         printError(
             "this is as of \(CivilTime.text(TrustedClock.machine().real - seconds * 1_000)): the daemon has told nothing since\n"

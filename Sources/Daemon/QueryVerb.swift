@@ -34,6 +34,9 @@ enum QueryVerb {
             printError("rfmd query: --limit: '\(limit)' is no number from 1 on\n")
             return ExitCode.usage
         }
+        if invocation.value("sum") != nil, let format = formats.first, format != "count" {
+            printError("rfmd query: --\(format) has customers alone: --count tells the sum\n")
+        }
         var parameters: [String: String] = [:]
         parameters["where"] = invocation.operands.first
         for name in ["sort", "sum", "limit", "moved", "on", "from", "to"] { parameters[name] = invocation.value(name) }
@@ -56,6 +59,7 @@ enum QueryVerb {
         }
         let questions: CustomerQuestions
         do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
+        defer { questions.tellDoubts() }
         do throws(CockpitFailure) {
             switch formats.first {
             case "count": return show(try questions.ask(HTTPQuestion("/v1/count.txt", parameters)))
@@ -74,7 +78,6 @@ enum QueryVerb {
             let figures = count.text.split(separator: "\n").joined().split(separator: "\t")
             let sum = figures.count > 1 ? "; \(parameters["sum"] ?? "") comes to \(figures[1])" : ""
             printOut("\n\(figures.first ?? "0") customers\(sum)\n")
-            questions.tellAge()
             return ExitCode.done
         } catch {
             printError("rfmd query: \(error.text)\n")
@@ -85,14 +88,13 @@ enum QueryVerb {
     static func explain(_ invocation: Invocation) -> Int32 {
         let questions: CustomerQuestions
         do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
+        defer { questions.tellDoubts() }
         let isJSON = invocation.flags.contains("json")
         // In a path, gid://shop/Customer/17 would lose a sign.
         var parameters = ["id": invocation.operands[0]]
         if !isJSON { parameters["as"] = "text" }
         do throws(CockpitFailure) {
-            let code = show(try questions.ask(HTTPQuestion("/v1/customer", parameters)), newLine: isJSON)
-            if !isJSON { questions.tellAge() }
-            return code
+            return show(try questions.ask(HTTPQuestion("/v1/customer", parameters)), newLine: isJSON)
         } catch {
             printError("rfmd explain: \(error.text)\n")
             return ExitCode.failed
@@ -106,6 +108,7 @@ enum QueryVerb {
         }
         let questions: CustomerQuestions
         do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
+        defer { questions.tellDoubts() }
         let isJSON = invocation.flags.contains("json")
         do throws(CockpitFailure) {
             let question = HTTPQuestion(

@@ -78,6 +78,11 @@ extension BrokerTests {
             try daemon.stop()
             usleep(6_000_000)
             #expect(try shop.asked().count == 9)
+            try wait(for: "a count that says how old it is", seconds: 60) {
+                let count = try Command.run(
+                    try Repository.binary(), ["query", "--count", "--config", daemon.configuration])
+                return count.outputText == "9\n" && count.errorText.contains("the daemon has told nothing since")
+            }
         }
 
         @Test func aFirstLoadNamesTheWarningsThatNoEventWillEnd() throws {

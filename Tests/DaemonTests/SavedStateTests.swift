@@ -41,6 +41,21 @@ import Testing
             ])
     }
 
+    @Test func aLongListHasItsOrderAndItsLimit() throws {
+        let events = (1...100_002).map {
+            #"{"type":"purchase","event_id":"e","customer_id":"c\#($0)","amount":\#($0),"occurred_at":"2026-01-01T00:00:00Z"}"#
+        }
+        let (file, state) = (
+            try folder.write(events.joined(separator: "\n"), to: "many"), folder.url("many.snapshot").path
+        )
+        try #require(try rfmd("replay", "--config", SavedStateTests.configuration, "--state", state, file).status == 0)
+        let best = try rfmd("query", "--state", state, "--csv", "--sort", "-spend_total", "--limit", "10002")
+        let ids = best.outputText.split(whereSeparator: \.isNewline).dropFirst().map { $0.prefix { $0 != "," } }
+        #expect(ids.count == 10_002 && ids.first == "c100002" && ids.last == "c90001")
+        #expect(try rfmd("query", "--state", state, "--csv", "--limit", "100001").errorText.contains("at most 100000"))
+        #expect(try rfmd("query", "--state", state, "--csv").output.count { $0 == 0x0A } == 100_003)
+    }
+
     /// As a reload would.
     @Test func anotherCurrencyIsRefused() throws {
         let state = try replayed("all.snapshot")
