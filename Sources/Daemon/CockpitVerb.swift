@@ -40,8 +40,9 @@ struct CockpitVerb {
         self.configuration = configuration
         let logger = Logger()
         self.logger = logger
-        signals = StopSignals { _ in
+        signals = StopSignals { asker in
             logger.warning("the cockpit reads a new configuration at its next start: restart it")
+            ReloadAnswer.send("this is a cockpit: restart it", to: asker)
         }
     }
 

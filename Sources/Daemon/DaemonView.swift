@@ -22,7 +22,11 @@ struct DaemonView {
     func text(at address: String, since before: DaemonView? = nil, rows: Int = 12) -> String {
         let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
         let up = figures.process("start_time_seconds").map { ", up \(DaemonView.time(nowSeconds - $0))" } ?? ""
-        var lines = ["rfmd \(figures.version) at \(address)\(up)", state, ""]
+        var lines = ["rfmd \(figures.version) at \(address)\(up)", state]
+        if figures["config_last_reload_successful"] == 0 {
+            lines.append("the last reload was refused: the configuration before it is in force, and the log says why")
+        }
+        lines.append("")
         lines += TextTable.lines(summary(since: before))
         let shards = shardRows(most: rows)
         if !shards.isEmpty { lines += [""] + TextTable.lines(shards) }
@@ -48,9 +52,10 @@ struct DaemonView {
                     + results("records_total", ["accepted", "duplicate", "skipped", "rejected"]),
             ],
         ]
-        let reasons = (figures.all("records_rejected_total") + figures.all("intake_records_rejected_total")).filter {
-            $0.value > 0
-        }
+        let rejected =
+            figures.all("records_rejected_total")
+            + figures.all("intake_records_rejected_total").map { (label: "\($0.label) (intake)", value: $0.value) }
+        let reasons = rejected.filter { $0.value > 0 }
         if !reasons.isEmpty {
             rows.append([
                 "rejected", reasons.map { "\($0.label) \(DaemonView.number($0.value))" }.joined(separator: ", "),
@@ -75,9 +80,12 @@ struct DaemonView {
         ]
         if let isHere = figures["intake_here"] {
             let told =
-                "\(lag("intake_lag_records", "intake_lag_seconds")); \(number("intake_records_total")) records: "
+                "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(number("intake_records_total")) records: "
                 + results("intake_records_total", ["used", "skipped", "rejected"])
-            rows.append(["intake", isHere == 1 ? told : "in another process of the group"])
+            rows.append([
+                "intake",
+                isHere == 1 ? told : problems.isEmpty ? "in another process of the group" : "not at work here",
+            ])
         }
         return rows
     }
@@ -110,7 +118,7 @@ struct DaemonView {
 
     private var snapshots: String {
         guard let oldest = figures.all("snapshot_last_success_timestamp_seconds").map(\.value).min() else {
-            return "none yet since the start"
+            return "none yet of the shards that it has"
         }
         let failures = figures["snapshot_failures_total"] ?? 0
         return

@@ -52,7 +52,9 @@ struct Recount {
         printOut(
             "The next start of rfmd counts anew, and tells nobody of what is past.\n"
                 + (configuration.sources.isEmpty
-                    ? "" : "What 'rfmd import --send' had sent is forgotten too: send it again then.\n"))
+                    ? ""
+                    : "What 'rfmd import --send' had sent is forgotten too: send it again then. Refunds of those orders are dead letters until you replay them after that (rfmd dlq).\n")
+        )
     }
 
     // MARK: What is left to count
@@ -94,7 +96,9 @@ struct Recount {
         for group in groups {
             while try admin.delete(group: group) == .isInUse {
                 if TrustedClock.monotonic() > until {
-                    throw .fatal("an rfmd of the group '\(client.group)' is at work: stop all of them first")
+                    throw .fatal(
+                        "an rfmd of the group '\(client.group)' is at work: stop all of them first. If they are stopped, their sessions are not over yet: try again in a minute"
+                    )
                 }
                 if !isTold { printError("waiting until the members of the group are gone\n") }
                 isTold = true

@@ -14,8 +14,8 @@ struct StopSignals {
     /// told; so is that of `rfmd reload` everywhere.
     init(onHangup: ((pid_t) -> Void)? = nil) {
         self.onHangup = onHangup
-        plainHangup =
-            StopSignals.isIgnored(SIGHUP) ? .nothing : onHangup == nil || StopSignals.hasTerminal ? .stop : .reload
+        let isService = onHangup != nil && !StopSignals.hasTerminal
+        plainHangup = isService ? .reload : StopSignals.isIgnored(SIGHUP) ? .nothing : .stop
         sigemptyset(&set)
         // A blocked signal is heard even where it is ignored.
         for number in [SIGTERM, SIGINT, SIGHUP] { sigaddset(&set, number) }

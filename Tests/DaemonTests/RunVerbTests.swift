@@ -112,6 +112,9 @@ import Testing
         try cockpit.await("the cockpit answers")
         cockpit.child.signal(SIGHUP)
         try cockpit.await("the cockpit reads a new configuration at its next start")
+        #expect(
+            try Command.run(try Repository.binary(), ["reload", String(cockpit.child.pid)]).errorText.contains(
+                "restart it"))
         #expect(cockpit.stop().status == 0)
     }
 
@@ -137,7 +140,7 @@ import Testing
     }
 
     /// `nohup` ignores it before it starts the program.
-    @Test func aHangupThatIsIgnoredAtTheStartStaysIgnored() throws {
+    @Test func aHangupThatIsIgnoredAtTheStartStopsNothing() throws {
         let running = try start(
             ["-c", "trap '' HUP; exec '\(try Repository.binary())' run --config \(try configuration("127.0.0.1:1"))"],
             of: "/bin/sh")
@@ -146,7 +149,6 @@ import Testing
         // It looks for signals ten times a second.
         usleep(500_000)
         #expect(running.child.process.isRunning)
-        #expect(try !running.output().contains("a new configuration"))
         try expectAnAnswer(toReloadOf: String(running.child.pid))
         #expect(running.stop().status == 0)
     }

@@ -104,7 +104,9 @@ import Worker
             },
             readiness: readiness)
         let text = second.text(at: "here", since: first, rows: 1)
-        #expect(text.contains("\nready\n"))
+        #expect(text.contains("\nready\n\n"))
+        let outdated = DaemonView(askedAt: 0, metrics: "rfmd_config_last_reload_successful 0", readiness: readiness)
+        #expect(outdated.text(at: "here").contains("the last reload was refused"))
         #expect(text.contains("3,001 (1,500 a second): 3,000 accepted, 0 duplicate, 0 skipped, 1 rejected"), "\(text)")
         #expect(text.contains("lag         10 records, the oldest 1 min 30 s old"), "\(text)")
         #expect(text.contains("rejected    not_json 1\n"), "\(text)")
