@@ -6,6 +6,9 @@ extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {
         if let wanted = choices.amount {
             let column = try column(named: wanted, "--amount")
+            // It answers which of two prices counts.
+            let isPrice = quantity != nil && totalsOfItems.isEmpty && !names[column].has(.total)
+            if isPrice && rivalPrices.count > 1 && rivalPrices.contains(column) { return sumOfParts(price: column) }
             guard names[column].has(.unit), let quantity, quantity != column else { return .column(column) }
             return .product(price: column, quantity: quantity)
         }
@@ -34,21 +37,28 @@ extension ColumnFinder {
             return name.hasAny([.net, .remaining]) ? max(1, score - 30) : score
         }
         if let first = best(score) {
-            for other in names.indices where other != first && score(other) > 0 && score(first) == score(other) {
-                let rows = table.sample.filter { !$0[first].isEmpty && !$0[other].isEmpty }
-                // The same may be written in two ways: €5.00 and 5.
-                guard let row = rows.first(where: { $0[first] != $0[other] && !isSame($0[first], $0[other]) }) else {
-                    continue
-                }
-                throw Refusal(
-                    "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and they "
-                        + "differ, as in '\(row[first])' and '\(row[other])': say which counts with --amount '\(names[first].text)' "
-                        + "or --amount '\(names[other].text)'")
-            }
+            try refuseIfTheyDiffer(names.indices.filter { score($0) == score(first) })
             if let total = total(of: first, among: { score($0) > 0 }) { return .column(total) }
             return withoutDiscounts(first) ?? .column(beforeFees(first) ?? first)
         }
-        return sumOfParts()
+        if totalsOfItems.isEmpty { try refuseIfTheyDiffer(rivalPrices) }
+        return sumOfParts(price: rivalPrices.first)
+    }
+
+    /// `rivals`: by their names each is as likely to be the amount as the first.
+    private func refuseIfTheyDiffer(_ rivals: [Int]) throws(Refusal) {
+        guard let first = rivals.first else { return }
+        for other in rivals.dropFirst() {
+            let rows = table.sample.filter { !$0[first].isEmpty && !$0[other].isEmpty }
+            // The same may be written in two ways: €5.00 and 5.
+            guard let row = rows.first(where: { $0[first] != $0[other] && !isSame($0[first], $0[other]) }) else {
+                continue
+            }
+            throw Refusal(
+                "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and they "
+                    + "differ, as in '\(row[first])' and '\(row[other])': say which counts with --amount '\(names[first].text)' "
+                    + "or --amount '\(names[other].text)'")
+        }
     }
 
     /// Where all or nothing was paid of an order, as with cash on delivery, another column says what it comes to.
@@ -152,24 +162,34 @@ extension ColumnFinder {
         }
     }
 
-    /// Where no column has the sum: prices times quantities, or what a marketplace lists for each item.
-    private func sumOfParts() -> Columns.Amount? {
-        let ofItems = names.indices.filter { column in
+    private var totalsOfItems: [Int] {
+        names.indices.filter { column in
             looks[column].isAmount && looks[column].nonzero > 0 && names[column].has(.item) && names[column].has(.total)
                 && !names[column].hasAny([.tax, .discount, .shipping, .quantity, .returned, .lifetime])
         }
-        let ofItem = ofItems.first { !names[$0].has(.part) } ?? ofItems.first
-        // Beside a subtotal it has the taxes in it.
-        if let ofItem, !names[ofItem].has(.part), ofItems.contains(where: { names[$0].has(.part) }) {
-            return .column(ofItem)
-        }
-        let price = best { column in
+    }
+
+    /// The columns that are most likely to hold what a piece was sold for.
+    private var rivalPrices: [Int] {
+        func score(_ column: Int) -> Int {
             guard looks[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
                 return 0
             }
             if names[column].hasAny([.discount, .tax, .shipping, .part, .returned]) { return 0 }
-            if names[column].has(.net) { return 1 }
+            if names[column].hasAny([.net, .original, .total]) { return 1 }
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
+        }
+        guard let first = best(score) else { return [] }
+        return names.indices.filter { $0 == first || score($0) == score(first) && looks[$0].nonzero > 0 }
+    }
+
+    /// Where no column has the sum: prices times quantities, or what a marketplace lists for each item.
+    private func sumOfParts(price: Int?) -> Columns.Amount? {
+        let ofItems = totalsOfItems
+        let ofItem = ofItems.first { !names[$0].has(.part) } ?? ofItems.first
+        // Beside a subtotal it has the taxes in it.
+        if let ofItem, !names[ofItem].has(.part), ofItems.contains(where: { names[$0].has(.part) }) {
+            return .column(ofItem)
         }
         guard let price = ofItem ?? price else { return nil }
         func amounts(_ concept: ColumnName.Concepts) -> [Int] {
@@ -181,7 +201,9 @@ extension ColumnFinder {
         let wrapping = names.indices.filter { looks[$0].isAmount && names[$0].plain.hasPrefix("gift wrap") }
         let costs = Set(amounts(.shipping) + amounts(.tax) + wrapping).subtracting(discounts)
         let further = costs.filter { !havePricesTheirTaxes || !names[$0].has(.tax) }.sorted()
-        if let quantity, ofItem == nil, !isPriceOfAll(price, quantity, hasParts: !further.isEmpty) {
+        // An invoice has the price of one piece, whatever stands beside it.
+        let isOfInvoices = names.contains { $0.has(.invoice) } && !names.contains { $0.has(.order) }
+        if let quantity, ofItem == nil, !isPriceOfAll(price, quantity, hasParts: !further.isEmpty && !isOfInvoices) {
             return .product(price: price, quantity: quantity)
         }
         if further.isEmpty && discounts.isEmpty && ofItem != nil { return .column(price) }
@@ -246,13 +268,17 @@ extension ColumnFinder {
         }
         columns.isReturned = flags.first { names[$0].plain.contains("full") } ?? flags.first
         columns.returnedList = returned.first { looks[$0].example.contains("amount:") }
+        let amounts = columns.amounts
         columns.currency = best { column in
             if names[column].has(.currency) {
-                return names[column].has(.converted) || looks[column].currencyWords == 0 ? 0 : 2
+                if names[column].has(.converted) || looks[column].currencyWords == 0 { return 0 }
+                // That of the books, or of the bank account, is of the amounts that say so.
+                let own = ["home", "payout"].first(where: names[column].plain.contains)
+                return own.map { word in amounts.contains { names[$0].plain.contains(word) } ? 4 : 2 } ?? 3
             }
             guard looks[column].isCurrency else { return 0 }
             // A cup and a top are currencies too.
-            let isOther = names[column].hasAny([.item, .name, .customer, .aside, .status, .company])
+            let isOther = names[column].hasAny([.item, .name, .customer, .aside, .status, .company, .other])
             return isOther || looks[column].currencies < looks[column].filled ? 0 : 1
         }
     }

@@ -28,7 +28,7 @@ extension ColumnFinder {
                 || ["financial", "transaction"].contains(where: names[column].plain.contains)
                     && !["type", "kind"].contains(where: names[column].plain.contains)
             if column == columns.chosenStatus || columns.chosenStatus != nil && !isOfPayment { continue }
-            if isOfPlace(column) || isOfCustomer(column) { continue }
+            if isOfPlace(column) || isOfCustomer(column) || isWayToPay(column) { continue }
             let values = looks[column].values.filter { !StatusWords.saysNothing($0.key) }
             let isNumbered = looks[column].isAmount
             if isNumbered {
@@ -70,6 +70,7 @@ extension ColumnFinder {
                 && Set(answers).count == 2
                 && looks[column].values.count <= 4
         }
+        columns.impact = names.firstIndex { $0.plain == "balance impact" }
         findOwed(&columns)
         if columns.statuses.isEmpty && columns.isPaid == nil { findPayment(&columns) }
         // That an invoice was sent does not say that it was paid.
@@ -90,7 +91,7 @@ extension ColumnFinder {
         let (name, words) = (names[column], looks[column].values.keys.filter { !ColumnName.plain($0).hasPrefix("new") })
         guard words.count <= ColumnFinder.mostStatuses, !name.has(.item) else { return false }
         // `Transfer` is a way to pay, too.
-        if ["typ", "tipo", "soort", "类型"].contains(where: name.plain.contains) {
+        if namesKinds(column) {
             return !name.has(.paid) && words.contains(where: StatusWords.isKind)
                 && words.contains { [.gone, .refund].contains(StatusWords.meaning($0)) }
         }
@@ -110,6 +111,20 @@ extension ColumnFinder {
     private func isOfItems(_ column: Int) -> Bool {
         ["status", "状态", "状態"].contains(where: names[column].plain.contains)
             && looks[column].values.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
+    }
+
+    /// `Transfer` is one, and no money that the shop moves to its bank.
+    private func isWayToPay(_ column: Int) -> Bool {
+        let (words, others) = (looks[column].values.keys, choices.otherStatuses.map(ColumnName.plain))
+        return names[column].has(.paid) && namesKinds(column)
+            && !words.contains { others.contains(ColumnName.plain($0)) }
+            && !words.contains {
+                StatusWords.isCanceled($0) || [.refund, .returned, .open].contains(StatusWords.meaning($0))
+            }
+    }
+
+    private func namesKinds(_ column: Int) -> Bool {
+        ["typ", "tipo", "soort", "类型"].contains(where: names[column].plain.contains)
     }
 
     /// TX and OK are states too.

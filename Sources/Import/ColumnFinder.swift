@@ -26,7 +26,9 @@ struct ColumnFinder {
     }
 
     func find() throws(Refusal) -> Finding {
-        if table.isOfOffers { return .none(.things, "nobody bought what was offered") }
+        if table.isOfOffers {
+            return .none(.things, "by its name it has offers or abandoned baskets, which nobody bought")
+        }
         if table.sample.isEmpty { return .none(.things, "it names its columns, and has no rows below them") }
         let times = orderTimes()
         let (key, id) = orderNumbers()
@@ -150,10 +152,12 @@ struct ColumnFinder {
             let others: ColumnName.Concepts = [
                 .item, .customer, .status, .currency, .other, .aside, .quantity, .total, .original, .part, .phone,
                 .email, .lifetime, .zone,
-                .shipping, .tax, .discount, .later,
+                .shipping, .tax, .discount, .later, .future,
             ]
             if ColumnFinder.counts.contains(name.plain) && look.isAmount { return 0 }
             if name.hasAny(others) || name.has(.returned) || name.has(.time) && !name.has(.number) { return 0 }
+            // `Invoice approved by`.
+            if name.plain.hasSuffix(" by") { return 0 }
             let isDocument = ColumnFinder.documents.contains(where: name.plain.contains)
             if name.has(.amount) && !name.has(.number) && !isDocument { return 0 }
             // A fee has a minus, and no number has.
@@ -224,7 +228,8 @@ struct ColumnFinder {
             if isDeals && ["close", "closing", "won", "gewonnen"].contains(where: name.plain.contains) { return 65 }
             if name.has(.created) { return name.has(.order) ? 62 : 60 }
             // A record may be made long after its sale.
-            if ColumnFinder.daysOfSale.contains(name.plain) && look.filled == look.rows { return 61 }
+            let isOfInvoice = name.plain == "invoice date" && !names.contains { $0.has(.order) }
+            if (isOfInvoice || ColumnFinder.daysOfSale.contains(name.plain)) && look.filled == look.rows { return 61 }
             if name.has(.paid) { return 30 }
             if name.hasAny([.order, .invoice, .deal]) { return 55 }
             return name.has(.time) ? 40 : 20

@@ -79,6 +79,8 @@ struct Columns {
     /// How much was paid so far, or how much is still owed.
     var paid: Int?
     var owed: Int?
+    /// PayPal says `Memo` here where no money moved.
+    var impact: Int?
     var cancelledAt: Int?
     /// Yes or no.
     var isCancelled: Int?

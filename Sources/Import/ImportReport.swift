@@ -60,7 +60,9 @@ extension Importer {
         add("paid", columns.isPaid, "yes or no")
         add("paid", columns.paid, "not paid where it is 0")
         add("owed", columns.owed, "not paid where it is the whole amount")
+        add("paid", columns.impact, "not paid where it is Memo")
         add("canceled", columns.isCancelled ?? columns.cancelledAt)
+        for (column, why) in rivals(table, columns) { add("not read", column, why) }
         for column in unread(table, columns).prefix(5) {
             let why =
                 isOtherSum(column, table, columns)
@@ -105,6 +107,26 @@ extension Importer {
             if isOtherSum(column, table, columns) { return true }
             guard name.concepts.isEmpty else { return false }
             return look.isAmount || (2...6).contains(look.values.count) && look.filled > look.values.count
+        }
+    }
+
+    /// What could say as well who bought, or when, and says something else.
+    private func rivals(_ table: Table, _ columns: Columns) -> [(column: Int, why: String)] {
+        let others: ColumnName.Concepts = [
+            .later, .future, .paid, .other, .aside, .status, .item, .phone, .email, .tax,
+        ]
+        return table.columns.indices.compactMap { column in
+            let (name, look) = (table.columns[column], table.looks[column])
+            guard !columns.told.contains(column), look.filled * 2 > look.rows, !name.hasAny(others) else { return nil }
+            if look.isTime {
+                let differs = table.sample.contains {
+                    !$0[column].isEmpty && $0[column].prefix(10) != $0[columns.times[0]].prefix(10)
+                }
+                return differs ? (column, "another day than that of the order") : nil
+            }
+            let tellsMore = look.values.count > table.looks[columns.customers[0]].values.count
+            return name.has(.customer) && name.hasAny([.number, .name]) && tellsMore
+                ? (column, "it tells more customers apart: --buyer takes it") : nil
         }
     }
 

@@ -40,6 +40,7 @@ extension OrderReader {
     }
 
     func status(_ row: Row) throws(Refusal) -> OrderStatus? {
+        if let column = columns.impact, row.text(column).lowercased() == "memo" { return .open }
         var worst: OrderStatus?
         var (isPaid, isPartlyReturned) = (false, false)
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {

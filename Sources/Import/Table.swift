@@ -71,12 +71,17 @@ final class Table {
     var isOfReturns: Bool { isCalled(Table.returns) }
 
     /// Nobody bought yet.
-    var isOfOffers: Bool { isCalled(Table.offers) }
+    var isOfOffers: Bool {
+        isCalled(Table.offers) || ["abandoned", "checkouts export"].contains(where: ownName.contains)
+    }
+
+    /// Of a file in a zip its own name.
+    private var ownName: String { ColumnName.plain(sheet ?? String(file.split { "/:".contains($0) }.last ?? "")) }
 
     private func isCalled(_ names: Set<String>) -> Bool {
-        // Of a file in a zip its own name.
-        let name = sheet ?? String(file.split { "/:".contains($0) }.last ?? "")
-        let words = ColumnName.plain(name).split(separator: " ").map(String.init).filter { !Table.endings.contains($0) }
+        let words = ownName.replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {
+            !Table.endings.contains($0)
+        }
         return words.contains(where: names.contains)
             && words.allSatisfy {
                 names.contains($0) || $0.allSatisfy(\.isNumber) || TimeWords.month(named: $0) != nil
@@ -86,7 +91,7 @@ final class Table {
     private static let endings: Set<String> = ["csv", "tsv", "txt", "xlsx"]
     private static let returns: Set<String> = [
         "returns", "refunds", "retouren", "rucksendungen", "erstattungen", "gutschriften", "retours", "remboursements",
-        "avoirs",
+        "avoirs", "creditnote", "creditnotes", "creditmemos",
         "devoluciones", "reembolsos", "resi", "rimborsi", "devolucoes", "zwroty", "退货", "退款", "返品",
     ]
     private static let offers: Set<String> = [

@@ -82,7 +82,7 @@ enum Vocabulary {
             stems(
                 """
                 τιμολογ, αποδειξ, فاتورة, חשבונית, ใบเสร็จ, hoa don, invoice, sales document, document no, document number, rechnung, factur, \
-                fattura, faktur, fatura, receipt, beleg, =bon, quittung, ticket, recibo, scontrino, 发票, 請求, 小票, счет, 영수증
+                fattura, faktur, fatura, receipt, beleg, =bon, quittung, ticket, recibo, nota fiscal, scontrino, 发票, 請求, 小票, счет, 영수증
                 """)
         ),
         (
@@ -98,7 +98,7 @@ enum Vocabulary {
             stems(
                 """
                 αριθμος, رقم, מספר, เลขที่, หมายเลข, =ma, nomor, =so, =id, =ids, =no, =nr, numar, =num, =number, =code, =ref, =reference, =key, =#, \
-                =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 订单号, 番号, 번호, номер, =cislo
+                =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 订单号, 番号, 번호, номер, =cislo, cod cli
                 """)
         ),
         (
@@ -118,7 +118,7 @@ enum Vocabulary {
                 debitor, debiteur, kunde, kaufer, acheteur, comprador, acquirente, klient, klant, zakaznik, =kund, kundnummer, asiakas, musteri, \
                 vasarlo, kundnr, =kd, nabywc, kontrahent, =partner, besteller, покупател, клиент, 买家, 買家, 客户, 客戶, 会员, 会員, 會員, 顧客, \
                 購入者, お客様, 고객, 구매자, 주문자, 注文者, member, mitglied, account, =konto, =user, userid, =contact, shopper, subscriber, \
-                =from, payer, bill to, =party, benutzer, =cust, =custid, =custno
+                =from, payer, bill to, =party, benutzer, =cust, =custid, =custno, cod cli
                 """)
         ),
         (
@@ -244,7 +244,8 @@ enum Vocabulary {
         (
             .tax,
             stems(
-                "=tax, taxes, =vat, mwst, =mw st, =ust, steuer, =tva, =iva, =moms, =gst, 税, 稅, 세금, ндс, duties, =duty")
+                "=tax, taxes, =vat, vatamount, mwst, =mw st, =ust, steuer, =tva, =iva, =moms, =gst, 税, 稅, 세금, ндс, duties, =duty"
+            )
         ),
         (
             .discount,
@@ -314,7 +315,7 @@ enum Vocabulary {
             stems(
                 """
                 courier, kurier, spediteur, transporteur, transportista, corriere, 快递, 物流, 택배, seller, vendor, staff, employee, =owner, \
-                cashier, merchant, recipient, receiver, ship to, shipping, empfanger, lieferant, verkaufer, salesperson, sales rep, =to, vendeur, \
+                cashier, merchant, recipient, receiver, ship to, shipping, empfanger, lieferant, verkaufer, salesperson, sales person, sales rep, =to, vendeur, \
                 vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, carrier, supplier, bearbeiter, 配送先, お届け先
                 """)
         ),
@@ -325,7 +326,7 @@ enum Vocabulary {
                 city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
                 gruppe, message, comment, tags, since, language, segment, description, beschreibung, marketing, notiz, 留言, 备注, 備考, risk, \
                 source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan, \
-                location, customer memo, gender
+                location, customer memo, accounting, gender
                 """)
         ),
         (

@@ -168,6 +168,52 @@ import Testing
             1,7,2025-01-14,1.00,2
             2,7,2025-01-15,2.00,2
             """, orders: ["7 1.00", "7 2.00"]),
+        Export(
+            "Zoho: the price of one piece beside its tax",
+            """
+            Invoice Date,Invoice Number,Customer Name,Item Name,Quantity,Item Price,Discount Amount,Item Tax Amount
+            11/20/2022,INV-1,Alfa Inc,A,1,100,0,13
+            11/21/2022,INV-2,Beta Inc,B,3,20,0,7.80
+            """, orders: ["Alfa Inc 100.00", "Beta Inc 60.00"]),
+        Export(
+            "a way to pay is no status",
+            """
+            ID_PEDIDO,CLIENTE,CANTIDAD,PRECIO,FECHA_HORA,ESTATUS_PEDIDO,TIPO_PAGO
+            1,Ana Uno,1,100,2024-01-20,Entregado,Efectivo
+            2,Luis Dos,1,50,2024-01-21,Devuelto,Crédito
+            3,Eva Tres,1,20,2024-01-22,Facturado,Transferencia
+            4,Eva Tres,1,20,2024-01-22,No Facturado,Efectivo
+            """, orders: ["Ana Uno 100.00", "Luis Dos 50.00 -50.00", "Eva Tres 20.00"]),
+        Export(
+            "PayPal: no money moved",
+            """
+            Date,Type,Status,Currency,Gross,From Email Address,To Email Address,Transaction ID,Balance Impact
+            2019-03-20,Order,Completed,USD,16.00,vendor@example.com,me@example.com,O-1,Memo
+            2019-03-21,Invoice Received,Marked as paid,USD,200.00,x@example.com,me@example.com,I2,Memo
+            2019-03-22,Website Payment,Completed,USD,30.00,b@example.com,me@example.com,T3,Credit
+            """, orders: ["b@example.com 30.00"]),
+        Export(
+            "Zuora: the currency of the books",
+            """
+            id,account_id,amount,amount_home_currency,created_date,home_currency,transaction_currency
+            p1,a1,70000,,2024-01-20,USD,JPY
+            p2,a2,50,,2024-01-21,USD,EUR
+            """, orders: ["a1 70000", "a2 50.00"]),
+        Export(
+            "Zuora: an account of the books",
+            """
+            id,account_id,accounting_code,amount,created_date,currency
+            p1,a1,Bank,10,2024-01-20,AUD
+            p2,a1,Bank,20,2024-01-21,AUD
+            p3,a1,Bank,20,2024-01-22,AUD
+            """, orders: ["a1 10.00", "a1 20.00", "a1 20.00"]),
+        Export(
+            "terms of payment have a number, and taxes a total",
+            """
+            CustomerID,InvoiceDate,PaymentTermID,TotalVATAmount,GrandTotal
+            7,2025-01-14,1,15,115
+            7,2025-01-14,1,30,230
+            """, orders: ["7 115.00", "7 230.00"]),
     ]
 
     @Test(arguments: exports) func whoBoughtForHowMuch(export: Export) throws {
@@ -214,5 +260,27 @@ import Testing
         let importer = try Importer.read(files, currency: "EUR")
         #expect(Told.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
         #expect(importer.report.contains("1 orders that it names went back whole"))
+    }
+
+    @Test func ofTwoPricesTheUserNamesOne() throws {
+        let table = "Pedido,Cliente,Cantidad,Precio compra,Precio venta,Fecha\n1,ana,2,60.50,100,2025-01-20\n"
+        #expect(Told.refusal(table).contains("--amount 'Precio venta'"))
+        #expect(Told.orders(try Told.events(table) { $0.amount = "Precio venta" }) == ["ana 200.00"])
+    }
+
+    @Test(arguments: [("checkouts_export_1.csv", "c0 5.00"), ("Credit_Note.csv", "c0 5.00 -2.00")])
+    func theNameOfAFileSaysThatItHasNoSales(name: String, order: String) throws {
+        let other = MemoryFile(name, Array("Date,Customer,Total\n2025-01-20,c0,2.00\n".utf8))
+        let importer = try Importer.read([MemoryFile(Self.table("Sales person", "Bob")), other], currency: "EUR")
+        #expect(Told.orders(importer.events) == [order] && importer.currencies == ["EUR"])
+    }
+
+    @Test func anotherDayAndAnotherCustomerAreTold() throws {
+        let table =
+            "Created,Effective date,Organization ID,Customer name,Total\n2025-03-20,2025-01-14,7,Ann Lee,1.00\n2025-03-20,2025-01-15,7,Bo Lind,2.00\n"
+        let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
+        #expect(
+            report.contains("2025-01-14; another day") && report.contains("Ann Lee; it tells more customers apart"),
+            "\(report)")
     }
 }
