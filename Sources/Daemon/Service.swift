@@ -96,7 +96,7 @@ final class Service: Sendable {
         var member = client
         member.group = intakeGroup(client.group)
         let memberOptions = member
-        let counts = TopicCounts(client)
+        let counts = SourceCounts(client, topics: configuration.sources.map(\.topic))
         var schemas: (@Sendable () -> any SchemaSource)?
         if let registry = configuration.registry {
             schemas = { SchemaRegistry(registry, clock: { clock.elapsed() }) }

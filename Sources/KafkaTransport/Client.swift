@@ -193,9 +193,12 @@ final class Client {
     deinit { destroy() }
 
     /// Calls `body` with each topic that the brokers know, also one that is without a leader at the moment. Makes none. `timeout` in ms.
-    func describeTopics(within timeout: Int32, _ body: (rd_kafka_metadata_topic) -> Void) throws(TransportFailure) {
+    /// `ofItsOwn`: only those of which this client has a handle.
+    func describeTopics(ofItsOwn: Bool = false, within timeout: Int32, _ body: (rd_kafka_metadata_topic) -> Void)
+        throws(TransportFailure)
+    {
         var metadata: UnsafePointer<rd_kafka_metadata>?
-        let error = rd_kafka_metadata(pointer, 1, nil, &metadata, timeout)
+        let error = rd_kafka_metadata(pointer, ofItsOwn ? 0 : 1, nil, &metadata, timeout)
         guard error == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata else { throw TransportFailure(error, "topics") }
         defer { rd_kafka_metadata_destroy(metadata) }
         for index in 0..<Int(metadata.pointee.topic_cnt) { body(metadata.pointee.topics[index]) }

@@ -343,6 +343,29 @@ extension BrokerTests {
             #expect(try scene.events().filter(isCold).count == 1)
         }
 
+        /// Shards take the intake's word that all was read until an instant.
+        @Test func timeDoesNotPassARecordInANewPartition() throws {
+            let scene = try scene("grown", partitions: 1, ladders: ["pulse"])
+            let daemon = try scene.start(withPulse(scene, 10)).awaitReady()
+            let more = try Kafka.tool(
+                "kafka-topics.sh",
+                [
+                    "--bootstrap-server", scene.cluster.bootstrap, "--alter", "--topic", scene.inputs[0],
+                    "--partitions", "2",
+                ])
+            try #require(more.status == 0, "\(more.errorText)")
+            try scene.producer().send([NewRecord("c1", click("c1", "e1", now()))], to: scene.inputs[0], partition: 1)
+            let storedAt = machineTime()
+            try wait(for: "the event", seconds: 60, context: daemon.log) { try made(scene) == ["e1"] }
+            try daemon.stop()
+            let notes = try scene.read(scene.outputs.intake, partitions: 1)
+            let read = try #require(notes.firstIndex { $0.valueText == "0 1" })
+            let instants = notes[..<read].filter { $0.key == Array("read-until".utf8) }.compactMap {
+                Int64($0.valueText)
+            }
+            #expect(instants.allSatisfy { $0 <= storedAt }, "\(instants), and the record was there at \(storedAt)")
+        }
+
         /// The daemon was off while an order came. Nobody is warned of the silence that this order ended.
         @Test func anOrderThatWaitedInASourceIsCountedBeforeAnybodyIsWarned() throws {
             let scene = try scene("off-for-a-night", partitions: 2, ladders: ["pulse"])

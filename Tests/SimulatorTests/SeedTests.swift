@@ -34,7 +34,7 @@ import Testing
     /// What never happens in a run is not tested by it.
     @Test func theFaultsDoStrike() {
         var all = Statistics()
-        for seed: UInt64 in 1...60 { all.add(Simulation.run(seed).statistics) }
+        for seed: UInt64 in 1...90 { all.add(Simulation.run(seed).statistics) }
         for (count, what) in [
             (all.kills, "kills"), (all.resets, "resets"), (all.fromSnapshot, "recoveries from a snapshot"),
             (all.fromGenesis, "from the genesis"), (all.fromMemory, "from memory"), (all.redone, "batches again"),

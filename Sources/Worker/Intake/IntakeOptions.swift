@@ -39,7 +39,7 @@ package struct IntakePorts: Sendable {
     /// Its name is the group's, not the process's: the last one to begin fences all others.
     package var sink: @Sendable () throws(TransportFailure) -> any TransactionSink
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-    /// How many partitions each topic has.
+    /// How many partitions each source has.
     package var partitionCounts: @Sendable () throws(TransportFailure) -> [String: Int32]
     /// Where the group of the shards goes on in these partitions, as far as it ever read them and Kafka has not forgotten it.
     package var directPositions: @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]

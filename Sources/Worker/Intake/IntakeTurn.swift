@@ -25,7 +25,9 @@ final class IntakeTurn {
     private var needsHead: Bool
     /// How customers are placed is written down with the first event.
     private var hasPlacement: Bool
-    private var nextMarkAt: Int64 = 0
+    /// When the sources were known to have no partitions but those that are read, ms: of a later instant nobody can say that all was read.
+    private var countedAt = Int64.min
+    private var isMarkDue = true
     private var nextLookAt: Int64 = 0
     private var nextStatusAt: Int64 = 0
     private var problem = Reminder()
@@ -37,10 +39,8 @@ final class IntakeTurn {
     /// Counted before this mapper began, also in earlier turns of this process.
     private var earlier: IntakeStatus
 
-    /// Without events the instant up to which all was read is written down so often, ms: deadlines wait for it.
+    /// Partitions are counted, and the instant up to which all was read is written down, so often, ms: deadlines wait for it.
     private static let markMilliseconds: Int64 = 500
-    /// Sources are looked at for further partitions so often, ms.
-    private static let lookMilliseconds: Int64 = 10_000
     /// The bounds of one transaction.
     private static let mostRecords = 20_000
     private static let mostBytes = 8 << 20
@@ -134,11 +134,17 @@ final class IntakeTurn {
 
     /// Reads also what sources have by now that they had not when they were last looked at.
     private func lookForPartitions() throws(WorkerFailure) {
-        nextLookAt = ports.clock.elapsed() + IntakeTurn.lookMilliseconds
+        let askedAt = ports.clock.now()
+        defer { nextLookAt = ports.clock.elapsed() + IntakeTurn.markMilliseconds }
         let counts: [String: Int32]
         do throws(TransportFailure) {
-            counts = try retrying(pause) { () throws(TransportFailure) in try ports.partitionCounts() }
-        } catch { throw .transport(error) }
+            counts = try records.inputs.isEmpty ? retrying(pause, ports.partitionCounts) : ports.partitionCounts()
+        } catch {
+            // What is known is read on meanwhile.
+            if case .retriable = error { return }
+            throw .transport(error)
+        }
+        (countedAt, isMarkDue) = (askedAt, true)
         let names = options.sources.map(\.topic)
         let isNew = names.contains { Int(counts[$0] ?? 0) > (records.inputs.isEmpty ? 0 : positions[$0]?.count ?? 0) }
         if !isNew && !records.inputs.isEmpty { return }
@@ -255,6 +261,7 @@ final class IntakeTurn {
     private func look() throws(TransportFailure) {
         do throws(WorkerFailure) { try lookForPartitions() } catch {
             switch error {
+            case .transport(.missing(let text)): throw .missing("a source has got further partitions: \(text)")
             case .transport(let failure): throw failure
             case .refused(let text), .misconfigured(let text), .defect(let text): throw .fatal(text)
             }
@@ -270,7 +277,7 @@ final class IntakeTurn {
             needsHead = false
         }
         // Before anything more is taken: this is true of what is committed.
-        note(records.endedAt(member.source), &batch)
+        note(records.endedAt(member.source).map { min($0, countedAt) }, &batch)
         var changed = batch.notes.isEmpty ? [] : records.passMarkers()
         var count = 0
         while count < IntakeTurn.mostRecords, batch.bytes.count + batch.letterBytes < IntakeTurn.mostBytes {
@@ -337,9 +344,9 @@ final class IntakeTurn {
 
     private func note(_ endedAt: Int64?, _ batch: inout IntakeBatch) {
         // Also an earlier instant than before: the clock was ahead then, and was set right.
-        if let endedAt, endedAt != readUntil, records.hasWaiting || ports.clock.elapsed() >= nextMarkAt {
+        if let endedAt, endedAt != readUntil, records.hasWaiting || isMarkDue {
             readUntil = endedAt
-            nextMarkAt = ports.clock.elapsed() + IntakeTurn.markMilliseconds
+            isMarkDue = false
             batch.notes.append(.readUntil(endedAt))
         }
     }
