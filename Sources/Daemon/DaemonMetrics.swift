@@ -181,16 +181,17 @@ struct DaemonMetrics {
 
     private func addIntake(_ status: WorkerStatus, to metrics: inout MetricsText) {
         let intake = status.intake ?? IntakeStatus()
+        let unused = intake.unused.total
         metrics.add("rfmd_intake_here", .gauge, "1 if this process runs the intake.", intake.isHere ? 1 : 0)
         metrics.add(
             "rfmd_intake_records_total", .counter, "Records of sources, by what became of them.",
             [
-                ([("result", "used")], Double(intake.used)), ([("result", "skipped")], Double(intake.skipped)),
-                ([("result", "rejected")], Double(intake.rejected)),
+                ([("result", "used")], Double(intake.used)), ([("result", "skipped")], Double(unused.skipped)),
+                ([("result", "rejected")], Double(unused.rejected)),
             ])
         metrics.add(
             "rfmd_intake_records_rejected_total", .counter, "Records of sources that were rejected, by reason.",
-            byReason { intake.unused.total[$0] })
+            byReason { unused[$0] })
         metrics.add("rfmd_intake_events_total", .counter, "Events that were made of them.", Double(intake.events))
         guard intake.isHere else { return }
         metrics.add("rfmd_intake_waits", .gauge, "1 if a record cannot be read yet.", intake.problem == nil ? 0 : 1)

@@ -1,4 +1,4 @@
-// How many partitions the topics have, asked again and again by whoever follows topics that grow.
+// How many partitions all topics of a cluster have, for whoever looks for some of them.
 import Synchronization
 import Worker
 

@@ -76,9 +76,9 @@ struct InputBuffer {
 }
 
 extension [InputBuffer] {
-    /// Records of all of them that are not applied yet; nil if it is not known where one ends.
-    func lag(_ source: any RecordSource) -> Int64? {
-        let known = compactMap { $0.lag(source)?.records }
-        return known.count == count ? known.reduce(0, +) : nil
+    /// What is not applied yet: of each whose end is known, and the records of all; nil if it is not known where one ends.
+    func lag(_ source: any RecordSource) -> (each: [PartitionLag], records: Int64?) {
+        let known = compactMap { $0.lag(source) }
+        return (known, known.count == count ? known.reduce(0) { $0 + $1.records } : nil)
     }
 }

@@ -49,13 +49,14 @@ struct WorkerTelling {
     private mutating func publish(_ life: WorkerLife) {
         let source = life.context.member.source
         let shards = life.shards.map { active in
-            let lag = active.shard.inputs.lag(source).map { $0 + Int64(active.shard.pending.records) }
+            let inputs = active.shard.inputs.lag(source)
+            let lag = inputs.records.map { $0 + Int64(active.shard.pending.records) }
             return WorkerStatus.Shard(
                 index: active.shard.index, batch: active.committed, clock: active.shard.engine.clock,
                 customers: active.shard.engine.customerCount, stateBytes: active.shard.engine.stateBytes,
                 lag: lag, waitsSince: lag == 0 ? nil : active.shard.waitsSince, isRedoing: active.shard.isRedoing,
                 snapshot: active.lastWritten, unsavedSince: active.unsavedSince,
-                inputs: active.shard.inputs.compactMap { $0.lag(source) },
+                inputs: inputs.each,
                 tiers: active.shard.engine.customers(on: WorkerStatus.tierLadder),
                 deadlines: active.shard.engine.pendingDeadlines)
         }

@@ -361,8 +361,8 @@ final class IntakeTurn {
         let event = silence.event(of: sources, at: now, reading: ports.clock.now(), end: member.source.end)
         if let event { ports.observer.observe(event, worker: IntakeTurn.workerNumber) }
         var status = counts
-        (status.isHere, status.lag, status.readUntil) = (true, records.inputs.lag(member.source), readUntil)
-        status.sources = records.inputs.compactMap { $0.lag(member.source) }
+        (status.isHere, status.readUntil) = (true, readUntil)
+        (status.sources, status.lag) = records.inputs.lag(member.source)
         status.waitsSince = status.lag == 0 ? nil : records.waitsSince ?? readUntil
         status.problem = waitsFor
         status.events += events
