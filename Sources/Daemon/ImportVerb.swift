@@ -53,8 +53,7 @@ enum ImportVerb {
 
     private static func choices(_ invocation: Invocation) throws(Refusal) -> ImportChoices {
         var choices = ImportChoices()
-        choices.amount = invocation.value("amount")
-        choices.buyer = invocation.value("buyer")
+        for role in ImportChoices.Role.allCases { choices.columns[role] = invocation.value(role.rawValue) }
         choices.isNamedOnce = invocation.flags.contains("named-once")
         choices.zone = invocation.value("zone")
         choices.currency = invocation.value("currency")?.uppercased()
@@ -71,6 +70,12 @@ enum ImportVerb {
                 throw Refusal("--dates: '\(text)' is neither dmy (the day first) nor mdy (the month first)")
             }
             choices.dates = order
+        }
+        if let text = invocation.value("discounts") {
+            guard let form = ImportChoices.DiscountForm(rawValue: text.lowercased()) else {
+                throw Refusal("--discounts: '\(text)' is neither money nor percent")
+            }
+            choices.discounts = form
         }
         if let text = invocation.value("decimal") {
             guard text == "," || text == "." else {

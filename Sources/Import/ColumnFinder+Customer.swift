@@ -1,15 +1,17 @@
 // Which columns say who bought.
 
 extension ColumnFinder {
-    func customers() throws(Refusal) -> [Int] {
-        if let wanted = choices.buyer { return [try column(named: wanted, "--buyer")] }
+    func customers() -> [Int] {
+        if let chosen = chosen(.buyer) { return [chosen] }
         let named = names.indices.filter { names[$0].has(.customer) && looks[$0].isWord }.map { looks[$0].filled }.max()
         func score(_ column: Int) -> Int {
             let (name, look) = (names[column], looks[column])
             guard look.filled > 0, !look.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item]) else {
                 return 0
             }
-            if name.has(.other) && !["bill to", "sold to"].contains(where: name.plain.hasPrefix) { return 0 }
+            if name.has(.other) && !["bill to", "sold to", "customer vendor"].contains(where: name.plain.hasPrefix) {
+                return 0
+            }
             if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
             // An account may be the buyer's, that of the books, or the shop's own.
             if ColumnFinder.accounts.contains(name.plain) {
@@ -30,10 +32,14 @@ extension ColumnFinder {
             if name.has(.phone) { return isRare ? 18 : name.plain == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
             if name.has(.login) { return 60 }
             if name.has(.name) {
-                return name.has(.customer)
-                    ? 12 : ColumnFinder.people.contains(name.plain) && (look.isWord || look.isPhrase) ? 5 : 0
+                if name.has(.customer) { return 12 }
+                let isPerson = ColumnFinder.people.contains(name.plain) || fullName(column) != nil
+                return isPerson && (look.isWord || look.isPhrase) ? 5 : 0
             }
-            if name.has(.company) && !name.has(.customer) { return name.has(.number) ? 28 : 14 }
+            if name.has(.company) && !name.has(.customer) {
+                // All rows of a shop's own export have its number.
+                return look.values.count == 1 && look.filled > 1 ? 2 : name.has(.number) ? 28 : 14
+            }
             guard name.has(.customer) else { return 0 }
             let isOrderer = ColumnFinder.orderers.contains { name.plain.contains($0) }
             if name.hasAny([.amount, .quantity, .tax]) || name.has(.paid) && look.isAmount
@@ -46,17 +52,56 @@ extension ColumnFinder {
             if look.isMoney && name.plain.contains(" ") { return 0 }
             return isTrait(column) ? 3 : look.isName || look.isWord ? 25 : 50
         }
-        guard let first = best(score) else { return [] }
+        guard var first = best(score) else { return [] }
+        // Where they tell the same customers apart it is all one.
+        if isVague(first), let plain = names.indices.first(where: { score($0) == score(first) && !isVague($0) }),
+            !isOfOneValue(plain, by: first) || !isOfOneValue(first, by: plain)
+        {
+            first = plain
+        }
         let email = best { $0 != first && names[$0].has(.email) ? score($0) : 0 }
-        let phone = best { $0 != first && names[$0].has(.phone) ? score($0) : 0 }
-        return score(first) < 30 ? [first] : [first] + [email, phone].compactMap { $0 }
+        let phones = names.indices.filter { $0 != first && names[$0].has(.phone) && score($0) > 0 }
+        let others = [email].compactMap { $0 } + phones.sorted { (score($1), $0) < (score($0), $1) }
+        return score(first) < 30 ? [first] : [first] + others
     }
+
+    /// It need not be the buyer: an account may be the bank's, a user the cashier, and `Ped Cliente` his order.
+    func isVague(_ column: Int) -> Bool {
+        let name = names[column]
+        if name.hasAny([.email, .phone, .login, .name]) { return false }
+        let words = name.plain.split(separator: " ")
+        let speaking = words.filter { ColumnName(String($0)).has(.customer) }
+        return name.hasUnknownWord || name.has(.paid) || speaking.allSatisfy(ColumnFinder.anybody.contains)
+    }
+
+    private static let anybody: Set<Substring> = ["account", "konto", "user", "userid", "contact", "partner", "from"]
+
+    /// Where a column has half of a name, and another one the rest: not every Ann is one customer.
+    func fullName(_ column: Int) -> (given: Int, family: Int)? {
+        let own = " \(names[column].plain) "
+        func partner(_ word: String, _ other: String) -> Int? {
+            guard own.contains(" \(word) ") else { return nil }
+            let wanted = own.replacing(" \(word) ", with: " \(other) ").dropFirst().dropLast()
+            return names.indices.first { names[$0].plain == wanted && looks[$0].filled > 0 }
+        }
+        for (given, family) in ColumnFinder.halves {
+            if let other = partner(given, family) { return (column, other) }
+            if let other = partner(family, given) { return (other, column) }
+        }
+        return nil
+    }
+
+    private static let halves = [
+        ("first name", "last name"), ("firstname", "lastname"), ("first name", "surname"), ("name", "surname"),
+        ("given name", "family name"), ("vorname", "nachname"), ("vorname", "name"), ("prenom", "nom"),
+        ("nombre", "apellido"), ("nombre", "apellidos"), ("nome", "cognome"), ("nome", "sobrenome"),
+        ("voornaam", "achternaam"), ("imie", "nazwisko"), ("имя", "фамилия"),
+    ]
 
     /// `Customer age`, `Notas del comprador`: whatever the other word means, it holds no ids, and a column of addresses or names says who it is.
     private func isTrait(_ column: Int) -> Bool {
         if looks[column].isNumbered && looks[column].values.keys.contains(where: { $0.count > 3 }) { return false }
-        let words = names[column].plain.split(separator: " ")
-        guard words.contains(where: { $0.count > 2 && ColumnName(String($0)).concepts.isEmpty }) else { return false }
+        guard names[column].hasUnknownWord else { return false }
         return names.indices.contains { other in
             let namesPeople =
                 looks[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
@@ -86,7 +131,7 @@ extension ColumnFinder {
     }
 
     /// Whose name it is they do not say; beside orders it is mostly the buyer's.
-    private static let people: Set<String> = [
+    static let people: Set<String> = [
         "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
     ]
     /// Whoever orders, where the name speaks of the order too.

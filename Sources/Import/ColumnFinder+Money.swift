@@ -1,11 +1,11 @@
-// Which columns hold the money of an order, what went back of it, and the currency.
+// Which columns hold the money of an order, and the currency.
 import Intake
 import Model
 
 extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {
-        if let wanted = choices.amount {
-            let column = try column(named: wanted, "--amount")
+        if let column = chosen(.amount) {
+            if let quantity = chosen(.quantity) { return .product(price: column, quantity: quantity) }
             // It answers which of two prices counts.
             let isPrice = quantity != nil && totalsOfItems.isEmpty && !names[column].has(.total)
             if isPrice && rivalPrices.count > 1 && rivalPrices.contains(column) { return sumOfParts(price: column) }
@@ -37,12 +37,38 @@ extension ColumnFinder {
             return name.hasAny([.net, .remaining]) ? max(1, score - 30) : score
         }
         if let first = best(score) {
-            try refuseIfTheyDiffer(names.indices.filter { score($0) == score(first) })
+            let rivals = names.indices.filter { score($0) == score(first) }
+            if rivals.count == 2,
+                let whole = sum(of: [rivals[0]], among: [rivals[1]]) ?? sum(of: [rivals[1]], among: [rivals[0]])
+            {
+                return .column(whole.column)
+            }
+            try refuseIfTheyDiffer(rivals)
             if let total = total(of: first, among: { score($0) > 0 }) { return .column(total) }
             return withoutDiscounts(first) ?? .column(beforeFees(first) ?? first)
         }
         if totalsOfItems.isEmpty { try refuseIfTheyDiffer(rivalPrices) }
-        return sumOfParts(price: rivalPrices.first)
+        return sumOfParts(price: rivalPrices.first) ?? lastSum.map(Columns.Amount.column)
+    }
+
+    /// A subtotal is the sum where nothing is added to it, and a total of costs where nothing else has a price.
+    private var lastSum: Int? {
+        let money = names.indices.filter {
+            looks[$0].isAmount && looks[$0].nonzero > 0 && !names[$0].hasAny([.number, .quantity])
+                && names[$0].hasAny([.amount, .total, .price, .part, .tax, .shipping, .discount])
+        }
+        guard money.count == 1, names[money[0]].hasAll([.total, .part]) else { return nil }
+        return ["sub", "cost"].contains(where: names[money[0]].plain.contains) ? money[0] : nil
+    }
+
+    /// For a table in which none was found.
+    var possibleAmounts: String {
+        let numbers = names.indices.filter {
+            looks[$0].isAmount && looks[$0].nonzero * 2 > looks[$0].rows
+                && !names[$0].hasAny([.number, .quantity, .phone, .time, .aside, .tax, .discount])
+        }
+        let isLikely = { (column: Int) in looks[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
+        return perhaps(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
     }
 
     /// `rivals`: by their names each is as likely to be the amount as the first.
@@ -56,8 +82,8 @@ extension ColumnFinder {
             }
             throw Refusal(
                 "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and they "
-                    + "differ, as in '\(row[first])' and '\(row[other])': say which counts with --amount '\(names[first].text)' "
-                    + "or --amount '\(names[other].text)'")
+                    + "differ, as in '\(row[first])' and '\(row[other])': say which counts with --amount \(quoted(first)) "
+                    + "or --amount \(quoted(other))")
         }
     }
 
@@ -127,17 +153,14 @@ extension ColumnFinder {
             let discount = amounts.first(where: { names[$0].has(.discount) }),
             let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) })
         else { return nil }
-        var discounted = 0
-        for row in table.sample {
-            guard let gross = value(row[gross]), var less = value(row[discount]), let net = value(row[net]) else {
-                continue
-            }
-            if less.coefficient == 0 { continue }
-            less.coefficient = gross.coefficient < 0 ? abs(less.coefficient) : -abs(less.coefficient)
-            guard gross.adding(less) == net else { return nil }
-            discounted += 1
+        let (sums, less, rest) = (
+            table.parsed.numbers(gross), table.parsed.numbers(discount), table.parsed.numbers(net)
+        )
+        let fits = sums.indices.compactMap { row -> Bool? in
+            guard let sum = sums[row], let less = less[row], let rest = rest[row], less != 0 else { return nil }
+            return ParsedSample.areEqual(abs(sum) - abs(less), abs(rest))
         }
-        if discounted == 0 { return nil }
+        guard fits.count(where: \.self) * 10 > fits.count * 9 else { return nil }
         let taxes = amounts.filter { names[$0].has(.tax) && !names[$0].hasAny([.part, .shipping, .returned]) }
         return .parts(plus: [net] + taxes, minus: [])
     }
@@ -157,7 +180,8 @@ extension ColumnFinder {
     }
 
     var quantity: Int? {
-        names.indices.first {
+        if isSettled(.quantity) { return chosen(.quantity) }
+        return names.indices.first {
             names[$0].has(.quantity) && looks[$0].isAmount && !names[$0].hasAny([.amount, .price, .returned])
         }
     }
@@ -194,7 +218,9 @@ extension ColumnFinder {
         guard let price = ofItem ?? price else { return nil }
         func amounts(_ concept: ColumnName.Concepts) -> [Int] {
             names.indices.filter {
-                looks[$0].isAmount && $0 != price && names[$0].has(concept) && !names[$0].has(.part)
+                // `Shipping zip` is a number too.
+                looks[$0].isAmount && $0 != price && names[$0].has(concept)
+                    && !names[$0].hasAny([.part, .aside, .phone, .number, .status])
             }
         }
         let discounts = amounts(.discount)
@@ -210,64 +236,22 @@ extension ColumnFinder {
         return .parts(plus: [price] + further, minus: discounts)
     }
 
-    /// The price of one product grows with its quantity. Where the file does not show it, only a marketplace's list of parts is read so.
+    /// Where the file does not show it, only a marketplace's list of parts is read so.
     private func isPriceOfAll(_ price: Int, _ quantity: Int, hasParts: Bool) -> Bool {
-        guard
-            let product = names.indices.first(where: {
-                (names[$0].has(.item) || names[$0].plain.contains("categor")) && !looks[$0].isAmount
-                    && looks[$0].filled > 0
-            })
-        else { return hasParts && names[price].has(.item) }
-        var seen: [String: (pieces: Double, price: Double)] = [:]
-        var (grows, stays) = (0, 0)
-        for row in table.sample {
-            guard let pieces = Double(row[quantity]), let price = Double(row[price]), pieces > 0, price > 0 else {
-                continue
-            }
-            if let before = seen[row[product]], before.pieces != pieces {
-                if before.price == price { stays += 1 }
-                if abs(before.price * pieces - price * before.pieces) < 0.02 * pieces { grows += 1 }
-            }
-            seen[row[product]] = (pieces, price)
-        }
+        if chosen(.quantity) != nil { return false }
+        guard let (grows, stays) = growth(of: price, with: quantity) else { return hasParts && names[price].has(.item) }
         return grows == stays ? hasParts && !names[price].has(.unit) : grows > stays
     }
 
     func findMoney(_ columns: inout Columns) {
         if case .column(let amount) = columns.amount { columns.credit = credit(beside: amount) }
-        let returned = names.indices.filter {
-            names[$0].has(.returned) && !names[$0].isOption
-                && !names[$0].hasAny([.number, .converted, .quantity, .time, .part, .shipping, .tax, .remaining])
-                && looks[$0].filled > 0
-        }
         if case .product = columns.amount {
             columns.shipping = names.indices.first {
                 names[$0].has(.shipping) && looks[$0].isAmount && looks[$0].nonzero > 0
-                    && !names[$0].hasAny([.discount, .tax, .part, .returned, .status])
+                    && !names[$0].hasAny([.discount, .tax, .part, .returned, .status, .aside, .phone, .number])
             }
         }
-        // Beside the way there it is the way back.
-        let isOfTravel = names.contains {
-            ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.plain)
-        }
-        // A refund that is a row of its own is not told once more by a column.
-        columns.returned = returned.first {
-            looks[$0].isAmount && !looks[$0].isYesOrNo && !isOfTravel && !isOff($0, columns.amount)
-        }
-        if columns.returned == nil { findRemaining(&columns) }
-        // Glasses that were lent come back too: pieces are money where something says how refunds stand.
-        if columns.returned == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
-            columns.returnedPieces = names.indices.first {
-                names[$0].has(.returned) && names[$0].has(.quantity) && looks[$0].isAmount && looks[$0].nonzero > 0
-            }
-        }
-        columns.returnedAt = names.indices.first { names[$0].has(.returned) && looks[$0].isTime }
-        let flags = returned.filter {
-            (looks[$0].isYesOrNo || isTicked($0) { StatusWords.meaning($0) == .returned })
-                && !names[$0].plain.hasPrefix("partial") && names[$0].plain != "retour"
-        }
-        columns.isReturned = flags.first { names[$0].plain.contains("full") } ?? flags.first
-        columns.returnedList = returned.first { looks[$0].example.contains("amount:") }
+        findRefunds(&columns)
         let amounts = columns.amounts
         columns.currency = best { column in
             if names[column].has(.currency) {
@@ -281,44 +265,6 @@ extension ColumnFinder {
             let isOther = names[column].hasAny([.item, .name, .customer, .aside, .status, .company, .other])
             return isOther || looks[column].currencies < looks[column].filled ? 0 : 1
         }
-    }
-}
-
-extension ColumnFinder {
-    /// Reports of sales have a sum that returns are off already: gross, less discounts and returns, is net.
-    private func isOff(_ returned: Int, _ amount: Columns.Amount) -> Bool {
-        func column(_ words: [String]) -> Int? {
-            names.indices.first { looks[$0].isAmount && words.contains(where: names[$0].plain.contains) }
-        }
-        guard let gross = column(["gross", "brutto"]), let net = column(["net "]), amount != .column(gross) else {
-            return false
-        }
-        let discount = names.indices.first { names[$0].has(.discount) && looks[$0].isAmount }
-        let rows = table.sample.filter { value($0[returned])?.coefficient ?? 0 != 0 }
-        func less(_ cell: String) -> Decimal? {
-            value(cell).map { Decimal(coefficient: -abs($0.coefficient), scale: $0.scale) }
-        }
-        return !rows.isEmpty
-            && rows.allSatisfy { row in
-                var rest = value(row[gross])
-                for column in [discount, returned].compactMap(\.self) where !row[column].isEmpty {
-                    rest = rest.flatMap { rest in less(row[column]).flatMap(rest.adding) }
-                }
-                return rest != nil && rest == value(row[net])
-            }
-    }
-
-    private func findRemaining(_ columns: inout Columns) {
-        guard case .column(let amount) = columns.amount else { return }
-        columns.remaining = names.indices.first {
-            $0 != amount && names[$0].has(.remaining) && !names[$0].has(.net) && looks[$0].isAmount
-                && looks[$0].nonzero > 0
-        }
-        guard let remaining = columns.remaining else { return }
-        let whole = table.sample.contains {
-            $0[remaining] == $0[amount] && $0[amount].contains { $0 >= "1" && $0 <= "9" }
-        }
-        columns.remainsOnlyIfReturned = !whole
     }
 }
 

@@ -13,21 +13,29 @@ extension ColumnFinder {
                 throw Refusal("\(table.name): --sales: no column has the value '\(choices.sales[0])'")
             }
             (columns.statuses, columns.chosenStatus) = ([chosen], chosen)
+            if isOfPayment(chosen) { columns.payments.insert(chosen) }
         }
         let others = Set(choices.otherStatuses.map(ColumnName.plain))
         let canceled = names.indices.filter { names[$0].has(.cancelled) && !names[$0].isOption }
         columns.isCancelled = canceled.first { looks[$0].isYesOrNo }
         columns.cancelledAt = canceled.first { looks[$0].isTime || isTicked($0, StatusWords.isCanceled) }
-        for column in names.indices
-        where !names[column].hasAny([.shipping, .other, .aside, .customer, .tax]) {
-            if names[column].has(.item) && !isOfItems(column) { continue }
-            if names[column].plain.contains("fulfil") || looks[column].isTime { continue }
-            // Beside words that the user named, only the payment has a say.
-            let isOfPayment =
-                names[column].has(.paid)
-                || ["financial", "transaction"].contains(where: names[column].plain.contains)
-                    && !["type", "kind"].contains(where: names[column].plain.contains)
-            if column == columns.chosenStatus || columns.chosenStatus != nil && !isOfPayment { continue }
+        // The words that are no sales may stand in a column of any name.
+        let tellingOthers = names.indices.filter { column in
+            looks[column].values.keys.contains { others.contains(ColumnName.plain($0)) }
+        }
+        let named = tellingOthers.contains { names[$0].has(.status) } ? nil : tellingOthers.first
+        for column in names.indices where column != columns.chosenStatus && !looks[column].isTime {
+            if isOfParcels(column) {
+                addParcels(column, &columns)
+                continue
+            }
+            if column == named, columns.chosenStatus == nil {
+                columns.statuses.append(column)
+                columns.reasons[column] = "--no-sales names its words"
+                continue
+            }
+            if names[column].hasAny([.shipping, .other, .aside, .customer, .tax]) { continue }
+            if names[column].has(.item) && !isOfItems(column) || names[column].plain.contains("fulfil") { continue }
             if isOfPlace(column) || isOfCustomer(column) || isWayToPay(column) { continue }
             let values = looks[column].values.filter { !StatusWords.saysNothing($0.key) }
             let isNumbered = looks[column].isAmount
@@ -37,16 +45,22 @@ extension ColumnFinder {
                 if !isStatus || looks[column].isYesOrNo || !(2...20).contains(values.count) { continue }
             }
             let tellsCanceled = tellsCanceled(column)
-            if !names[column].has(.status) && !tellsCanceled { continue }
+            if !names[column].has(.status) && !tellsCanceled {
+                guard hasOnlyStatuses(column) else { continue }
+                columns.reasons[column] = "all its words are statuses"
+            }
             let isSettled = values.keys.contains { others.contains(ColumnName.plain($0)) }
             let known = isSettled ? values : values.filter { StatusWords.meaning($0.key) != nil }
             if !known.isEmpty, known.reduce(0, { $0 + $1.value }) * 2 >= values.reduce(0, { $0 + $1.value }) {
                 columns.statuses.append(column)
                 if names[column].has(.item) { columns.itemStatuses.insert(column) }
-                if isOfPayment { columns.payments.insert(column) }
-            } else if columns.chosenStatus == nil, leavesSomeOut(column) {
+                if isOfPayment(column) { columns.payments.insert(column) }
+            } else if columns.chosenStatus != nil {
+                // Nobody is asked twice: of the words that are not known here, those count that the other column lets count.
+                if tellsEnds(column) { addParcels(column, &columns) }
+            } else if leavesSomeOut(column) {
                 throw unknownStatus(column)
-            } else if columns.chosenStatus == nil, values.count <= 20, !names[column].has(.item),
+            } else if values.count <= 20, !names[column].has(.item),
                 tellsCanceled || isNumbered
                     || values.count > 1
                         && (names[column].plain.contains("status") || names[column].hasAll([.status, .paid]))
@@ -72,7 +86,7 @@ extension ColumnFinder {
         }
         columns.impact = names.firstIndex { $0.plain == "balance impact" }
         findOwed(&columns)
-        if columns.statuses.isEmpty && columns.isPaid == nil { findPayment(&columns) }
+        if columns.statuses.count == columns.parcels.count && columns.isPaid == nil { findPayment(&columns) }
         // That an invoice was sent does not say that it was paid.
         if isOfInvoices(columns), columns.chosenStatus == nil {
             columns.areInvoices = true
@@ -83,6 +97,49 @@ extension ColumnFinder {
                         && looks[$0].filled < looks[$0].rows
                 }
         }
+    }
+
+    private func isOfPayment(_ column: Int) -> Bool {
+        let plain = names[column].plain
+        return names[column].has(.paid)
+            || ["financial", "transaction"].contains(where: plain.contains)
+                && !["type", "kind"].contains(where: plain.contains)
+    }
+
+    private func addParcels(_ column: Int, _ columns: inout Columns) {
+        columns.statuses.append(column)
+        columns.parcels.insert(column)
+    }
+
+    /// It tells where the parcel is, and of some orders that there is none any more.
+    private func isOfParcels(_ column: Int) -> Bool {
+        let name = names[column]
+        return name.has(.status) && (name.has(.shipping) || name.plain.contains("fulfil"))
+            && !name.hasAny([.aside, .item]) && tellsEnds(column)
+    }
+
+    /// Some of its words say that an order was called off, or came back.
+    private func tellsEnds(_ column: Int) -> Bool {
+        guard names[column].has(.status) || tellsCanceled(column) else { return false }
+        let others = choices.otherStatuses.map(ColumnName.plain)
+        return looks[column].values.keys.contains {
+            StatusWords.isCanceled($0) || StatusWords.meaning($0) == .returned || others.contains(ColumnName.plain($0))
+        }
+    }
+
+    /// Under a name that says nothing: every word of it is known, and some count and some do not.
+    private func hasOnlyStatuses(_ column: Int) -> Bool {
+        let look = looks[column]
+        guard names[column].concepts.isSubset(of: [.order, .invoice]), look.values.count <= 10,
+            look.filled * 2 > look.rows, !look.isYesOrNo
+        else { return false }
+        let meanings = look.values.keys.map(StatusWords.meaning)
+        // `Transfer` and `Deposit` are ways to pay, too.
+        let isWayToPay = look.values.keys.contains { word in
+            ["transfer", "deposit"].contains(where: word.lowercased().contains)
+        }
+        return !isWayToPay && !meanings.contains(nil) && meanings.contains(.sale)
+            && meanings.contains { [.open, .gone, .returned, .refund].contains($0) }
     }
 
     /// Most of its words are not known, and those that are show that not every row is a sale.
@@ -174,13 +231,22 @@ extension ColumnFinder {
     private func findOwed(_ columns: inout Columns) {
         guard case .column(let amount) = columns.amount else { return }
         let isOfInvoices = names.contains { $0.has(.invoice) }
-        columns.owed = names.indices.first { column in
+        columns.owed = names.indices.first { [columns] column in
             let name = names[column].plain
             return column != amount && looks[column].isAmount && looks[column].nonzero > 0
+                && !isOfPaidOrders(column, columns)
                 && (isOwed(column)
                     || isOfInvoices && ["balance", "open balance", "due"].contains(name)
                         && !isOfAccount(column, beside: amount))
         }
+    }
+
+    /// Stripe leaves what was due standing once it is paid.
+    private func isOfPaidOrders(_ due: Int, _ columns: Columns) -> Bool {
+        guard isOwed(due) else { return false }
+        let paid = table.sample.filter { row in columns.statuses.contains { StatusWords.isPaid(row[$0]) } }
+        return paid.count { value($0[due])?.coefficient ?? 0 != 0 && isSame($0[due], $0[columns.amounts[0]]) } * 2
+            > paid.count
     }
 
     /// The balance of an account is mostly more than a single amount, and that of an invoice less.

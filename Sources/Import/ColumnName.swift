@@ -83,6 +83,13 @@ struct ColumnName {
         "versicherung", "remboursable", "reembolsable", "rimborsabile",
     ]
 
+    /// It says more than is understood: `Purchase month`, `Customer age`.
+    var hasUnknownWord: Bool {
+        plain.split(separator: " ").contains {
+            $0.count > 2 && !["utc", "gmt"].contains($0) && ColumnName(String($0)).concepts.isEmpty
+        }
+    }
+
     func has(_ concept: Concepts) -> Bool { concepts.contains(concept) }
     func hasAll(_ some: Concepts) -> Bool { concepts.isSuperset(of: some) }
     func hasAny(_ some: Concepts) -> Bool { !concepts.isDisjoint(with: some) }

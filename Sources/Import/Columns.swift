@@ -1,28 +1,5 @@
 // Which column of a table says what: by its name, and by what its values look like.
 
-/// What a user said, so that it need not be found out.
-package struct ImportChoices: Sendable {
-    /// Names of columns.
-    package var amount: String?
-    package var buyer: String?
-    /// When the files were written, ms since 1970: they tell orders as they were then.
-    package var exported: Int64?
-    /// Of times that have none.
-    package var zone: String?
-    package var currency: String?
-    package var dates: DateOrder?
-    /// "." or ",".
-    package var decimal: UInt8?
-    /// The statuses that are sales; all others are not.
-    package var sales: [String] = []
-    /// A customer is named on his first row only.
-    package var isNamedOnce = false
-    /// Those that are none, where the rest is known, or counts.
-    package var otherStatuses: [String] = []
-
-    package init() {}
-}
-
 struct Columns {
     enum Amount: Equatable {
         case column(Int)
@@ -36,8 +13,16 @@ struct Columns {
     var key: Int?
     /// The order's id, where it stands on the first row of an order only.
     var id: Int?
+    /// Several customers have one number, as where a till begins at 1 every morning: an order is of one day.
+    var areNumbersReused = false
+    /// The number is a payment's, say: a row without one is an order all the same.
+    var isNumberOptional = false
+    /// Each row of an order is a payment of its own, though they be equal.
+    var areInstalments = false
     /// Who bought: the first that names somebody counts.
     var customers: [Int] = []
+    /// Where the first of them has half of a name: the columns of the given name and of the family's.
+    var fullName: (given: Int, family: Int)?
     /// When: the first that holds a time counts.
     var times: [Int] = []
     /// The time of day, if it has a column of its own.
@@ -70,6 +55,8 @@ struct Columns {
     var payments: Set<Int> = []
     /// Those that speak of the row's item alone.
     var itemStatuses: Set<Int> = []
+    /// Those that only say that an order was called off, or sent back: what waits for its parcel counts.
+    var parcels: Set<Int> = []
     /// A status that only says that something was sent means the invoice, and no parcel.
     var areInvoices = false
     /// Where no status says whether an order was paid: a time or a mark if it was.
@@ -95,6 +82,8 @@ struct Columns {
     var price: Int?
     /// The sale that a refund gives back.
     var original: Int?
+    /// Why a column was taken, where its name is not the reason.
+    var reasons: [Int: String] = [:]
 
     /// All columns that hold amounts.
     var amounts: [Int] {
@@ -105,5 +94,14 @@ struct Columns {
             case .parts(let plus, let minus): plus + minus
             }
         return own + [returned, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
+    }
+
+    /// Those that say something of an order, in the order of the file.
+    var told: [Int] {
+        let some = [
+            key, id, clock, zone, returned, returnedList, currency, paidAt, isPaid, isCancelled, cancelledAt, quantity,
+            fullName?.given, fullName?.family,
+        ].compactMap { $0 }
+        return Set(some + customers + times + amounts + statuses).sorted()
     }
 }

@@ -17,6 +17,11 @@ enum CustomerText {
         return !isNumber && bytes.count <= 32 && nobody.contains(words(of: text)) ? nil : text
     }
 
+    static func identifier(_ text: String) -> String? {
+        var text = text
+        return text.withUTF8 { identifier(UnsafeRawBufferPointer($0)) }
+    }
+
     /// As ColumnName has them. Most names are plain letters, and there may be millions.
     private static func words(of text: String) -> String {
         guard text.utf8.allSatisfy({ $0 < 0x80 }) else { return ColumnName.plain(text) }

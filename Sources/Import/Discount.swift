@@ -56,16 +56,19 @@ extension ColumnFinder {
         guard !taken.isEmpty else { return nil }
         let areSmall = taken.allSatisfy(\.isBelowOne)
         let name = names[column]
+        if choices.discounts == .money { return isOfTheOrder(column, key) ? .moneyOfTheOrder : .money }
         let isShare =
-            name.text.contains("%") || texts.contains { $0.contains("%") }
+            choices.discounts == .percent || name.text.contains("%") || texts.contains { $0.contains("%") }
             || Vocabulary.stems(ColumnFinder.shares.joined(separator: ",")).contains {
                 $0.stands(in: Array(name.plain.utf8))
             }
         if isShare { return .share(of: areSmall && !texts.contains { $0.contains("%") } ? 1 : 100) }
-        if areSmall && !name.has(.amount) {
+        // 5, 10, 15: money would have cents somewhere, or a sign.
+        let areRound = texts.allSatisfy { Int(CustomerText.number($0)).map { (0...100).contains($0) } ?? false }
+        if (areSmall || areRound) && !name.has(.amount) {
             throw Refusal(
-                "\(table.name): '\(name.text)' may be money or a share, such as '\(texts.max() ?? "")'. Say which in the name of the column: "
-                    + "'\(name.text) amount' or '\(name.text) %'")
+                "\(table.name): '\(name.text)' may be money or a share, such as '\(texts.max() ?? "")'. Say which: --discounts money or "
+                    + "--discounts percent")
         }
         return isOfTheOrder(column, key) ? .moneyOfTheOrder : .money
     }

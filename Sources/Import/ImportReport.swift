@@ -14,20 +14,30 @@ extension Importer {
     private func describe(_ read: ReadTable) -> String {
         let table = read.table
         var lines: [(role: String, column: String, why: String)] = []
-        func add(_ role: String, _ column: Int?, _ why: String = "") {
-            guard let column else { return }
-            let example = table.looks[column].example.prefix(32)
-            lines.append(
-                (role, table.columns[column].text, why.isEmpty ? "such as \(example)" : "such as \(example); \(why)"))
-        }
         let columns = read.columns
-        add("order", columns.id ?? columns.key)
+        var reasons = columns.reasons
+        for role in ImportChoices.Role.allCases {
+            if let column = choices.column(role, in: table) { reasons[column] = "by --\(role.rawValue)" }
+        }
+        if let column = columns.chosenStatus { reasons[column] = "--sales names its words" }
+        func add(_ role: String, _ column: Int?, _ how: String = "") {
+            guard let column else { return }
+            let why = reasons[column] ?? (table.columns[column].concepts.isEmpty ? "by its values" : "by its name")
+            let isTaken = role != "not read" && role.first != " "
+            let said = ["such as \(table.looks[column].example.prefix(32))", isTaken ? why : "", how]
+            lines.append((role, table.columns[column].text, said.filter { !$0.isEmpty }.joined(separator: "; ")))
+        }
+        add("order", columns.id ?? columns.key, columns.areNumbersReused ? "a number is used again on other days" : "")
+        if columns.key == nil {
+            lines.append(("order", "none", "each row is one: --order names a column of their numbers"))
+        }
         if columns.id != nil { add("  its rows", columns.key) }
         for (place, column) in columns.customers.enumerated() {
             let name = table.columns[column]
             let isName = table.looks[column].isWord && !name.hasAny([.login, .number, .email])
             add(place == 0 ? "customer" : "  else", column, isName ? "two people of one name are one customer" : "")
         }
+        add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
         for (place, column) in columns.times.enumerated() {
             let isWritten = read.dates != nil && table.looks[column].isTime
             add(
@@ -55,7 +65,9 @@ extension Importer {
         add("returned", columns.returned ?? columns.returnedList)
         add("  left", columns.remaining)
         add("currency", columns.currency)
-        for column in columns.statuses { add("status", column) }
+        for column in columns.statuses {
+            add("status", column, columns.parcels.contains(column) ? "only what is canceled or came back" : "")
+        }
         add("paid", columns.paidAt, "not paid where it is empty")
         add("paid", columns.isPaid, "yes or no")
         add("paid", columns.paid, "not paid where it is 0")
@@ -122,7 +134,7 @@ extension Importer {
                 let differs = table.sample.contains {
                     !$0[column].isEmpty && $0[column].prefix(10) != $0[columns.times[0]].prefix(10)
                 }
-                return differs ? (column, "another day than that of the order") : nil
+                return differs ? (column, "another day than that of the order: --time takes it") : nil
             }
             let tellsMore = look.values.count > table.looks[columns.customers[0]].values.count
             return name.has(.customer) && name.hasAny([.number, .name]) && tellsMore
@@ -258,7 +270,8 @@ extension Importer {
     package var undecided: String? {
         guard let order = settlement.partlyReturned.first.map({ book.orders[Int($0.place)] }) else { return nil }
         let read = tables[Int(order.table)]
-        let words = Set(read.columns.statuses.prefix(1).flatMap { read.table.looks[$0].values.keys })
+        let status = read.columns.statuses.first { !read.columns.parcels.contains($0) }
+        let words = status.map { Array(read.table.looks[$0].values.keys) } ?? []
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
             "\(settlement.partlyReturned.count) orders were refunded in part, and nothing says how much, as in row \(order.row) of \(read.table.name). "
@@ -282,16 +295,6 @@ extension Importer {
             count += 1
         }
         return text.isEmpty ? "" : "For example\n\(text)"
-    }
-}
-
-extension Columns {
-    /// Those that say something of an order, in the order of the file.
-    fileprivate var told: [Int] {
-        let some = [
-            key, id, clock, zone, returned, returnedList, currency, paidAt, isPaid, isCancelled, cancelledAt, quantity,
-        ].compactMap { $0 }
-        return Set(some + customers + times + amounts + statuses).sorted()
     }
 }
 

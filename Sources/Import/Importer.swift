@@ -148,14 +148,19 @@ package final class Importer {
     /// The tables with orders in them, and what their columns say.
     private func open(_ files: [any ImportFile]) throws(Refusal) -> [Found] {
         var tables: [(file: Int, table: Table, columns: Columns?, other: PassedOver?)] = []
-        for (place, file) in files.enumerated() {
+        var byFile: [[Table]] = []
+        for file in files {
             let found = try TableFinder.tables(of: file)
             if found.isEmpty {
                 throw Refusal(
                     "\(file.shortName): no row names columns of orders. Export the orders with a header, as CSV or XLSX: who, when, how much"
                 )
             }
-            for table in found {
+            byFile.append(found)
+        }
+        try choices.check(against: byFile.flatMap(\.self))
+        for (place, file) in files.enumerated() {
+            for table in byFile[place] {
                 switch try ColumnFinder(table: table, choices: choices).find() {
                 case .orders(let columns): tables.append((place, table, columns, nil))
                 case .none(let what, let reason):

@@ -3,6 +3,11 @@ import Model
 
 extension OrderReader {
     func customer(_ row: Row) -> String? {
+        if let (given, family) = columns.fullName, !row[given].isEmpty, !row[family].isEmpty,
+            let name = CustomerText.identifier("\(row.text(given)) \(row.text(family))")
+        {
+            return name
+        }
         for column in columns.customers {
             if CustomerText.isDitto(row[column], isLogin: table.columns[column].has(.login)) { return lastCustomer }
             if let name = identifier(row, column) { return known.number(of: name) ?? name }
@@ -50,7 +55,8 @@ extension OrderReader {
                 known = found
             } else {
                 known = StatusWords.saysNothing(text) ? nil : meaning(text, column)
-                if known == nil && !StatusWords.saysNothing(text) && column != columns.chosenStatus && sales.isEmpty {
+                let isSilent = columns.parcels.contains(column) || StatusWords.saysNothing(text)
+                if known == nil && !isSilent && column != columns.chosenStatus && sales.isEmpty {
                     throw ColumnFinder.unknownStatus(table, column, [text])
                 }
                 statuses[column, default: [:]][text] = .some(known)
@@ -86,7 +92,15 @@ extension OrderReader {
 
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
         let found = StatusWords.meaning(text)
+        if columns.parcels.contains(column) {
+            let plain = ColumnName.plain(text)
+            if sales.contains(plain) { return nil }
+            if others.contains(plain) || found == .gone && StatusWords.isCanceled(text) { return .gone }
+            return found == .returned ? found : nil
+        }
         if !sales.isEmpty && column != columns.chosenStatus {
+            if sales.contains(ColumnName.plain(text)) { return .sale }
+            if others.contains(ColumnName.plain(text)) { return .gone }
             // Beside the words that the user named: what is not paid, or given back, is so all the same.
             return found == .partlyReturned || found == .closed ? nil : found
         }

@@ -208,7 +208,7 @@ final class OrderReader {
     private func orderPlace(
         _ row: Row, _ customer: String?, _ time: Int64?, _ amount: Int64?, _ status: OrderStatus?
     ) -> Int? {
-        guard let key = columns.key else {
+        guard let key = columns.key, !lacksOptionalNumber(row, key, customer, time) else {
             // Of rows that stand in one group often only the first has the day and the name.
             if customer == nil || isNamedOnce, time == nil, amount != nil, let last, isFurtherLine(row) { return last }
             guard let customer, let time, let amount else {
@@ -256,6 +256,10 @@ final class OrderReader {
         return place
     }
 
+    private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {
+        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isOfReturns
+    }
+
     /// It says what was bought, and is no sum.
     private func isFurtherLine(_ row: Row) -> Bool {
         guard !row.isSum, row.filledCount > 1 else { return false }
@@ -267,7 +271,7 @@ final class OrderReader {
 
     /// Tills begin again at 1 every day: the same number of somebody else is another order, and so is one of another season. `time`: of a sale.
     private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
-        if let last, key == lastKey, isOf(customer, last), isOf(time, last) { return last }
+        if let last, key == lastKey, isOf(customer, last), isOf(time, last), isOfOneDay(time, last) { return last }
         lastKey = key
         var key = key
         var place = book.order(key, table: number, row: row.number)
@@ -275,15 +279,27 @@ final class OrderReader {
             key += "/\(CivilTime.text(time).prefix(10))"
             place = book.order(key, table: number, row: row.number)
         }
-        guard let customer, !isOf(customer, place) else { return place }
+        if let customer, !isOf(customer, place) { place = order(key, of: customer, beside: place, row) }
+        guard let time, let customer, !isOfOneDay(time, place) else { return place }
+        return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, beside: place, row)
+    }
+
+    /// `other` has the same number.
+    private func order(_ id: String, of customer: String, beside other: Int, _ row: Row) -> Int {
         let count = book.orders.count
-        let own = book.order("\(key)\n\(customer)", table: number, row: row.number)
+        let own = book.order("\(id)\n\(customer)", table: number, row: row.number)
         if own == count {
-            book.orders[own].id = key
+            book.orders[own].id = id
             // Another table may have it by the number alone.
-            if book.orders[own].twin < 0 { book.orders[own].twin = book.orders[place].twin }
+            if book.orders[own].twin < 0 { book.orders[own].twin = book.orders[other].twin }
         }
         return own
+    }
+
+    /// Only asked where numbers are used again and again.
+    private func isOfOneDay(_ time: Int64?, _ place: Int) -> Bool {
+        guard columns.areNumbersReused, let time, let known = book.orders[place].time else { return true }
+        return book.orders[place].day(of: time) == book.orders[place].day(of: known)
     }
 
     /// Also where one of them is not named.

@@ -94,6 +94,7 @@ struct Settlement {
             guard case .column(let column) = tables[table].columns.amount, tables[table].columns.key != nil else {
                 return true
             }
+            if tables[table].columns.areInstalments { return true }
             let (own, further) = (tables[table].ownAmounts, tables[table].furtherAmounts)
             if further > 0 && own * 10 > further * 9 { return true }
             if uneven[table] > 0 || even[table] >= 5 { return uneven[table] * 10 > even[table] }

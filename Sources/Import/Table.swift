@@ -19,6 +19,7 @@ final class Table {
     private(set) var sample: [[String]] = []
     /// Their numbers in the file.
     private(set) var sampleNumbers: [Int] = []
+    private(set) lazy var parsed = ParsedSample(sample)
 
     static let sampleRows = 5_000
     private static let keptRows = 1_000
@@ -101,12 +102,14 @@ final class Table {
     /// Of the same export: the same columns.
     func isAlike(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
 
-    /// The row whose cells speak most of orders, customers, times and amounts.
+    /// The row whose cells speak most of orders, customers, times and amounts; else the words above the first row with a date.
     private static func header(
         of rows: any RowSource, _ known: (row: Int, names: [String])?
     ) throws(Refusal) -> (number: Int, names: [String], titles: [String])? {
         try rows.rewind()
         var best: (score: Int, number: Int, names: [String], titles: [String])?
+        var unknown: (number: Int, names: [String], titles: [String])?
+        var isAboveDates = false
         var before: [String] = []
         var count = 0
         while count < headerWithin, let row = try rows.next() {
@@ -115,9 +118,13 @@ final class Table {
             if let known, row.number == known.row { return (known.row, known.names, before) }
             let score = names.reduce(0) { $0 + worth($1) }
             if score > best?.score ?? 1 { best = (score, row.number, names, before) }
+            if !isAboveDates, row.filledCount >= 3 {
+                isAboveDates = names.indices.contains { WrittenTime(row[$0]) != nil }
+                if !isAboveDates { unknown = names.allSatisfy { worth($0) >= 0 } ? (row.number, names, before) : nil }
+            }
             before += names.filter { !$0.isEmpty }
         }
-        return best.map { ($0.number, $0.names, $0.titles) }
+        return best.map { ($0.number, $0.names, $0.titles) } ?? (isAboveDates ? unknown : nil)
     }
 
     private static func worth(_ cell: String) -> Int {

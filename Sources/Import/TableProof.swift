@@ -84,7 +84,7 @@ struct TableProof {
             guard let proof = decimals[column] else { continue }
             if let sign = proof.sign ?? (proof.points + proof.commas == 0 ? all.sign : nil) {
                 signs[column] = sign
-            } else if let unclear = proof.unclear, !hasCents {
+            } else if let unclear = proof.unclear, !hasCents || areThousands(column) {
                 signs[column] = unclear.text.contains(",") ? 0x2E : 0x2C
             } else if let unclear = proof.unclear {
                 throw Refusal(
@@ -94,6 +94,20 @@ struct TableProof {
             }
         }
         return signs
+    }
+
+    /// 2,000 beside four pieces for 500 each.
+    private func areThousands(_ column: Int) -> Bool {
+        guard columns.amount == .column(column), let price = columns.price, let quantity = columns.quantity else {
+            return false
+        }
+        let rows = table.sample.filter { row in
+            [price, quantity].allSatisfy { Int32(row[$0]) != nil } && row[column].contains { ".,".contains($0) }
+        }
+        return !rows.isEmpty
+            && rows.allSatisfy {
+                Int($0[column].filter(\.isWholeNumber)) == (Int($0[price]) ?? 0) * (Int($0[quantity]) ?? 0)
+            }
     }
 }
 

@@ -90,7 +90,7 @@ enum Vocabulary {
             stems(
                 """
                 transaction, transaktion, transaccion, transazione, =txn, deal, =sale, =sales, =sold, booking, buchung, payment, zahlung, charge, \
-                purchase, opportunity, =kauf, verkauf, vente, venta, vendita, venda, 交易, 取引, 流水, 거래, продаж
+                purchase, opportunity, reservation, transaksi, =kauf, verkauf, vente, venta, vendita, venda, 交易, 取引, 流水, 거래, продаж
                 """)
         ),
         (
@@ -118,7 +118,7 @@ enum Vocabulary {
                 debitor, debiteur, kunde, kaufer, acheteur, comprador, acquirente, klient, klant, zakaznik, =kund, kundnummer, asiakas, musteri, \
                 vasarlo, kundnr, =kd, nabywc, kontrahent, =partner, besteller, покупател, клиент, 买家, 買家, 客户, 客戶, 会员, 会員, 會員, 顧客, \
                 購入者, お客様, 고객, 구매자, 주문자, 注文者, member, mitglied, account, =konto, =user, userid, =contact, shopper, subscriber, \
-                =from, payer, bill to, =party, benutzer, =cust, =custid, =custno, cod cli
+                =from, guest name, guest id, booker, заказчик, payer, bill to, =party, benutzer, =cust, =custid, =custno, cod cli
                 """)
         ),
         (
@@ -204,7 +204,7 @@ enum Vocabulary {
             stems(
                 """
                 ποσο, مبلغ, סכום, ยอด, จำนวนเงิน, so tien, thanh tien, amount, betrag, montant, wartosc, ukupno, osszeg, celkem, importe, importo, \
-                valor, =value, wert, kwota, belop, belob, bedrag, castka, revenue, umsatz, charge, spend, ingresos, =spent, gross, brutto, dollars, \
+                valor, =monto, =value, wert, kwota, belop, belob, bedrag, castka, revenue, umsatz, charge, spend, ingresos, =spent, gross, brutto, dollars, \
                 =price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 金额, 金額, 货款, 价, 금액, сумма, turnover, =sales, =sum, =summe, \
                 total, gesamt, =eur, =usd, =gbp, =worth, chiffre, tutar
                 """)
@@ -262,7 +262,7 @@ enum Vocabulary {
                 you received, subtotal, sub total, zwischensumme, sous total, =cargo, comision, guthaben, poplat, kosten, =fee, =fees, gebuhr, commission, \
                 provision, 手续费, 佣金, points, punkte, 积分, 積分, =tip, =tips, trinkgeld, balance, outstanding, saldo, =cash, gift, =cost, \
                 =costs, einkauf, margin, =marge, profit, gewinn, weight, gewicht, 重量, insurance, =credit, =credits, adjust, surcharge, subsid, \
-                补贴, probability, percent, =rate, =card, deposit, budget, =ht, compare, =due, \
+                补贴, probability, percent, =rate, =card, deposit, budget, unused, prepayment, =ht, compare, =due, \
                 peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, taxa de, cumul, kumul, running, =ytd
                 """)
         ),
@@ -326,7 +326,7 @@ enum Vocabulary {
                 city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
                 gruppe, message, comment, tags, since, language, segment, description, beschreibung, marketing, notiz, 留言, 备注, 備考, risk, \
                 source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan, \
-                location, customer memo, accounting, gender
+                location, customer memo, accounting, gender, =age, rating, =size
                 """)
         ),
         (

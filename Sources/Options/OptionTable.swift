@@ -156,8 +156,13 @@ package enum OptionTable {
                     help: "when the files were written (default: as their names say, or the last time in them)"),
                 Option("dates", "dmy|mdy", help: "in dates such as 03/04/2025 the day comes first, or the month"),
                 Option("decimal", "SIGN", help: "what stands before the cents: , or ."),
-                Option("amount", "COLUMN", help: "the column with what was paid"),
+                Option("order", "COLUMN", help: "the column with the number of the order; none: each row is an order"),
                 Option("buyer", "COLUMN", help: "the column that says who bought"),
+                Option("time", "COLUMN", help: "the column that says when"),
+                Option("amount", "COLUMN", help: "the column with what was paid"),
+                Option("quantity", "COLUMN", help: "the column that says how often the amount was paid; or none"),
+                Option("refunded", "COLUMN", help: "the column with what went back; or none"),
+                Option("discounts", "money|percent", help: "what the discounts beside prices and quantities are"),
                 Option(
                     "shop", "NAME", help: "whose orders they are, where the configuration has inputs of several shops"),
                 Option(

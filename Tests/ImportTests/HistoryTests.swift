@@ -102,7 +102,7 @@ private struct History {
         var choices = choices
         if expected.settledBy?["dates"] != nil { choices.dates = .dayFirst }
         if expected.settledBy?["decimal sign"] != nil { choices.decimal = 0x2C }
-        choices.amount = expected.settledBy?["amount"]
+        choices.columns[.amount] = expected.settledBy?["amount"]
         return choices
     }
 }

@@ -265,7 +265,7 @@ import Testing
     @Test func ofTwoPricesTheUserNamesOne() throws {
         let table = "Pedido,Cliente,Cantidad,Precio compra,Precio venta,Fecha\n1,ana,2,60.50,100,2025-01-20\n"
         #expect(Told.refusal(table).contains("--amount 'Precio venta'"))
-        #expect(Told.orders(try Told.events(table) { $0.amount = "Precio venta" }) == ["ana 200.00"])
+        #expect(Told.orders(try Told.events(table) { $0.columns[.amount] = "Precio venta" }) == ["ana 200.00"])
     }
 
     @Test(arguments: [("checkouts_export_1.csv", "c0 5.00"), ("Credit_Note.csv", "c0 5.00 -2.00")])
@@ -277,7 +277,7 @@ import Testing
 
     @Test func anotherDayAndAnotherCustomerAreTold() throws {
         let table =
-            "Created,Effective date,Organization ID,Customer name,Total\n2025-03-20,2025-01-14,7,Ann Lee,1.00\n2025-03-20,2025-01-15,7,Bo Lind,2.00\n"
+            "Created,Effective date,Customer ID,Customer name,Total\n2025-03-20,2025-01-14,7,Ann Lee,1.00\n2025-03-20,2025-01-15,7,Bo Lind,2.00\n"
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
         #expect(
             report.contains("2025-01-14; another day") && report.contains("Ann Lee; it tells more customers apart"),

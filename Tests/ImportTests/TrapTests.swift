@@ -405,7 +405,7 @@ struct TrapTests {
 
     @Test func aColumnThatIsNotThereIsNamedWithItsNearest() {
         let refusal = #expect(throws: Refusal.self) {
-            try read("order no,date,customer,total\n1,2025-09-14,ann,30.00\n") { $0.amount = "totl" }
+            try read("order no,date,customer,total\n1,2025-09-14,ann,30.00\n") { $0.columns[.amount] = "totl" }
         }
         #expect(refusal?.message.contains("did you mean 'total'?") == true)
     }

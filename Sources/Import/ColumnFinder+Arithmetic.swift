@@ -1,0 +1,197 @@
+// Holds the amount that names of columns gave against the other numbers of its rows: it may be the price of one, a count, or a part of the sum.
+
+extension ColumnFinder {
+    func checkAmount(_ columns: inout Columns) throws(Refusal) {
+        columns.quantity = quantity
+        if chosen(.amount) == nil {
+            if let amount = singleColumn(of: columns) { checkForPieces(amount, &columns) }
+            try checkForLargerSum(&columns)
+        }
+        if case .product = columns.amount { return }
+        if chosen(.amount) == nil && columns.quantity == nil && !isSettled(.quantity) { try questionQuantity(columns) }
+        // A ledger of stock has a minus before what was sold: then it does not say that something came back.
+        if let quantity = columns.quantity {
+            let sold = table.parsed.pairs(quantity, columns.amounts[0]).filter { $0.1 > 0 }
+            if sold.count(where: { $0.0 < 0 }) * 2 > sold.count { columns.quantity = nil }
+        }
+    }
+
+    private func singleColumn(of columns: Columns) -> Int? {
+        switch columns.amount {
+        case .column(let amount): amount
+        case .parts(let plus, let minus): plus.count == 1 && minus.isEmpty && columns.quantity == nil ? plus[0] : nil
+        case .product: nil
+        }
+    }
+
+    private func checkForPieces(_ amount: Int, _ columns: inout Columns) {
+        let isTotal = names[amount].hasAny([.total, .paid])
+        if !isTotal, let quantity = columns.quantity, chosen(.quantity) != nil || isOfOnePiece(amount, quantity) {
+            columns.amount = .product(price: amount, quantity: quantity)
+            if chosen(.quantity) == nil {
+                columns.reasons[amount] = "it is the same for a product, however many were bought"
+            }
+        } else if !isTotal, columns.quantity == nil, !isSettled(.quantity), let price = price(beside: amount) {
+            let (grows, stays) = growth(of: price, with: amount) ?? (0, 0)
+            columns.amount = grows > stays ? .column(price) : .product(price: price, quantity: amount)
+            columns.quantity = amount
+            columns.reasons[price] = "'\(names[amount].text)' counts pieces"
+        }
+    }
+
+    /// The true sum may stand under a name that says nothing.
+    private func checkForLargerSum(_ columns: inout Columns) throws(Refusal) {
+        let amount = columns.amounts[0]
+        let unknown = unknownColumns(beside: columns).filter {
+            looks[$0].isAmount && looks[$0].nonzero > 0 && !looks[$0].isYesOrNo
+        }
+        let subtotals = names.indices.filter {
+            $0 != amount && looks[$0].isAmount && (names[$0].has(.net) || names[$0].hasAll([.total, .part]))
+        }
+        let isTotal = names[amount].has(.total) && !names[amount].has(.item)
+        if let (column, how) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
+            // What price and quantity come to says nothing new.
+            if case .product = columns.amount, how.count == 2, how[1].hasPrefix("times") { return }
+            columns.amount = .column(column)
+            columns.reasons[column] = "it is \(how.joined(separator: " "))"
+            return
+        }
+        guard singleColumn(of: columns) != nil, !looks[amount].isMoney, looks[amount].values.count < 50,
+            isCount(amount) || !names[amount].hasAny([.amount, .total]),
+            let money = unknown.first(where: { column in
+                let pairs = table.parsed.pairs(amount, column)
+                return looks[column].isMoney && pairs.count { $0.0 < $0.1 } * 10 > pairs.count * 8
+            })
+        else { return }
+        throw Refusal(
+            "\(table.name): two columns could be the amount, '\(names[amount].text)' by its name and '\(names[money].text)' by its "
+                + "values, such as '\(looks[money].example)': say which counts with --amount \(quoted(amount)) or --amount \(quoted(money))"
+        )
+    }
+
+    /// How often the price of a product grows with its quantity, and how often it stays. nil if no column says what was bought.
+    func growth(of price: Int, with quantity: Int) -> (grows: Int, stays: Int)? {
+        let product = names.indices.first {
+            (names[$0].has(.item) || names[$0].plain.contains("categor")) && !looks[$0].isAmount && looks[$0].filled > 0
+        }
+        if let product { return growth(of: price, with: quantity, by: product) }
+        // Words under any other name are the products, if prices follow them.
+        return names.indices.lazy.filter { names[$0].concepts.isEmpty && looks[$0].filled > 0 && !looks[$0].isAmount }
+            .prefix(3).map { growth(of: price, with: quantity, by: $0) }.first {
+                $0.grows >= 3 && $0.grows > 4 * $0.stays
+            }
+    }
+
+    private func growth(of price: Int, with quantity: Int, by product: Int) -> (grows: Int, stays: Int) {
+        var seen: [String: (pieces: Double, price: Double)] = [:]
+        var (grows, stays) = (0, 0)
+        let (quantities, prices) = (table.parsed.numbers(quantity), table.parsed.numbers(price))
+        for (place, row) in table.sample.enumerated() {
+            guard let pieces = quantities[place], let price = prices[place], pieces > 0, price > 0 else { continue }
+            if let before = seen.updateValue((pieces, price), forKey: row[product]), before.pieces != pieces {
+                if before.price == price { stays += 1 }
+                if abs(before.price * pieces - price * before.pieces) < 0.02 * pieces { grows += 1 }
+            }
+        }
+        return (grows, stays)
+    }
+
+    private func isOfOnePiece(_ amount: Int, _ quantity: Int) -> Bool {
+        guard let (grows, stays) = growth(of: amount, with: quantity) else { return false }
+        // Two orders may come to the same by chance.
+        let several = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
+        return stays >= 3 && stays > 10 * grows && stays * 4 > several
+    }
+
+    /// In many a language an amount is how many: then it is a small whole number, and a price stands beside it.
+    private func price(beside amount: Int) -> Int? {
+        guard isCount(amount), !names[amount].has(.price) else { return nil }
+        return names.indices.first { column in
+            guard looks[column].isAmount, names[column].has(.price),
+                !names[column].hasAny([.part, .tax, .shipping, .discount, .returned, .original, .number])
+            else { return false }
+            let pairs = table.parsed.pairs(amount, column)
+            return pairs.count { $0.0 < $0.1 } * 10 > pairs.count * 8
+        }
+    }
+
+    /// Whole numbers, most of them small, as they are written by who counts.
+    private func isCount(_ column: Int, upTo most: Double = 50) -> Bool {
+        guard looks[column].isAmount, looks[column].values.keys.allSatisfy({ Int(CustomerText.number($0)) != nil })
+        else {
+            return false
+        }
+        let numbers = table.parsed.numbers(column).compactMap(\.self)
+        return numbers.count { (1...most).contains(abs($0)) } * 4 > numbers.count * 3
+    }
+
+    /// The one of `sums` that is one of the `bases` times its quantity, or with its taxes, its postage and its discount; and how, in words.
+    func sum(of bases: [Int], among sums: [Int]) -> (column: Int, how: [String])? {
+        if sums.isEmpty { return nil }
+        for base in bases {
+            let ways = ways(toAddUp: base)
+            for column in sums {
+                let found = table.parsed.numbers(column)
+                func misses(_ way: Way) -> Int {
+                    zip(found, way.sums).count { found, sum in
+                        sum.map { !ParsedSample.areEqual($0, found ?? 0) } ?? false
+                    }
+                }
+                let before = misses(ways[0])
+                if before >= 2, let way = ways.dropFirst().first(where: { misses($0) * 5 <= before }) {
+                    return (column, way.how)
+                }
+            }
+        }
+        return nil
+    }
+
+    private typealias Way = (sums: [Double?], how: [String])
+
+    /// The first is the column as it stands.
+    private func ways(toAddUp base: Int) -> [Way] {
+        let parsed = table.parsed
+        var ways: [Way] = [(parsed.numbers(base), ["'\(names[base].text)'"])]
+        if let quantity {
+            let sums = zip(ways[0].sums, parsed.numbers(quantity)).map { price, count in price.map { $0 * (count ?? 1) }
+            }
+            ways.append((sums, ways[0].how + ["times '\(names[quantity].text)'"]))
+        }
+        let parts = names.indices.filter {
+            $0 != base && looks[$0].isAmount && looks[$0].nonzero > 0 && names[$0].hasAny([.tax, .shipping, .discount])
+                && !names[$0].hasAny([.number, .returned, .aside, .phone, .unit])
+        }
+        for part in parts.prefix(ColumnFinder.mostParts) {
+            let isLess = names[part].has(.discount)
+            ways += ways.map { way in
+                let sums = zip(way.sums, parsed.numbers(part)).map { sum, part in
+                    sum.map { $0 + (isLess ? -abs(part ?? 0) : part ?? 0) }
+                }
+                return (sums, way.how + ["\(isLess ? "less" : "plus") '\(names[part].text)'"])
+            }
+        }
+        return ways
+    }
+
+    /// Each one doubles the ways to add them up.
+    private static let mostParts = 5
+
+    /// A price without a quantity counts once. That is in doubt where it is a price for each of something, or a count stands beside it.
+    private func questionQuantity(_ columns: Columns) throws(Refusal) {
+        let price = columns.amounts[0]
+        let name = names[price]
+        guard name.hasAny([.price, .unit]), !name.hasAny([.total, .paid]) else { return }
+        let isOfOne = name.plain.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
+        let count = unknownColumns(beside: columns).first {
+            guard looks[$0].values.count > 1, looks[$0].filled * 10 >= looks[price].filled * 9 else { return false }
+            // Numbers of rows are small too, in a short table.
+            if looks[$0].isOnceEach && abs($0 - price) > 2 { return false }
+            return isCount($0, upTo: abs($0 - price) <= 2 ? 200 : 10)
+        }
+        guard count != nil || isOfOne else { return }
+        let way = count.map { "If '\(names[$0].text)' says how many: --quantity \(quoted($0))" }
+        throw Refusal(
+            "\(table.name): '\(name.text)', such as '\(looks[price].example)', may be the price of one. "
+                + "\(way ?? "If a column says how many: --quantity COLUMN"). If each row is one: --quantity none")
+    }
+}

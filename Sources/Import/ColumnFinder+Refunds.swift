@@ -1,0 +1,100 @@
+// Which columns say what went back of an order.
+import Model
+
+extension ColumnFinder {
+    func findRefunds(_ columns: inout Columns) {
+        let returned = names.indices.filter {
+            names[$0].has(.returned) && !names[$0].isOption
+                && !names[$0].hasAny([.number, .converted, .quantity, .time, .part, .shipping, .tax, .remaining])
+                && looks[$0].filled > 0
+        }
+        // Beside the way there it is the way back.
+        let isOfTravel = names.contains {
+            ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.plain)
+        }
+        // A refund that is a row of its own is not told once more by a column.
+        columns.returned =
+            isSettled(.refunded)
+            ? chosen(.refunded)
+            : returned.first {
+                looks[$0].isAmount && !looks[$0].isYesOrNo && !isOfTravel && !isOff($0, columns.amount)
+            }
+        if columns.returned == nil { findRemaining(&columns) }
+        // Glasses that were lent come back too: pieces are money where something says how refunds stand.
+        if columns.returned == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
+            columns.returnedPieces = names.indices.first {
+                names[$0].has(.returned) && names[$0].has(.quantity) && looks[$0].isAmount && looks[$0].nonzero > 0
+            }
+        }
+        columns.returnedAt = names.indices.first { names[$0].has(.returned) && looks[$0].isTime }
+        let flags = returned.filter {
+            (looks[$0].isYesOrNo || isTicked($0) { StatusWords.meaning($0) == .returned })
+                && !names[$0].plain.hasPrefix("partial") && names[$0].plain != "retour"
+        }
+        columns.isReturned = flags.first { names[$0].plain.contains("full") } ?? flags.first
+        columns.returnedList = returned.first { looks[$0].example.contains("amount:") }
+    }
+
+    /// A column whose name says nothing has sums for a few orders, and never more than they came to.
+    func findUnnamedRefunds(_ columns: inout Columns) throws(Refusal) {
+        guard case .column(let amount) = columns.amount, !isSettled(.refunded),
+            columns.returned ?? columns.remaining ?? columns.returnedList == nil
+        else { return }
+        let sums = table.parsed.numbers(amount)
+        let isToldBack = table.sample.map { row in
+            columns.statuses.contains { [.returned, .partlyReturned].contains(StatusWords.meaning(row[$0])) }
+        }
+        for column in unknownColumns(beside: columns)
+        where looks[column].isAmount && !looks[column].isYesOrNo && looks[column].nonzero * 2 < looks[column].rows {
+            let parts = table.parsed.numbers(column).map { abs($0 ?? 0) }
+            let rows = parts.indices.filter { parts[$0] > 0 }
+            guard !rows.isEmpty, rows.allSatisfy({ parts[$0] <= sums[$0] ?? 0 }) else { continue }
+            if rows.count >= 2, rows == isToldBack.indices.filter({ isToldBack[$0] }) {
+                columns.returned = column
+                columns.reasons[column] = "it has a sum just where the status says that something went back"
+                return
+            }
+            guard let row = rows.first(where: { parts[$0] == sums[$0] }) else { continue }
+            throw Refusal(
+                "\(table.name): '\(names[column].text)' has a sum for some orders, and all of it for the one in row "
+                    + "\(table.sampleNumbers[row]). If that is what went back: --refunded \(quoted(column)). If not: --refunded none"
+            )
+        }
+    }
+
+    /// Reports of sales have a sum that returns are off already: gross, less discounts and returns, is net.
+    private func isOff(_ returned: Int, _ amount: Columns.Amount) -> Bool {
+        func column(_ words: [String]) -> Int? {
+            names.indices.first { looks[$0].isAmount && words.contains(where: names[$0].plain.contains) }
+        }
+        guard let gross = column(["gross", "brutto"]), let net = column(["net "]), amount != .column(gross) else {
+            return false
+        }
+        let discount = names.indices.first { names[$0].has(.discount) && looks[$0].isAmount }
+        let rows = table.sample.filter { value($0[returned])?.coefficient ?? 0 != 0 }
+        func less(_ cell: String) -> Decimal? {
+            value(cell).map { Decimal(coefficient: -abs($0.coefficient), scale: $0.scale) }
+        }
+        return !rows.isEmpty
+            && rows.allSatisfy { row in
+                var rest = value(row[gross])
+                for column in [discount, returned].compactMap(\.self) where !row[column].isEmpty {
+                    rest = rest.flatMap { rest in less(row[column]).flatMap(rest.adding) }
+                }
+                return rest != nil && rest == value(row[net])
+            }
+    }
+
+    private func findRemaining(_ columns: inout Columns) {
+        guard case .column(let amount) = columns.amount else { return }
+        columns.remaining = names.indices.first {
+            $0 != amount && names[$0].has(.remaining) && !names[$0].has(.net) && looks[$0].isAmount
+                && looks[$0].nonzero > 0
+        }
+        guard let remaining = columns.remaining else { return }
+        let whole = table.sample.contains {
+            $0[remaining] == $0[amount] && $0[amount].contains { $0 >= "1" && $0 <= "9" }
+        }
+        columns.remainsOnlyIfReturned = !whole
+    }
+}

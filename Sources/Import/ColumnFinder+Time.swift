@@ -1,0 +1,88 @@
+// Which columns say when an order was placed.
+
+extension ColumnFinder {
+    /// The first that holds a time counts.
+    func orderTimes() throws(Refusal) -> [Int] {
+        if let chosen = chosen(.time) {
+            guard looks[chosen].times + looks[chosen].serials > 0 else {
+                throw Refusal(
+                    "\(table.name): --time: '\(names[chosen].text)' has no dates that can be read, such as '\(looks[chosen].example)'"
+                )
+            }
+            return [chosen]
+        }
+        let scores = timeScores
+        guard let first = best({ scores[$0] }) else { return [] }
+        let paid = best { $0 != first && names[$0].has(.paid) ? scores[$0] : 0 }
+        return [first] + [paid].compactMap { $0 }
+    }
+
+    /// Where no name says which day is that of the order, the values may speak for another column.
+    func questionTime(_ columns: Columns) throws(Refusal) {
+        let (time, scores) = (columns.times[0], timeScores)
+        let isPlain =
+            scores[time] == ColumnFinder.anyTime
+            && ColumnFinder.days.contains(names[time].plain.replacing(" utc", with: ""))
+        guard chosen(.time) == nil, scores[time] <= ColumnFinder.anyTime, !isPlain else { return }
+        let visits = Visits(table, columns)
+        for other in names.indices where other != time && scores[other] > 0 && looks[other].filled >= looks[time].filled
+        {
+            guard !names[other].hasAny([.later, .paid, .joined, .customer, .item]) else { continue }
+            var alternative = columns
+            alternative.times = [other]
+            // Since when somebody is a customer stands on all his rows.
+            let isOfCustomers =
+                Visits(table, alternative).grouped(by: time).isOfCustomers && visits.grouped(by: other).changed == 0
+            guard isOfCustomers || isBefore(other, time) else { continue }
+            throw Refusal(
+                "\(table.name): two columns could say when an order was placed, '\(names[time].text)' and '\(names[other].text)': "
+                    + "say which with --time \(quoted(time)) or --time \(quoted(other))")
+        }
+    }
+
+    /// An order is placed before anything else happens to it, and not long before: a birthday is earlier too.
+    private func isBefore(_ one: Int, _ other: Int) -> Bool {
+        let gaps = zip(table.parsed.days(one), table.parsed.days(other)).compactMap { one, other in
+            one.flatMap { one in other.map { $0 - one } }
+        }
+        return gaps.allSatisfy { $0 >= 0 } && gaps.contains { $0 > 0 } && gaps.count { $0 <= 90 } * 2 > gaps.count
+    }
+
+    /// The day, and no other word: that of what the row is.
+    private static let days: Set<String> = [
+        "date", "day", "time", "date time", "datetime", "timestamp", "datum", "fecha", "data", "dato", "tarih",
+        "tanggal", "дата",
+        "日期", "日付", "时间", "날짜",
+    ]
+
+    /// The score of a name that speaks of a time, and not of which.
+    private static let anyTime = 40
+
+    private var timeScores: [Int] {
+        let isDeals = names.contains { name in
+            ["stage", "deal", "opportunity", "phase"].contains { name.plain.contains($0) }
+        }
+        let hasOrders = names.contains { $0.has(.order) }
+        return zip(names, looks).map { name, look in
+            // `Compare at price` may have the numbers that a spreadsheet has for days.
+            let isSerial = look.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
+            guard look.isTime || isSerial, !name.has(.future) else { return 0 }
+            if name.has(.later) { return name.has(.created) ? 30 : 5 }
+            // A deal is made when it is closed.
+            if isDeals && ["close", "closing", "won", "gewonnen"].contains(where: name.plain.contains) { return 65 }
+            if name.has(.created) { return name.has(.order) ? 62 : 60 }
+            // A record may be made long after its sale.
+            let isOfInvoice = name.plain == "invoice date" && !hasOrders
+            if (isOfInvoice || ColumnFinder.daysOfSale.contains(name.plain)) && look.filled == look.rows { return 61 }
+            if name.has(.paid) { return 30 }
+            if name.hasAny([.order, .invoice, .deal]) { return 55 }
+            if name.has(.joined) { return 15 }
+            return name.has(.time) ? ColumnFinder.anyTime : 20
+        }
+    }
+
+    private static let daysOfSale: Set<String> = [
+        "order date", "date ordered", "ordered at", "transaction date", "txn date", "sale date", "purchase date",
+        "bestelldatum", "订单日期",
+    ]
+}

@@ -1,0 +1,327 @@
+// Tables whose names of columns mislead, or say nothing: the values decide, or the user is asked, and each answer works.
+import Import
+import Testing
+
+@Suite struct ColumnValuesTests {
+    typealias Export = OrdinaryExportsTests.Export
+
+    static let proved = [
+        Export(
+            "a month of purchases is no order",
+            """
+            purchase_date,purchase_month,Customer,Amount
+            2025-01-14,202501,ann,1.00
+            2025-01-15,202501,bo,2.00
+            2025-01-16,202501,ann,3.00
+            2025-02-17,202502,ann,4.00
+            """, orders: ["ann 1.00", "bo 2.00", "ann 3.00", "ann 4.00"]),
+        Export(
+            "a number that stays with its customer is his telephone",
+            """
+            Date,Customer,Number,Total
+            2025-01-14,ann,01001,1.00
+            2025-01-14,ann,01001,2.00
+            2025-01-14,bo,01002,3.00
+            2025-01-14,bo,01002,4.00
+            2025-01-15,ann,01001,5.00
+            2025-01-15,bo,01002,6.00
+            """, orders: ["ann 1.00", "ann 2.00", "bo 3.00", "bo 4.00", "ann 5.00", "bo 6.00"]),
+        Export(
+            "numbers under an unknown name hold the rows of an order together",
+            """
+            Xyzzy,Date,Customer,Item,Amount
+            71,2025-01-14,ann,Mug,1.00
+            71,2025-01-14,ann,Cup,2.00
+            72,2025-01-15,bo,Mug,1.00
+            73,2025-01-16,ann,Cup,2.00
+            73,2025-01-16,ann,Pot,4.00
+            """, orders: ["ann 3.00", "bo 1.00", "ann 6.00"]),
+        Export(
+            "one invoice for all orders",
+            """
+            Reservation number,Invoice number,Date,Guest name,Amount
+            11,900,2025-01-14,Ann Lee,1.00
+            12,900,2025-01-15,Bo Lind,2.00
+            13,900,2025-01-14,Ann Lee,3.00
+            """, orders: ["Ann Lee 1.00", "Ann Lee 3.00", "Bo Lind 2.00"]),
+        Export(
+            "an id of what was sold",
+            """
+            Transaction ref,Customer,id,Date,Total
+            T1,ann,2,2025-01-14,5.00
+            T2,ann,2,2025-01-20,5.00
+            T3,bo,7,2025-01-21,1.00
+            T3,bo,7,2025-01-21,2.00
+            """, orders: ["ann 5.00", "ann 5.00", "bo 3.00"]),
+        Export(
+            "a till that begins anew every day gives one customer the same number twice",
+            """
+            Receipt no,Date,Customer,Total
+            1,2025-01-14,ann,1.00
+            2,2025-01-14,bo,2.00
+            1,2025-01-15,bo,3.00
+            2,2025-01-15,cy,4.00
+            1,2025-01-16,ann,5.00
+            """, orders: ["ann 1.00", "bo 2.00", "bo 3.00", "cy 4.00", "ann 5.00"]),
+        Export(
+            "who pays in cash has no number of a payment",
+            "Date,Customer,Payment ID,Total\n2025-01-14,ann,P1,1.00\n2025-01-15,bo,,2.00\n",
+            orders: ["ann 1.00", "bo 2.00"]),
+        Export(
+            "an invoice is paid in equal halves",
+            """
+            Payment ID,Payment Date,Invoice ID,Customer,Amount
+            P1,2025-01-14,I1,ann,5.00
+            P2,2025-01-20,I1,ann,5.00
+            P3,2025-01-21,I2,bo,3.00
+            """, orders: ["ann 10.00", "bo 3.00"]),
+        Export(
+            "half of a name",
+            "Order,Date,Customer First Name,Customer Last Name,Total\n1,2025-01-14,Ann,Lee,1.00\n2,2025-01-15,Ann,Roux,2.00\n",
+            orders: ["Ann Lee 1.00", "Ann Roux 2.00"]),
+        Export(
+            "a name in two columns, and nothing else",
+            "Nr;Datum;Nachname;Vorname;Betrag\n1;14.01.2025;Weber;Ann;1,00\n", orders: ["Ann Weber 1.00"]),
+        Export(
+            "the shop's own number on every row",
+            "Date,organization_id,Customer name,Total\n2025-01-14,7,Ann Lee,1.00\n2025-01-15,7,Bo Lind,2.00\n",
+            orders: ["Ann Lee 1.00", "Bo Lind 2.00"]),
+        Export(
+            "the account that was paid to",
+            "date,account_id,customer_id,amount\n2025-01-14,A1,7,1.00\n2025-01-15,A1,8,2.00\n2025-01-16,A2,7,3.00\n",
+            orders: ["7 1.00", "8 2.00", "7 3.00"]),
+        Export(
+            "an account for each customer is as good as his number",
+            "date,account_id,customer_id,amount\n2025-01-14,A1,7,1.00\n2025-01-15,A2,8,2.00\n",
+            orders: ["A1 1.00", "A2 2.00"]),
+        Export(
+            "only the telephone of the bill",
+            "Id,Created at,Email,Billing Phone,Phone,Total\n1,2025-01-14,a@x.com,,,1.00\n2,2025-01-15,,+4930111111,,2.00\n3,2025-01-16,,,+4930222222,3.00\n",
+            orders: ["a@x.com 1.00", "+4930111111 2.00", "+4930222222 3.00"]),
+        Export(
+            "a value that is the same however many were bought",
+            """
+            Date,Customer,Product,Value,Quantity
+            2025-01-14,ann,Mug,5.00,1
+            2025-01-15,bo,Mug,5.00,2
+            2025-01-16,cy,Mug,5.00,3
+            2025-01-17,di,Mug,5.00,1
+            """, orders: ["ann 5.00", "bo 10.00", "cy 15.00", "di 5.00"]),
+        Export(
+            "an amount of pieces",
+            "Date,Customer,Product,Price,Amount\n2025-01-14,ann,Mug,5.50,2\n2025-01-15,bo,Mug,5.50,1\n",
+            orders: ["ann 11.00", "bo 5.50"]),
+        Export(
+            "an amount of pieces beside the price of all of them",
+            """
+            Date,Customer,title,Price,Amount
+            2025-01-14,ann,Tea,500,1
+            2025-01-15,bo,Tea,1000,2
+            2025-01-16,cy,Tea,1500,3
+            2025-01-17,di,Tea,500,1
+            """, orders: ["ann 500.00", "bo 1000.00", "cy 1500.00", "di 500.00"]),
+        Export(
+            "the sum with its tax under an unknown name",
+            "Date,Customer,Amount,Tax,Xyzzy\n2025-01-14,ann,10.00,1.90,11.90\n2025-01-15,bo,20.00,3.80,23.80\n",
+            orders: ["ann 11.90", "bo 23.80"]),
+        Export(
+            "of two totals one has the other in it",
+            "Date,Customer,Total,Discount,Tax,Grand Total\n2025-01-14,ann,10.00,1.00,2.00,11.00\n2025-01-15,bo,20.00,0,4.00,24.00\n",
+            orders: ["ann 11.00", "bo 24.00"]),
+        Export(
+            "a postcode is no postage",
+            "Order,Date,Customer,Lineitem quantity,Lineitem price,Shipping Zip\n1,2025-01-14,ann,2,5.00,10115\n",
+            orders: ["ann 10.00"]),
+        Export(
+            "a subtotal to which nothing is added", "Order,Date,Customer,Subtotal\n1,2025-01-14,ann,5.00\n",
+            orders: ["ann 5.00"]),
+        Export(
+            "price and quantity say that it is thousands",
+            "Date;Customer;Price;Quantity;Amount\n2025-01-14;ann;500;4;2,000\n", orders: ["ann 2000.00"]),
+        Export(
+            "a ledger of stock has a minus before what was sold",
+            "Document no,Date,Customer,Quantity,Sales amount\nS1,2025-01-14,ann,-2,10.00\nS2,2025-01-15,bo,-1,5.00\n",
+            orders: ["ann 10.00", "bo 5.00"]),
+        Export(
+            "statuses under an unknown name",
+            "Date,Customer,Total,Xyzzy\n2025-01-14,ann,1.00,Paid\n2025-01-15,bo,2.00,Pending\n", orders: ["ann 1.00"]),
+        Export(
+            "ways to pay under an unknown name",
+            "Date,Customer,Total,Xyzzy\n2025-01-14,ann,1.00,Mercado Pago\n2025-01-15,bo,2.00,Transferencia\n",
+            orders: ["ann 1.00", "bo 2.00"]),
+        Export(
+            "a parcel that waits counts, and one that was called off does not",
+            "Date,Customer,Total,Delivery status\n2025-01-14,ann,1.00,Pending\n2025-01-15,bo,2.00,Cancelled\n2025-01-16,cy,3.00,Returned\n2025-01-17,di,4.00,Xyzzy\n",
+            orders: ["ann 1.00", "cy 3.00 -3.00", "di 4.00"]),
+        Export(
+            "Stripe leaves what was due standing",
+            "id,Amount Due,Customer,Date,Total,Status\nin_1,5.00,cus_1,2025-01-14,5.00,paid\nin_2,6.00,cus_2,2025-01-15,6.00,open\n",
+            orders: ["cus_1 5.00"]),
+        Export(
+            "sums just where something went back",
+            """
+            Order,Date,Customer,Total,Status,Xyzzy
+            1,2025-01-14,ann,9.00,partially refunded,2.00
+            2,2025-01-15,bo,8.00,refunded,8.00
+            3,2025-01-16,cy,7.00,paid,
+            4,2025-01-17,cy,6.00,paid,0
+            5,2025-01-18,cy,5.00,paid,0
+            """, orders: ["ann 9.00 -2.00", "bo 8.00 -8.00", "cy 7.00", "cy 6.00", "cy 5.00"]),
+    ]
+
+    @Test(arguments: proved) func whatTheValuesProveIsTaken(export: Export) throws {
+        try OrdinaryExportsTests().whoBoughtForHowMuch(export: export)
+    }
+
+    struct Question: CustomTestStringConvertible, Sendable {
+        let testDescription: String
+        let table: String
+        /// By the option that the message names: what comes of it.
+        let answers: [String: [String]]
+
+        init(_ name: String, _ table: String, _ answers: [String: [String]]) {
+            (testDescription, self.table, self.answers) = (name, table, answers)
+        }
+    }
+
+    static let questions = [
+        Question(
+            "the number of an order, or a postcode",
+            "Xyzzy,Date,Customer,Amount\n10115,2025-01-14,ann,1.00\n10115,2025-01-14,ann,2.00\n20095,2025-01-15,bo,4.00\n",
+            ["--order 'Xyzzy'": ["ann 3.00", "bo 4.00"], "--order none": ["ann 1.00", "ann 2.00", "bo 4.00"]]),
+        Question(
+            "most orders name only who gets the parcel",
+            """
+            Order,Date,Billing name,Shipping name,Total
+            1,2025-01-14,Ann Lee,Ann Lee,1.00
+            2,2025-01-15,,Bo Lind,2.00
+            3,2025-01-16,,Cy Roux,3.00
+            4,2025-01-17,,Bo Lind,4.00
+            """,
+            [
+                "--buyer 'Billing name'": ["Ann Lee 1.00"],
+                "--buyer 'Shipping name'": ["Ann Lee 1.00", "Bo Lind 2.00", "Cy Roux 3.00", "Bo Lind 4.00"],
+            ]),
+        Question(
+            "a company, or its people",
+            "Date,Company ID,Customer name,Total\n2025-01-14,7,Ann Lee,1.00\n2025-01-15,7,Bo Lind,2.00\n2025-01-16,8,Cy Roux,3.00\n",
+            [
+                "--buyer 'Company ID'": ["7 1.00", "7 2.00", "8 3.00"],
+                "--buyer 'Customer name'": ["Ann Lee 1.00", "Bo Lind 2.00", "Cy Roux 3.00"],
+            ]),
+        Question(
+            "the user is the cashier",
+            "Date,user_id,customer_name,Total\n2025-01-14,7,Ann,1\n2025-01-15,7,Bo,2\n2025-01-16,7,Cy,3\n2025-01-17,7,Di,4\n",
+            ["--buyer 'customer_name'": ["Ann 1.00", "Bo 2.00", "Cy 3.00", "Di 4.00"]]),
+        Question(
+            "a name with a price of its own",
+            "Date,Name,Price,Quantity\n2025-01-14,Mug,5.00,2\n2025-01-15,Cup,4.00,1\n2025-01-16,Mug,5.00,1\n",
+            ["--buyer 'Name'": ["Mug 10.00", "Cup 4.00", "Mug 5.00"]]),
+        Question(
+            "a day before it was paid",
+            "Xyzzy,Paid on,Customer,Total\n2025-01-14,2025-01-20,ann,1.00\n2025-01-15,2025-01-16,bo,2.00\n",
+            ["--time 'Xyzzy'": ["ann 1.00", "bo 2.00"], "--time 'Paid on'": ["bo 2.00", "ann 1.00"]]),
+        Question(
+            "a day that stays with its customer",
+            """
+            Xyzzy,First date,Customer,Total
+            2025-01-14,2020-02-02,ann,1.00
+            2025-01-15,2019-02-02,bo,2.00
+            2025-01-16,2020-02-02,ann,3.00
+            2025-01-17,2019-02-02,bo,4.00
+            """, ["--time 'Xyzzy'": ["ann 1.00", "bo 2.00", "ann 3.00", "bo 4.00"]]),
+        Question(
+            "a count beside a price", "Date,Customer,Xyzzy,Price\n2025-01-14,ann,2,5.00\n2025-01-15,bo,1,4.00\n",
+            ["--quantity 'Xyzzy'": ["ann 10.00", "bo 4.00"], "--quantity none": ["ann 5.00", "bo 4.00"]]),
+        Question(
+            "a price for each night", "Date,Customer,price_per_night\n2025-01-14,ann,90.00\n",
+            ["--quantity none": ["ann 90.00"]]),
+        Question(
+            "a total of items beside money",
+            "Date,Customer,Total pieces,Total sold,Xyzzy\n2025-01-14,ann,2,2,11.50\n2025-01-15,bo,1,1,4.20\n",
+            ["--amount 'Xyzzy'": ["ann 11.50", "bo 4.20"]]),
+        Question(
+            "round discounts",
+            "Date,Customer,Price,Quantity,Discount\n2025-01-14,ann,20.00,2,10\n2025-01-15,bo,4.00,1,0\n",
+            ["--discounts percent": ["ann 36.00", "bo 4.00"], "--discounts money": ["ann 30.00", "bo 4.00"]]),
+        Question(
+            "the whole sum once more",
+            "Date,Customer,Total,Xyzzy\n2025-01-14,ann,5.00,5.00\n2025-01-15,bo,4.00,\n2025-01-16,cy,3.00,\n",
+            [
+                "--refunded 'Xyzzy'": ["ann 5.00 -5.00", "bo 4.00", "cy 3.00"],
+                "--refunded none": ["ann 5.00", "bo 4.00", "cy 3.00"],
+            ]),
+        Question(
+            "a sum of no known name", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
+            ["--amount COLUMN says it: perhaps 'Xyzzy'": ["ann 5.50"]]),
+    ]
+
+    @Test(arguments: questions) func whatTheyDoNotIsAskedAndTheAnswerHolds(question: Question) throws {
+        let refusal = Told.refusal(question.table)
+        for (option, orders) in question.answers {
+            #expect(refusal.contains(option), "\(refusal)")
+            let events = try Told.events(question.table) { $0.say(option) }
+            #expect(Told.orders(events) == orders, "\(option)")
+        }
+    }
+
+    @Test func aTableInAnUnknownLanguageIsReadByOptions() throws {
+        let table = """
+            Xyzzy 2025
+            Aa;Bb;Cc;Dd;Ee;Ff;Gg
+            7;14.01.2025;Ann Lee;2;5,00;ja;1,00
+            7;14.01.2025;Ann Lee;1;4,00;ja;
+            8;15.01.2025;Bo Lind;1;4,00;zut;
+            """
+        #expect(Told.refusal(table).contains("--buyer COLUMN says it: perhaps 'Cc', such as Ann Lee"))
+        let events = try Told.events(table) {
+            $0.columns = [.order: "aa", .time: "Bb", .buyer: "Cc", .quantity: "Dd", .amount: "Ee", .refunded: "Gg"]
+            $0.otherStatuses = ["zut"]
+        }
+        #expect(Told.orders(events) == ["Ann Lee 14.00 -1.00"] && events.first?["order_id"] == "7")
+    }
+
+    @Test func aNamedColumnHoldsForTheTablesThatHaveIt() throws {
+        let files = ["Date,Customer,Xyzzy\n2025-01-14,ann,5.00\n", "Date,Customer,Total\n2025-01-15,bo,4.00\n"]
+        var choices = ImportChoices()
+        choices.columns[.amount] = "Xyzzy"
+        let importer = try Importer.read(files.map { MemoryFile($0) }, choices, currency: "EUR")
+        #expect(Told.orders(importer.events) == ["ann 5.00", "bo 4.00"])
+        #expect(importer.report.contains("such as 5.00; by --amount") && importer.report.contains("4.00; by its name"))
+        choices.columns[.time] = "Dat"
+        let refusal = #expect(throws: Refusal.self) { try Importer.read(files.map { MemoryFile($0) }, choices) }
+        #expect(refusal?.message.contains("no table has a column 'Dat' for --time; did you mean 'Date'?") == true)
+    }
+
+    @Test func aNamedTimeMustHoldDates() {
+        let refusal = #expect(throws: Refusal.self) {
+            try Told.events("Date,Customer,Total\n2025-01-14,ann,5.00\n") { $0.columns[.time] = "Customer" }
+        }
+        #expect(refusal?.message.contains("--time: 'Customer' has no dates that can be read") == true)
+    }
+
+    @Test func namedSalesLeaveAnotherStatusItsSay() throws {
+        let table = """
+            Order,Date,Customer,Total,Type,Status
+            1,2025-01-14,ann,1.00,Xa,Completed
+            2,2025-01-15,bo,2.00,Xa,Cancelled
+            3,2025-01-16,cy,3.00,Xa,Draft
+            4,2025-01-17,di,4.00,Xb,Completed
+            """
+        #expect(Told.orders(try Told.events(table) { $0.sales = ["Xa"] }) == ["ann 1.00"])
+    }
+
+    @Test func aPriceIsNoDayOfASpreadsheet() {
+        let table = "Order,Customer,Total,Compare at price\n1,ann,40000,45900\n2,bo,41000,45901\n"
+        #expect(Told.refusal(table).contains("no column is found for when"))
+    }
+}
+
+extension ImportChoices {
+    /// `--order 'No'`, as a message advises it.
+    fileprivate mutating func say(_ advice: String) {
+        let name = String(advice.dropFirst(2).prefix { $0 != " " })
+        let value = String(advice.split(separator: advice.contains("'") ? "'" : " ").last ?? "")
+        if let role = Role(rawValue: name) { columns[role] = value } else { discounts = DiscountForm(rawValue: value) }
+    }
+}
