@@ -54,6 +54,7 @@ enum ImportVerb {
     private static func choices(_ invocation: Invocation) throws(Refusal) -> ImportChoices {
         var choices = ImportChoices()
         for role in ImportChoices.Role.allCases { choices.columns[role] = invocation.value(role.rawValue) }
+        choices.sheet = invocation.value("sheet")
         choices.isNamedOnce = invocation.flags.contains("named-once")
         choices.zone = invocation.value("zone")
         choices.currency = invocation.value("currency")?.uppercased()

@@ -97,7 +97,8 @@ extension ColumnFinder {
     }
 
     private func isOfOnePiece(_ amount: Int, _ quantity: Int) -> Bool {
-        guard let (grows, stays) = growth(of: amount, with: quantity) else { return false }
+        let hasPrice = names.indices.contains { $0 != amount && names[$0].has(.price) && looks[$0].isAmount }
+        guard !hasPrice, let (grows, stays) = growth(of: amount, with: quantity) else { return false }
         // Two orders may come to the same by chance.
         let several = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
         return stays >= 3 && stays > 10 * grows && stays * 4 > several
@@ -181,17 +182,31 @@ extension ColumnFinder {
         let price = columns.amounts[0]
         let name = names[price]
         guard name.hasAny([.price, .unit]), !name.hasAny([.total, .paid]) else { return }
+        // What came in is the same.
+        let isConfirmed = unknownColumns(beside: columns).contains {
+            looks[$0].isAmount && table.parsed.numbers($0) == table.parsed.numbers(price)
+        }
+        if isConfirmed { return }
         let isOfOne = name.plain.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
         let count = unknownColumns(beside: columns).first {
             guard looks[$0].values.count > 1, looks[$0].filled * 10 >= looks[price].filled * 9 else { return false }
             // Numbers of rows are small too, in a short table.
             if looks[$0].isOnceEach && abs($0 - price) > 2 { return false }
-            return isCount($0, upTo: abs($0 - price) <= 2 ? 200 : 10)
+            let isBeside = abs($0 - price) <= 2
+            return isCount($0, upTo: isBeside ? 200 : 10) && (isBeside || looks[$0].values["1"] != nil)
+                && !rises(price, with: $0)
         }
         guard count != nil || isOfOne else { return }
         let way = count.map { "If '\(names[$0].text)' says how many: --quantity \(quoted($0))" }
         throw Refusal(
             "\(table.name): '\(name.text)', such as '\(looks[price].example)', may be the price of one. "
                 + "\(way ?? "If a column says how many: --quantity COLUMN"). If each row is one: --quantity none")
+    }
+
+    /// Then it is that of all the nights of a stay, say, and not of one.
+    private func rises(_ price: Int, with count: Int) -> Bool {
+        let rows = table.parsed.pairs(count, price).sorted { $0.0 < $1.0 }
+        let (few, many) = (rows.prefix(rows.count / 3), rows.suffix(rows.count / 3))
+        return few.count >= 5 && many.reduce(0) { $0 + $1.1 } > 1.5 * few.reduce(0) { $0 + $1.1 }
     }
 }

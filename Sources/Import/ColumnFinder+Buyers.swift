@@ -4,45 +4,61 @@ extension ColumnFinder {
     func questionCustomer(_ columns: Columns) throws(Refusal) {
         guard chosen(.buyer) == nil else { return }
         let taken = columns.customers[0]
-        let rivals = people.filter { !columns.told.contains($0) }
-        func refusal(_ rival: Int, _ why: String) -> Refusal {
-            Refusal(
+        if let (rival, why) = rival(beside: columns) {
+            throw Refusal(
                 "\(table.name): who bought? \(why). Say which counts: --buyer \(quoted(taken)) or --buyer \(quoted(rival))"
             )
         }
-        if let (rival, count, all) = namesMost(of: rivals, beside: columns), !choices.isNamedOnce {
-            throw refusal(
-                rival,
-                "'\(names[taken].text)' names nobody for \(count) of \(all) orders, and '\(names[rival].text)' does")
-        }
-        if !names[taken].hasAny([.customer, .email, .phone, .login]),
-            let rival = rivals.first(where: {
-                names[$0].has(.customer) && !names[$0].has(.other) && looks[$0].filled >= looks[taken].filled
-                    && looks[$0].values.count > looks[taken].values.count
-            })
-        {
-            throw refusal(rival, "'\(names[rival].text)' tells more customers apart than '\(names[taken].text)'")
-        }
-        if isVague(taken), names[taken].has(.customer),
-            let rival = rivals.first(where: {
-                guard !names[$0].has(.other), names[$0].hasAny([.customer, .company]) else { return false }
-                // A company has several people who order.
-                return spreads(taken, over: $0) && (names[$0].has(.customer) || looks[taken].values.count == 1)
-                    || spreads($0, over: taken) && names[$0].has(.customer)
-            })
-        {
-            throw refusal(
-                rival,
-                "'\(names[taken].text)' and '\(names[rival].text)' do not agree in which rows are of one customer")
-        }
-        if ColumnFinder.people.contains(names[taken].plain), columns.product == nil, columns.fullName == nil,
-            case .product(let price, _) = columns.amount, isOfOneValue(price, by: taken), looks[price].values.count > 1,
-            !looks[taken].isName
-        {
+        if let why = doubt(of: taken, columns) {
             throw Refusal(
-                "\(table.name): who bought? '\(names[taken].text)', such as '\(looks[taken].example)', may name what was sold, for each has a "
-                    + "price of its own. If it names the customer: --buyer \(quoted(taken))")
+                "\(table.name): who bought? '\(names[taken].text)', such as '\(looks[taken].example)', \(why). If it names the customer: "
+                    + "--buyer \(quoted(taken))")
         }
+    }
+
+    /// Another column for which more speaks, and what does.
+    private func rival(beside columns: Columns) -> (column: Int, why: String)? {
+        let (taken, told) = (columns.customers[0], Set(columns.told))
+        let (own, rivals) = (names[taken].text, people.filter { !told.contains($0) })
+        if !choices.isNamedOnce, let (rival, count, all) = namesMost(of: rivals, beside: columns) {
+            return (rival, "'\(own)' names nobody for \(count) of \(all) orders, and '\(names[rival].text)' does")
+        }
+        if let key = columns.key, let other = columns.customers.dropFirst().first, spreads(key, over: taken),
+            isOfOneValue(other, by: key), looks[other].filled == looks[other].rows
+        {
+            return (other, "the rows of one order have one '\(names[other].text)', and each another '\(own)'")
+        }
+        for rival in rivals where !names[rival].has(.other) && names[rival].hasAny([.customer, .company]) {
+            let isCustomer = names[rival].has(.customer)
+            // `Fee paid by the customer` has numbers too, and few of them.
+            let isWeak =
+                !names[taken].hasAny([.customer, .email, .phone, .login])
+                || isVague(taken) && !names[taken].has(.number) && looks[taken].isAmount
+            if isCustomer, isWeak,
+                looks[rival].filled >= looks[taken].filled, looks[rival].values.count > looks[taken].values.count
+            {
+                return (rival, "'\(names[rival].text)' tells more customers apart than '\(own)'")
+            }
+            // A company may have several people who order.
+            if isVague(taken), names[taken].has(.customer),
+                spreads(taken, over: rival) || isCustomer && !names[taken].has(.number) && spreads(rival, over: taken)
+            {
+                return (rival, "'\(own)' and '\(names[rival].text)' do not agree in which rows are of one customer")
+            }
+        }
+        return nil
+    }
+
+    /// Why it may name nobody at all.
+    private func doubt(of taken: Int, _ columns: Columns) -> String? {
+        if isVague(taken), looks[taken].values.count == 1, looks[taken].filled >= 5 {
+            return "is the same in every row"
+        }
+        guard ColumnFinder.people.contains(names[taken].plain), !looks[taken].isName, columns.product == nil,
+            columns.fullName == nil, case .product(let price, _) = columns.amount, looks[price].values.count > 1,
+            isOfOneValue(price, by: taken)
+        else { return nil }
+        return "may name what was sold, for each has a price of its own"
     }
 
     /// The rival that names the customer of most orders, where these name nobody; and of how many.
@@ -64,7 +80,7 @@ extension ColumnFinder {
 
     /// Most of its values that stand in several rows have several of the other column beside them.
     private func spreads(_ column: Int, over other: Int) -> Bool {
-        let rows = table.sample.filter { !$0[column].isEmpty && !$0[other].isEmpty }
+        let rows = table.sample.filter { row in [column, other].allSatisfy { CustomerText.identifier(row[$0]) != nil } }
         let groups = Dictionary(grouping: rows) { $0[column] }.values.filter { $0.count > 1 }
         let further = groups.map { Set($0.map { $0[other].lowercased() }).count - 1 }
         return further.reduce(0, +) >= 3 && further.count { $0 > 0 } * 2 >= groups.count
@@ -89,7 +105,7 @@ extension ColumnFinder {
             return (look.isWord || look.isPhrase) && !look.isYesOrNo
                 && (name.has(.name) && (name.hasAny([.customer, .company]) || isReceiver)
                     || ColumnFinder.people.contains(name.plain)
-                    || name.hasAny([.customer, .login]) && !name.hasUnknownWord)
+                    || name.hasAny([.customer, .login]) && (!name.hasUnknownWord || look.isName || look.isPhrase))
         }
     }
 

@@ -33,7 +33,7 @@ extension ColumnFinder {
             if name.has(.login) { return 60 }
             if name.has(.name) {
                 if name.has(.customer) { return 12 }
-                let isPerson = ColumnFinder.people.contains(name.plain) || fullName(column) != nil
+                let isPerson = ColumnFinder.people.contains(name.plain) || isHalfOfAName(column)
                 return isPerson && (look.isWord || look.isPhrase) ? 5 : 0
             }
             if name.has(.company) && !name.has(.customer) {
@@ -89,6 +89,12 @@ extension ColumnFinder {
             if let other = partner(family, given) { return (other, column) }
         }
         return nil
+    }
+
+    /// `First name`, `Billing last name`; and not that of an artist.
+    private func isHalfOfAName(_ column: Int) -> Bool {
+        let plain = names[column].plain.replacing("billing ", with: "").replacing(" billing", with: "")
+        return fullName(column) != nil && ColumnFinder.halves.contains { $0 == plain || $1 == plain }
     }
 
     private static let halves = [

@@ -18,7 +18,8 @@ extension ColumnFinder {
                 .part, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item, .status,
                 .later, .zone, .future,
             ]
-            guard look.isAmount, look.nonzero > 0, !name.hasAny(others), name.hasAny([.amount, .total, .paid]),
+            guard look.isAmount, look.nonzero > 0, !isFlag(column), !name.hasAny(others),
+                name.hasAny([.amount, .total, .paid]),
                 !isOwed(column) || name.plain.contains("total a pa")
             else {
                 return 0
@@ -49,6 +50,11 @@ extension ColumnFinder {
         }
         if totalsOfItems.isEmpty { try refuseIfTheyDiffer(rivalPrices) }
         return sumOfParts(price: rivalPrices.first) ?? lastSum.map(Columns.Amount.column)
+    }
+
+    /// `is_gross`: 0 or 1.
+    private func isFlag(_ column: Int) -> Bool {
+        looks[column].isYesOrNo && (looks[column].values.count > 1 || names[column].plain.hasPrefix("is "))
     }
 
     /// A subtotal is the sum where nothing is added to it, and a total of costs where nothing else has a price.

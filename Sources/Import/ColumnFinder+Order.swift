@@ -33,7 +33,14 @@ extension ColumnFinder {
             // The number of one invoice for a whole month, say. Numbers that a spreadsheet cut are refused later.
             let isCut = looks[column].example.count > 15 || looks[column].example.uppercased().contains("E+")
             if looks[column].values.count == 1 && rows.apart >= 2 && !isCut { return false }
-            if isPlainlyNumber(column) || rows.apart == 0 { return true }
+            if rows.apart == 0 { return true }
+            // The number of a way to pay, say, where the rows have a number of their own.
+            if rows.ofOthers > 10 * max(1, rows.together), !names[column].hasAny([.order, .invoice]),
+                groupings.contains(where: { $1.apart == 0 && score(ofNumber: $0, time) >= 30 })
+            {
+                return false
+            }
+            if isPlainlyNumber(column) { return true }
             let isOutdone = groupings.values.contains { $0.apart == 0 && $0.together >= max(1, rows.together) }
             return !isOutdone && (names[column].plain == "id" || !rows.isOfCustomers && rows.apart <= rows.together)
         }
@@ -49,13 +56,14 @@ extension ColumnFinder {
         guard let key = columns.key else { return }
         let rows = visits.grouped(by: key)
         columns.areNumbersReused = rows.ofOthers >= 2 && rows.ofOthers > rows.apart - rows.ofOthers
-        columns.isNumberOptional = !names[key].hasAny([.order, .invoice]) && chosen(.order) == nil
-        columns.areInstalments =
-            names[columns.times[0]].has(.paid) && rows.apart > rows.together
-            && names.indices.contains {
-                $0 != key && names[$0].hasAll([.paid, .number]) && looks[$0].isOnceEach
-                    && looks[$0].filled == looks[$0].rows
-            }
+        let orders = Dictionary(grouping: table.sample) { $0[key] }.values
+        columns.hasOneRowEach = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
+        let areRowsPayments = names.indices.contains {
+            $0 != key && names[$0].hasAll([.paid, .number]) && looks[$0].isOnceEach
+                && looks[$0].filled == looks[$0].rows
+        }
+        columns.isNumberOptional = !names[key].has(.order) && (!names[key].has(.invoice) || areRowsPayments)
+        columns.areInstalments = areRowsPayments && names[time].has(.paid) && rows.apart > rows.together
     }
 
     /// A column whose name says nothing, and that holds the rows of a visit together.
@@ -63,6 +71,7 @@ extension ColumnFinder {
         let found = unknownColumns(beside: columns).filter { column in
             let look = looks[column]
             guard look.filled * 10 >= look.rows * 9, look.isNumbered || look.isCode, !look.isTime, !look.isClock,
+                !look.isYesOrNo,
                 !look.values.keys.contains(where: { look.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
             let rows = visits.grouped(by: column)

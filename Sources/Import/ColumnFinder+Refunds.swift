@@ -88,7 +88,8 @@ extension ColumnFinder {
     private func findRemaining(_ columns: inout Columns) {
         guard case .column(let amount) = columns.amount else { return }
         columns.remaining = names.indices.first {
-            $0 != amount && names[$0].has(.remaining) && !names[$0].has(.net) && looks[$0].isAmount
+            $0 != amount && names[$0].has(.remaining) && !names[$0].hasAny([.net, .discount, .tax, .shipping])
+                && looks[$0].isAmount
                 && looks[$0].nonzero > 0
         }
         guard let remaining = columns.remaining else { return }

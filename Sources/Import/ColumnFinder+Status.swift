@@ -62,8 +62,7 @@ extension ColumnFinder {
                 throw unknownStatus(column)
             } else if values.count <= 20, !names[column].has(.item),
                 tellsCanceled || isNumbered
-                    || values.count > 1
-                        && (names[column].plain.contains("status") || names[column].hasAll([.status, .paid]))
+                    || values.count > 1 && isCalledStatus(column, hasKnownWords: !known.isEmpty)
             {
                 throw unknownStatus(column)
             }
@@ -79,7 +78,7 @@ extension ColumnFinder {
             let answers = looks[column].values.keys.compactMap(ColumnLook.answer)
             let isOther = ["prepaid", " by ", " via ", " per "].contains(where: names[column].plain.contains)
             return names[column].has(.paid)
-                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned, .aside])
+                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned, .aside, .number])
                 && !isOther && !isOwed(column)
                 && Set(answers).count == 2
                 && looks[column].values.count <= 4
@@ -98,6 +97,20 @@ extension ColumnFinder {
                 }
         }
     }
+
+    /// A `State` may be a place, and a `Type` anything: these need a known word among their values.
+    private func isCalledStatus(_ column: Int, hasKnownWords: Bool) -> Bool {
+        let name = names[column]
+        if name.plain.contains("status") || name.hasAll([.status, .paid]) { return true }
+        // Somebody keeps notes there.
+        if looks[column].isPhrase && looks[column].isOnceEach && looks[column].values.count > 5 { return false }
+        if name.plain.split(separator: " ").contains(where: ColumnFinder.plainStatuses.contains) { return true }
+        return hasKnownWords && !namesKinds(column) && looks[column].values.count <= 8
+    }
+
+    private static let plainStatuses: Set<Substring> = [
+        "statut", "estatus", "stav", "durum", "статус", "状态", "ステータス", "상태",
+    ]
 
     private func isOfPayment(_ column: Int) -> Bool {
         let plain = names[column].plain
@@ -309,7 +322,7 @@ extension ColumnFinder {
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.saysNothing($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
         let others = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
-        func list(_ words: some Sequence<String>) -> String { "'\(words.joined(separator: ","))'" }
+        func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
                 + "Say which of these are no sales, with commas between them: --no-sales \(list(unknown)). If they are, name them beside the "

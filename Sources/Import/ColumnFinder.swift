@@ -110,8 +110,7 @@ struct ColumnFinder {
         }
     }
 
-    /// As it is typed at a shell.
-    func quoted(_ column: Int) -> String { "'\(names[column].text.replacing("'", with: "'\\''"))'" }
+    func quoted(_ column: Int) -> String { names[column].text.shellQuoted }
 
     /// For a message that asks for a column: some that could be meant, each with a value.
     func perhaps(_ columns: [Int]) -> String {

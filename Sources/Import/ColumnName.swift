@@ -65,7 +65,7 @@ struct ColumnName {
         self.text = text
         plain = ColumnName.plain(text)
         // A total with its taxes is no tax.
-        let (plain, isNet) = ColumnName.withoutTaxes(ColumnName.tidied(plain))
+        let (plain, isNet) = ColumnName.withoutTaxes(ColumnName.withoutDiscounts(ColumnName.tidied(plain)))
         let bytes = Array(plain.utf8)
         var found: Concepts = isNet ? .net : []
         for (concept, stems) in Vocabulary.concepts {
@@ -111,6 +111,14 @@ struct ColumnName {
         ("iva esclusa", "ex tax"), ("iva excluido", "ex tax"),
     ]
 
+    /// A sum before its discount, or after it, is no discount.
+    private static func withoutDiscounts(_ plain: String) -> String {
+        guard plain.contains("discount") else { return plain }
+        let one = plain.replacing("discounts", with: "discount")
+        if one.contains("before discount") { return one.replacing("before discount", with: "subtotal") }
+        return one == "after discount" ? "total" : plain
+    }
+
     private static func withoutTaxes(_ plain: String) -> (plain: String, isNet: Bool) {
         var words = plain.split(separator: " ").map(String.init)
         guard let tax = words.lastIndex(where: taxes.contains), tax > 0 else { return (plain, false) }
@@ -132,7 +140,7 @@ struct ColumnName {
     static func plain(_ text: String) -> String {
         var plain = ""
         var before: Character = " "
-        for character in text {
+        for character in text.lazy.map(narrow) {
             if character.isLetter || character.isNumber || character == "#" {
                 let isNewWord =
                     character.isUppercase && before.isLowercase
@@ -147,6 +155,14 @@ struct ColumnName {
         }
         while plain.last == " " { plain.removeLast() }
         return plain
+    }
+
+    /// ＩＤ is typed so in China and Japan.
+    private static func narrow(_ character: Character) -> Character {
+        guard let wide = character.unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(wide) else {
+            return character
+        }
+        return Character(Unicode.Scalar(UInt8(wide - 0xFEE0)))
     }
 
     private static let accents: [Character: String] = {

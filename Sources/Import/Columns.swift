@@ -17,6 +17,8 @@ struct Columns {
     var areNumbersReused = false
     /// The number is a payment's, say: a row without one is an order all the same.
     var isNumberOptional = false
+    /// In the sample no order has rows that differ.
+    var hasOneRowEach = false
     /// Each row of an order is a payment of its own, though they be equal.
     var areInstalments = false
     /// Who bought: the first that names somebody counts.

@@ -17,6 +17,8 @@ package struct ImportChoices: Sendable {
 
     /// Names of columns. Each holds for the tables that have it.
     package var columns: [Role: String] = [:]
+    /// The only sheet of workbooks that is read.
+    package var sheet: String?
     /// When the files were written, ms since 1970: they tell orders as they were then.
     package var exported: Int64?
     /// Of times that have none.
@@ -44,6 +46,17 @@ package struct ImportChoices: Sendable {
 
     /// The user said that no column has this role.
     func lacks(_ role: Role) -> Bool { role.isOptional && columns[role]?.lowercased() == "none" }
+
+    /// Of the tables of each file, those that are to be read.
+    func sheets(of files: [[Table]]) throws(Refusal) -> [[Table]] {
+        guard let sheet else { return files }
+        let all = files.joined().compactMap(\.sheet)
+        guard all.isEmpty || all.contains(where: { $0.lowercased() == sheet.lowercased() }) else {
+            throw Refusal(
+                "--sheet: there is no sheet '\(sheet)' with a table. There are \(all.joined(separator: ", "))")
+        }
+        return files.map { $0.filter { $0.sheet.map { $0.lowercased() == sheet.lowercased() } ?? true } }
+    }
 
     /// A name that none of the tables has is mistyped.
     func check(against tables: [Table]) throws(Refusal) {

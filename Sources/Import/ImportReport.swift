@@ -52,7 +52,8 @@ extension Importer {
                 "amount", column,
                 read.isSummed && !read.isLedBySum ? "the rows of an order are added up" : "once for each order")
         case .product(let price, let quantity):
-            add("amount", price, "times '\(table.columns[quantity].text)', the rows of an order are added up")
+            let rows = read.isSummed ? "the rows of an order are added up" : "a row that stands twice counts once"
+            add("amount", price, "times '\(table.columns[quantity].text)', \(rows)")
         case .parts(let plus, let minus):
             for (place, column) in plus.enumerated() { add(place == 0 ? "amount" : "  plus", column) }
             for column in minus { add("  less", column) }
@@ -168,7 +169,7 @@ extension Importer {
             text += "\(other.table.name): \(what). It is left out\n"
             if other.named == 0 { continue }
             text +=
-                "  It has the numbers of \(other.named) customers whom the orders name otherwise: --customers '\(other.path)' names them by number\n"
+                "  It has the numbers of \(other.named) customers whom the orders name otherwise: --customers \(other.path.shellQuoted) names them by number\n"
         }
         return text.isEmpty ? "" : "\(text)\n"
     }
@@ -275,7 +276,7 @@ extension Importer {
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
             "\(settlement.partlyReturned.count) orders were refunded in part, and nothing says how much, as in row \(order.row) of \(read.table.name). "
-            + "Export them with a column of refunds, or let them count in full: --sales '\(sales.joined(separator: ","))'"
+            + "Export them with a column of refunds, or let them count in full: --sales \(sales.joined(separator: ",").shellQuoted)"
     }
 
     // MARK: Examples

@@ -104,6 +104,8 @@ package final class Importer {
         // Who has no other order would be a customer who never bought.
         let buyers = Set(settlement.orders.map { book.orders[Int($0.place)].customer })
         tellGone { buyers.contains(self.book.orders[Int($0.place)].customer) }
+        try refuseMisread()
+        try refuseOverlap()
         try refuseWithoutCurrency()
         for place in passedOver.indices where passedOver[place].what == .customers && known.file.isEmpty {
             let names = try KnownCustomers(passedOver[place].table)
@@ -158,6 +160,7 @@ package final class Importer {
             }
             byFile.append(found)
         }
+        byFile = try choices.sheets(of: byFile)
         try choices.check(against: byFile.flatMap(\.self))
         for (place, file) in files.enumerated() {
             for table in byFile[place] {
@@ -261,6 +264,23 @@ package final class Importer {
         }
         func areWhole(_ codes: [String]) -> Bool { !codes.isEmpty && codes.allSatisfy { Currencies.exponent($0) == 0 } }
         return !areWhole(codes) && !areWhole(beside)
+    }
+
+    /// Where some rows are orders and most cannot be read, the columns were mistaken. Who names one has looked.
+    private func refuseMisread() throws(Refusal) {
+        guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
+        let counted = Set(settlement.orders.lazy.map { Int(self.book.orders[Int($0.place)].table) })
+        for (place, read) in tables.enumerated() where counted.contains(place) {
+            let rows = settlement.leftOut[place].filter { [.orphan, .noAmount, .noTime].contains($0.reason) }
+            guard let first = rows.first, rows.count >= 10, rows.count * 2 > read.rows else { continue }
+            let (amount, time) = (
+                read.table.columns[read.columns.amounts[0]], read.table.columns[read.columns.times[0]]
+            )
+            throw Refusal(
+                "\(read.table.name): \(rows.count) of \(read.rows) rows would be left out, as row \(first.row): \(first.reason.rawValue). "
+                    + "'\(amount.text)' was taken for the amount, and '\(time.text)' for the time: name the right ones, or these, with "
+                    + "--amount COLUMN and --time COLUMN")
+        }
     }
 
     private func refuseWithoutCurrency() throws(Refusal) {

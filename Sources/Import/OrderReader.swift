@@ -100,10 +100,12 @@ final class OrderReader {
         let customer = customer(row)
         let written = try time(row)
         let time = written?.begins
-        let told = try isOfReturns ? returned(row) : status(row)
-        let status = told == .partlyReturned ? .sale : told
         var currency = money.currency(row)
         var amount = try units(row, &currency)
+        // What a footer has in the column of statuses is none.
+        let isRemark = time == nil && amount == nil
+        let told = try isOfReturns ? returned(row) : isRemark ? try? status(row) : status(row)
+        let status = told == .partlyReturned ? .sale : told
         if isSumOfOthers(row, amount) { return leave(row, .total) }
         lastCustomer = customer
         guard let place = orderPlace(row, customer, time, amount, status) else { return }

@@ -5,3 +5,8 @@ package struct Refusal: Error, Equatable {
 
     package init(_ message: String) { self.message = message }
 }
+
+extension String {
+    /// For advice that is copied to a shell: whatever a file calls its columns stays text there.
+    var shellQuoted: String { "'\(replacing("'", with: "'\\''"))'" }
+}

@@ -91,6 +91,13 @@ struct Settlement {
             if order.amount.isEven { even[Int(order.table)] += 1 } else { uneven[Int(order.table)] += 1 }
         }
         return tables.indices.map { table in
+            // Where each order is one row with its quantity, the few that stand twice were copied.
+            if tables[table].columns.hasOneRowEach, uneven[table] == 0, even[table] > 0,
+                even[table] * 20 < tables[table].rows,
+                let quantity = tables[table].columns.quantity, tables[table].table.looks[quantity].values.count > 1
+            {
+                return false
+            }
             guard case .column(let column) = tables[table].columns.amount, tables[table].columns.key != nil else {
                 return true
             }

@@ -112,6 +112,7 @@ package enum StatusWords {
         "other fee": .gone, "shipping label": .gone, "postage label": .gone, "a enviar": .sale, "to ship": .sale,
         "recibido": .sale,
         "posted": .sale, "uncollectible": .gone, "confirmado": .sale, "confirmada": .sale, "rascunho": .open,
+        "borrador": .open,
         "abierta": .open, "general authorization": .open, "re authorization": .open, "archivada": .sale, "已收清": .sale,
         "已结清": .sale, "部分收款": .sale,
     ]

@@ -156,6 +156,7 @@ package enum OptionTable {
                     help: "when the files were written (default: as their names say, or the last time in them)"),
                 Option("dates", "dmy|mdy", help: "in dates such as 03/04/2025 the day comes first, or the month"),
                 Option("decimal", "SIGN", help: "what stands before the cents: , or ."),
+                Option("sheet", "NAME", help: "of workbooks with several sheets read only this one"),
                 Option("order", "COLUMN", help: "the column with the number of the order; none: each row is an order"),
                 Option("buyer", "COLUMN", help: "the column that says who bought"),
                 Option("time", "COLUMN", help: "the column that says when"),

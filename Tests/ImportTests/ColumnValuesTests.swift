@@ -1,5 +1,7 @@
 // Tables whose names of columns mislead, or say nothing: the values decide, or the user is asked, and each answer works.
+import FoundationEssentials
 import Import
+import TestSupport
 import Testing
 
 @Suite struct ColumnValuesTests {
@@ -158,6 +160,37 @@ import Testing
             "id,Amount Due,Customer,Date,Total,Status\nin_1,5.00,cus_1,2025-01-14,5.00,paid\nin_2,6.00,cus_2,2025-01-15,6.00,open\n",
             orders: ["cus_1 5.00"]),
         Export(
+            "a footer is no status",
+            "Order,Date,Customer,Total,Status\n1,2025-01-14,ann,1.00,Paid\n2,2025-01-15,bo,2.00,Paid\n,,Page 1 of 1,,Xyzzy Ltd\n",
+            orders: ["ann 1.00", "bo 2.00"]),
+        Export(
+            "wide letters", "注文ＩＤ,日付,顧客ＩＤ,金額,状態\n1,2025-01-14,7,100,Ｐａｉｄ\n1,2025-01-14,7,200,Ｐａｉｄ\n",
+            orders: ["7 300.00"]),
+        Export(
+            "a payment in advance has no invoice",
+            "payment_id,invoice_number,date,customer_id,amount\nP1,I1,2025-01-14,7,1.00\nP2,,2025-01-15,8,2.00\n"
+                + (3...12).map { "P\($0),I\($0),2025-01-16,9,3.00\n" }.joined(),
+            orders: ["7 1.00", "8 2.00"] + Array(repeating: "9 3.00", count: 10)),
+        Export(
+            "what is left of the discounts is not what is left of the order",
+            "id,created_at,email,current_total_discounts,current_total_price,total_price\n1,2025-01-14,a@x.com,2.00,9.00,9.00\n2,2025-01-15,b@x.com,1.00,5.00,8.00\n",
+            orders: ["a@x.com 9.00", "b@x.com 8.00 -3.00"]),
+        Export(
+            "a flag is no amount, and a way to pay no order",
+            "id,customer_id,order_date,before_discount,discount_amount,after_discount,is_gross,payment_id\n"
+                + (10...35).map { "O\($0),C\($0 / 34 == 1 ? 1 : $0),2025-01-14,9.00,2.00,7.00,1,\($0 / 20)\n" }.joined(),
+            orders: (10...35).map { "C\($0 / 34 == 1 ? 1 : $0) 7.00" }),
+        Export(
+            "one of many orders was copied",
+            "Order,Date,Customer,Quantity,Price\n"
+                + (Array(1...30) + [7]).map { "\($0),2025-01-14,ann,\($0 % 2 + 1),5.00\n" }.joined(),
+            orders: (1...30).map { $0 % 2 == 0 ? "ann 5.00" : "ann 10.00" }),
+        Export(
+            "a subscription goes on in another shop",
+            "Order,Date,Customer,Total\n" + (1...4).map { "A\($0),2025-01-1\($0),c\($0),5.00\n" }.joined(),
+            "Invoice,Day,Customer,Amount\n" + (1...4).map { "B\($0),2025-02-1\($0),c\($0),5.00\n" }.joined(),
+            orders: (0..<8).map { "c\($0 % 4 + 1) 5.00" }),
+        Export(
             "sums just where something went back",
             """
             Order,Date,Customer,Total,Status,Xyzzy
@@ -213,6 +246,19 @@ import Testing
             "the user is the cashier",
             "Date,user_id,customer_name,Total\n2025-01-14,7,Ann,1\n2025-01-15,7,Bo,2\n2025-01-16,7,Cy,3\n2025-01-17,7,Di,4\n",
             ["--buyer 'customer_name'": ["Ann 1.00", "Bo 2.00", "Cy 3.00", "Di 4.00"]]),
+        Question(
+            "a number of the customer that only counts the rows",
+            "Customer ID,Order,Date,Email,Total\n"
+                + (1...6).map { "C\($0),\(($0 + 1) / 2),2025-01-14,a@x.com,\($0).00\n" }.joined(),
+            ["--buyer 'Email'": ["a@x.com 3.00", "a@x.com 7.00", "a@x.com 11.00"]]),
+        Question(
+            "deposits to the shop's own account",
+            "Date,Amount,Bank account\n" + (1...5).map { "2025-01-1\($0),1.00,3517\n" }.joined(),
+            ["--buyer 'Bank account'": Array(repeating: "3517 1.00", count: 5)]),
+        Question(
+            "a fee in an unknown language",
+            "Order,Date,Xyzzy customer,Customer,Total\n1,2025-01-14,30000,Ann Lee,1.00\n2,2025-01-15,30000,Bo Lind,2.00\n",
+            ["--buyer 'Customer'": ["Ann Lee 1.00", "Bo Lind 2.00"]]),
         Question(
             "a name with a price of its own",
             "Date,Name,Price,Quantity\n2025-01-14,Mug,5.00,2\n2025-01-15,Cup,4.00,1\n2025-01-16,Mug,5.00,1\n",
@@ -309,6 +355,55 @@ import Testing
             4,2025-01-17,di,4.00,Xb,Completed
             """
         #expect(Told.orders(try Told.events(table) { $0.sales = ["Xa"] }) == ["ann 1.00"])
+    }
+
+    @Test(arguments: [("Stage", "Won"), ("Estado", "Entregado"), ("Statut", "Xc")])
+    func unknownStatusesAreAskedForUnderAnyOfTheirNames(column: String, word: String) {
+        let rows = [word, "Xa", "Xb"].map { "2025-01-14,ann,1.00,\($0)\n" }.joined()
+        #expect(Told.refusal("Date,Customer,Total,\(column)\n" + rows).contains("which orders count? '\(column)'"))
+    }
+
+    @Test func aTableOfWhichLittleCanBeReadIsRefused() throws {
+        let table =
+            "Date,Customer,Amount,Xyzzy\n2025-01-14,ann,1.00,1\n"
+            + String(repeating: "2025-01-15,bo,-2.00,2\n", count: 12)
+        #expect(Told.refusal(table).contains("12 of 13 rows would be left out, as row 3: gives back"))
+        #expect(Told.orders(try Told.events(table) { $0.columns[.amount] = "Amount" }) == ["ann 1.00"])
+    }
+
+    @Test func invoicesAndTheirPaymentsDoNotBothCount() throws {
+        let path = Repository.root.appending(path: "Tests/ImportTests/Workbooks/invoices-and-payments.xlsx")
+        let book = MemoryFile("books.xlsx", Array(try Data(contentsOf: path)))
+        let refusal = #expect(throws: Refusal.self) { try Importer.read([book], currency: "EUR") }
+        #expect(refusal?.message.contains("seem to tell the same sales") == true)
+        #expect(refusal?.message.contains("--sheet 'Invoices'") == true)
+        var choices = ImportChoices()
+        choices.sheet = "invoices"
+        #expect(
+            try Importer.read([book], choices, currency: "EUR").events.map { $0["order_id"] } == [
+                "I1", "I2", "I3", "I4",
+            ])
+        choices.sheet = "Orders"
+        let unknown = #expect(throws: Refusal.self) { try Importer.read([book], choices, currency: "EUR") }
+        #expect(unknown?.message.contains("There are Invoices, Payments") == true)
+    }
+
+    @Test func paymentsForSeveralInvoicesDoNotCountBesideThem() {
+        let invoices =
+            "Invoice,Date,Customer,Total\n" + (0..<6).map { "I\($0),2025-01-1\($0),c\($0 / 2),5.00\n" }.joined()
+        let payments =
+            "Payment no,Date,Customer,Amount\n"
+            + (0..<3).map { "P\($0),2025-01-1\($0 * 2 + 2),c\($0),10.00\n" }.joined()
+        let refusal = #expect(throws: Refusal.self) {
+            try Importer.read([MemoryFile(invoices), MemoryFile(payments)], currency: "EUR")
+        }
+        #expect(
+            refusal?.message.contains("the second has payments of the same customers. If so, import only one") == true)
+    }
+
+    @Test func adviceStaysTextAtAShell() {
+        let table = "Date,Customer,Total,Status\n2025-01-14,ann,1.00,Paid\n2025-01-15,bo,2.00,x'; date 'x\n"
+        #expect(Told.refusal(table).contains(#"--no-sales 'x'\''; date '\''x'"#), "\(Told.refusal(table))")
     }
 
     @Test func aPriceIsNoDayOfASpreadsheet() {
