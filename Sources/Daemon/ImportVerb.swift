@@ -115,7 +115,7 @@ enum ImportVerb {
         tell(importer.report)
         if importer.isEmpty {
             throw FileFailure(
-                message: "no row is an order that counts: 'Left out' names the rows, and why\(importer.statusHint)")
+                message: "no row is an order that counts: 'Left out' names the rows, and why\(importer.emptyHint)")
         }
         for currency in importer.currencies where configuration?.knows(currency) == false {
             tell("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")

@@ -4,11 +4,11 @@ extension ColumnFinder {
     func checkAmount(_ columns: inout Columns) throws(Refusal) {
         columns.quantity = quantity
         if chosen(.amount) == nil {
-            if let amount = singleColumn(of: columns) { checkForPieces(amount, &columns) }
+            if let amount = singleColumn(of: columns) { try checkForPieces(amount, &columns) }
             try checkForLargerSum(&columns)
         }
         if case .product = columns.amount { return }
-        if chosen(.amount) == nil && columns.quantity == nil && !isSettled(.quantity) { try questionQuantity(columns) }
+        if columns.quantity == nil && !isSettled(.quantity) { try questionQuantity(columns) }
         // A ledger of stock has a minus before what was sold: then it does not say that something came back.
         if let quantity = columns.quantity {
             let sold = table.parsed.pairs(quantity, columns.amounts[0]).filter { $0.1 > 0 }
@@ -24,15 +24,23 @@ extension ColumnFinder {
         }
     }
 
-    private func checkForPieces(_ amount: Int, _ columns: inout Columns) {
-        let isTotal = names[amount].hasAny([.total, .paid])
-        if !isTotal, let quantity = columns.quantity, chosen(.quantity) != nil || isOfOnePiece(amount, quantity) {
+    private func checkForPieces(_ amount: Int, _ columns: inout Columns) throws(Refusal) {
+        if names[amount].hasAny([.total, .paid]) { return }
+        if let quantity = chosen(.quantity) {
             columns.amount = .product(price: amount, quantity: quantity)
-            if chosen(.quantity) == nil {
-                columns.reasons[amount] = "it is the same for a product, however many were bought"
-            }
-        } else if !isTotal, columns.quantity == nil, !isSettled(.quantity), let price = price(beside: amount) {
+        } else if let quantity = columns.quantity {
+            guard isOfOnePiece(amount, quantity) else { return }
+            throw Refusal(
+                "\(table.name): '\(names[amount].text)' is the same for a product, however many were bought. If it is the price of one: "
+                    + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If of all: --amount \(quoted(amount))"
+            )
+        } else if !choices.lacks(.quantity), let price = price(beside: amount) {
             let (grows, stays) = growth(of: price, with: amount) ?? (0, 0)
+            guard grows != stays else {
+                throw Refusal(
+                    "\(table.name): '\(names[amount].text)', such as '\(looks[amount].example)', may count pieces. If so: --amount "
+                        + "\(quoted(price)) --quantity \(quoted(amount)). If it is money: --amount \(quoted(amount))")
+            }
             columns.amount = grows > stays ? .column(price) : .product(price: price, quantity: amount)
             columns.quantity = amount
             columns.reasons[price] = "'\(names[amount].text)' counts pieces"
@@ -49,19 +57,16 @@ extension ColumnFinder {
             $0 != amount && looks[$0].isAmount && (names[$0].has(.net) || names[$0].hasAll([.total, .part]))
         }
         let isTotal = names[amount].has(.total) && !names[amount].has(.item)
-        if let (column, how) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
+        if let (column, way) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
             // What price and quantity come to says nothing new.
-            if case .product = columns.amount, how.count == 2, how[1].hasPrefix("times") { return }
+            if case .product = columns.amount, !way.hasParts { return }
             columns.amount = .column(column)
-            columns.reasons[column] = "it is \(how.joined(separator: " "))"
+            columns.reasons[column] = "it is \(way.words)"
             return
         }
         guard singleColumn(of: columns) != nil, !looks[amount].isMoney, looks[amount].values.count < 50,
             isCount(amount) || !names[amount].hasAny([.amount, .total]),
-            let money = unknown.first(where: { column in
-                let pairs = table.parsed.pairs(amount, column)
-                return looks[column].isMoney && pairs.count { $0.0 < $0.1 } * 10 > pairs.count * 8
-            })
+            let money = unknown.first(where: { looks[$0].isMoney && isMostlyLess(amount, than: $0) })
         else { return }
         throw Refusal(
             "\(table.name): two columns could be the amount, '\(names[amount].text)' by its name and '\(names[money].text)' by its "
@@ -106,14 +111,18 @@ extension ColumnFinder {
 
     /// In many a language an amount is how many: then it is a small whole number, and a price stands beside it.
     private func price(beside amount: Int) -> Int? {
-        guard isCount(amount), !names[amount].has(.price) else { return nil }
+        guard isCount(amount), table.parsed.numbers(amount).contains(1), !names[amount].has(.price) else { return nil }
         return names.indices.first { column in
             guard looks[column].isAmount, names[column].has(.price),
                 !names[column].hasAny([.part, .tax, .shipping, .discount, .returned, .original, .number])
             else { return false }
-            let pairs = table.parsed.pairs(amount, column)
-            return pairs.count { $0.0 < $0.1 } * 10 > pairs.count * 8
+            return isMostlyLess(amount, than: column)
         }
+    }
+
+    private func isMostlyLess(_ one: Int, than other: Int) -> Bool {
+        let pairs = table.parsed.pairs(one, other)
+        return pairs.count { $0.0 < $0.1 } * 5 > pairs.count * 4
     }
 
     /// Whole numbers, most of them small, as they are written by who counts.
@@ -126,8 +135,8 @@ extension ColumnFinder {
         return numbers.count { (1...most).contains(abs($0)) } * 4 > numbers.count * 3
     }
 
-    /// The one of `sums` that is one of the `bases` times its quantity, or with its taxes, its postage and its discount; and how, in words.
-    func sum(of bases: [Int], among sums: [Int]) -> (column: Int, how: [String])? {
+    /// The one of `sums` that is one of the `bases` times its quantity, or with its taxes, its postage and its discount; and how.
+    func sum(of bases: [Int], among sums: [Int]) -> (column: Int, way: Way)? {
         if sums.isEmpty { return nil }
         for base in bases {
             let ways = ways(toAddUp: base)
@@ -140,23 +149,30 @@ extension ColumnFinder {
                 }
                 let before = misses(ways[0])
                 if before >= 2, let way = ways.dropFirst().first(where: { misses($0) * 5 <= before }) {
-                    return (column, way.how)
+                    return (column, way)
                 }
             }
         }
         return nil
     }
 
-    private typealias Way = (sums: [Double?], how: [String])
+    /// One way to add up the numbers of a row.
+    struct Way {
+        /// By row.
+        var sums: [Double?]
+        var words: String
+        /// Taxes, postage or a discount are in it.
+        var hasParts = false
+    }
 
     /// The first is the column as it stands.
     private func ways(toAddUp base: Int) -> [Way] {
         let parsed = table.parsed
-        var ways: [Way] = [(parsed.numbers(base), ["'\(names[base].text)'"])]
+        var ways = [Way(sums: parsed.numbers(base), words: "'\(names[base].text)'")]
         if let quantity {
             let sums = zip(ways[0].sums, parsed.numbers(quantity)).map { price, count in price.map { $0 * (count ?? 1) }
             }
-            ways.append((sums, ways[0].how + ["times '\(names[quantity].text)'"]))
+            ways.append(Way(sums: sums, words: "\(ways[0].words) times '\(names[quantity].text)'"))
         }
         let parts = names.indices.filter {
             $0 != base && looks[$0].isAmount && looks[$0].nonzero > 0 && names[$0].hasAny([.tax, .shipping, .discount])
@@ -168,7 +184,8 @@ extension ColumnFinder {
                 let sums = zip(way.sums, parsed.numbers(part)).map { sum, part in
                     sum.map { $0 + (isLess ? -abs(part ?? 0) : part ?? 0) }
                 }
-                return (sums, way.how + ["\(isLess ? "less" : "plus") '\(names[part].text)'"])
+                return Way(
+                    sums: sums, words: "\(way.words) \(isLess ? "less" : "plus") '\(names[part].text)'", hasParts: true)
             }
         }
         return ways
@@ -181,7 +198,7 @@ extension ColumnFinder {
     private func questionQuantity(_ columns: Columns) throws(Refusal) {
         let price = columns.amounts[0]
         let name = names[price]
-        guard name.hasAny([.price, .unit]), !name.hasAny([.total, .paid]) else { return }
+        guard name.hasAny([.price, .unit]), !name.hasAny([.total, .paid, .order, .invoice]) else { return }
         // What came in is the same.
         let isConfirmed = unknownColumns(beside: columns).contains {
             looks[$0].isAmount && table.parsed.numbers($0) == table.parsed.numbers(price)
@@ -193,10 +210,10 @@ extension ColumnFinder {
             // Numbers of rows are small too, in a short table.
             if looks[$0].isOnceEach && abs($0 - price) > 2 { return false }
             let isBeside = abs($0 - price) <= 2
-            return isCount($0, upTo: isBeside ? 200 : 10) && (isBeside || looks[$0].values["1"] != nil)
+            return isCount($0, upTo: isBeside ? 200 : 10) && table.parsed.numbers($0).contains(1)
                 && !rises(price, with: $0)
         }
-        guard count != nil || isOfOne else { return }
+        guard count != nil && chosen(.amount) == nil || isOfOne else { return }
         let way = count.map { "If '\(names[$0].text)' says how many: --quantity \(quoted($0))" }
         throw Refusal(
             "\(table.name): '\(name.text)', such as '\(looks[price].example)', may be the price of one. "

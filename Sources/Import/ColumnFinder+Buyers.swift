@@ -6,7 +6,7 @@ extension ColumnFinder {
         let taken = columns.customers[0]
         if let (rival, why) = rival(beside: columns) {
             throw Refusal(
-                "\(table.name): who bought? \(why). Say which counts: --buyer \(quoted(taken)) or --buyer \(quoted(rival))"
+                "\(table.name): who bought? \(why). Say which counts: --buyer \(option(taken)) or --buyer \(option(rival))"
             )
         }
         if let why = doubt(of: taken, columns) {
@@ -16,17 +16,27 @@ extension ColumnFinder {
         }
     }
 
+    /// Half of a name is named with its other half.
+    private func option(_ column: Int) -> String {
+        fullName(column).map { "\(names[$0.given].text)+\(names[$0.family].text)".shellQuoted } ?? quoted(column)
+    }
+
     /// Another column for which more speaks, and what does.
     private func rival(beside columns: Columns) -> (column: Int, why: String)? {
         let (taken, told) = (columns.customers[0], Set(columns.told))
         let (own, rivals) = (names[taken].text, people.filter { !told.contains($0) })
-        if !choices.isNamedOnce, let (rival, count, all) = namesMost(of: rivals, beside: columns) {
+        // Beside numbers and addresses, who has only a name is a guest.
+        let asGood = rivals.filter { looks[$0].isEmail || looks[taken].isWord }
+        if !choices.isNamedOnce, let (rival, count, all) = namesMost(of: asGood, beside: columns) {
             return (rival, "'\(own)' names nobody for \(count) of \(all) orders, and '\(names[rival].text)' does")
         }
         if let key = columns.key, let other = columns.customers.dropFirst().first, spreads(key, over: taken),
             isOfOneValue(other, by: key), looks[other].filled == looks[other].rows
         {
             return (other, "the rows of one order have one '\(names[other].text)', and each another '\(own)'")
+        }
+        if let rival = equal(to: taken, beside: columns) {
+            return (rival, "'\(own)' and '\(names[rival].text)' do not agree in which rows are of one customer")
         }
         for rival in rivals where !names[rival].has(.other) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
@@ -39,14 +49,28 @@ extension ColumnFinder {
             {
                 return (rival, "'\(names[rival].text)' tells more customers apart than '\(own)'")
             }
-            // A company may have several people who order.
+            // An account may have several contacts who order.
             if isVague(taken), names[taken].has(.customer),
+                !isCustomer || !isOfAnybody(rival) || looks[taken].values.count == 1,
                 spreads(taken, over: rival) || isCustomer && !names[taken].has(.number) && spreads(rival, over: taken)
             {
                 return (rival, "'\(own)' and '\(names[rival].text)' do not agree in which rows are of one customer")
             }
         }
         return nil
+    }
+
+    /// One whose name says as plainly that it is the customer, or more so, and that parts the rows otherwise.
+    private func equal(to taken: Int, beside columns: Columns) -> Int? {
+        let isQualified = names[taken].hasUnknownWord && !names[taken].has(.name) && isOfAnybody(taken)
+        return names.indices.first { other in
+            guard other != taken, looks[other].isFull, !names[other].hasAny([.other, .shipping]) else { return false }
+            if names[other].plain == names[taken].plain {
+                return spreads(other, over: taken) || spreads(taken, over: other)
+            }
+            return isQualified && looks[other].isEmail && !names[other].hasUnknownWord
+                && (spreads(other, over: taken) || spreads(taken, over: other))
+        }
     }
 
     /// Why it may name nobody at all.
@@ -125,6 +149,10 @@ extension ColumnFinder {
         let unknown = full.filter {
             names[$0].concepts.subtracting(.name).isEmpty && looks[$0].isName && !known.contains($0)
         }
-        return perhaps(known + spoken + unknown)
+        // Somebody comes again.
+        let numbers = full.filter {
+            names[$0].concepts == .number && !looks[$0].isOnceEach && looks[$0].values.count > 1
+        }
+        return perhaps(known + spoken + unknown + numbers)
     }
 }

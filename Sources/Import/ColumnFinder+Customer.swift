@@ -68,10 +68,14 @@ extension ColumnFinder {
     /// It need not be the buyer: an account may be the bank's, a user the cashier, and `Ped Cliente` his order.
     func isVague(_ column: Int) -> Bool {
         let name = names[column]
-        if name.hasAny([.email, .phone, .login, .name]) { return false }
-        let words = name.plain.split(separator: " ")
-        let speaking = words.filter { ColumnName(String($0)).has(.customer) }
-        return name.hasUnknownWord || name.has(.paid) || speaking.allSatisfy(ColumnFinder.anybody.contains)
+        return !name.hasAny([.email, .phone, .login, .name])
+            && (name.hasUnknownWord || name.has(.paid) || isOfAnybody(column))
+    }
+
+    /// No word of its name says that he buys.
+    func isOfAnybody(_ column: Int) -> Bool {
+        names[column].plain.split(separator: " ").filter { ColumnName(String($0)).has(.customer) }
+            .allSatisfy(ColumnFinder.anybody.contains)
     }
 
     private static let anybody: Set<Substring> = ["account", "konto", "user", "userid", "contact", "partner", "from"]
@@ -82,13 +86,22 @@ extension ColumnFinder {
         func partner(_ word: String, _ other: String) -> Int? {
             guard own.contains(" \(word) ") else { return nil }
             let wanted = own.replacing(" \(word) ", with: " \(other) ").dropFirst().dropLast()
-            return names.indices.first { names[$0].plain == wanted && looks[$0].filled > 0 }
+            return names.indices.first {
+                names[$0].plain == wanted && looks[$0].filled * 10 >= looks[column].filled * 9
+                    && !isPart($0, of: column)
+                    && !isPart(column, of: $0)
+            }
         }
         for (given, family) in ColumnFinder.halves {
             if let other = partner(given, family) { return (column, other) }
             if let other = partner(family, given) { return (other, column) }
         }
         return nil
+    }
+
+    /// A first name may stand beside the whole one.
+    private func isPart(_ column: Int, of other: Int) -> Bool {
+        table.sample.count { !$0[column].isEmpty && $0[other].contains($0[column]) } * 2 > table.sample.count
     }
 
     /// `First name`, `Billing last name`; and not that of an artist.

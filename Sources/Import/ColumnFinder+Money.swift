@@ -35,6 +35,10 @@ extension ColumnFinder {
             if name.has(.order) { score += 5 }
             // Two sums of the same: the shop's own currency goes before the buyer's.
             if name.plain.hasSuffix("base") { score += 1 }
+            // `Payment charge`, with a minus in every row.
+            if name.has(.paid), !name.has(.total), table.parsed.numbers(column).allSatisfy({ $0 ?? 0 <= 0 }) {
+                return 1
+            }
             return name.hasAny([.net, .remaining]) ? max(1, score - 30) : score
         }
         if let first = best(score) {
@@ -71,7 +75,7 @@ extension ColumnFinder {
     var possibleAmounts: String {
         let numbers = names.indices.filter {
             looks[$0].isAmount && looks[$0].nonzero * 2 > looks[$0].rows
-                && !names[$0].hasAny([.number, .quantity, .phone, .time, .aside, .tax, .discount])
+                && !names[$0].hasAny([.number, .quantity, .phone, .time, .aside, .tax, .discount, .name, .status])
         }
         let isLikely = { (column: Int) in looks[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
         return perhaps(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
@@ -177,7 +181,9 @@ extension ColumnFinder {
         return amount?.number
     }
 
-    func isSame(_ one: String, _ other: String) -> Bool { value(one).map { $0 == value(other) } ?? false }
+    func isSame(_ one: String, _ other: String) -> Bool {
+        value(one).map { $0.withoutNoise == value(other)?.withoutNoise } ?? false
+    }
 
     /// Outside of North America prices have their taxes in them.
     private var havePricesTheirTaxes: Bool {

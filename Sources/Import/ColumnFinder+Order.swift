@@ -22,35 +22,12 @@ extension ColumnFinder {
 
     /// Once it is known who bought, and when: the rows of one order agree in both.
     func findOrder(_ columns: inout Columns) throws(Refusal) {
-        let visits = Visits(table, columns)
-        let time = columns.times[0]
-        let groupings = Dictionary(
-            uniqueKeysWithValues: names.indices.filter { score(ofNumber: $0, time) > 0 }.map {
-                ($0, visits.grouped(by: $0))
-            })
-        (columns.key, columns.id) = orderNumbers(time: time) { column in
-            guard let rows = groupings[column] else { return false }
-            // The number of one invoice for a whole month, say. Numbers that a spreadsheet cut are refused later.
-            let isCut = looks[column].example.count > 15 || looks[column].example.uppercased().contains("E+")
-            if looks[column].values.count == 1 && rows.apart >= 2 && !isCut { return false }
-            if rows.apart == 0 { return true }
-            // The number of a way to pay, say, where the rows have a number of their own.
-            if rows.ofOthers > 10 * max(1, rows.together), !names[column].hasAny([.order, .invoice]),
-                groupings.contains(where: { $1.apart == 0 && score(ofNumber: $0, time) >= 30 })
-            {
-                return false
-            }
-            if isPlainlyNumber(column) { return true }
-            let isOutdone = groupings.values.contains { $0.apart == 0 && $0.together >= max(1, rows.together) }
-            return !isOutdone && (names[column].plain == "id" || !rows.isOfCustomers && rows.apart <= rows.together)
-        }
-        let isOfRows =
-            columns.key.map {
-                looks[$0].isUnique && looks[$0].filled == looks[$0].rows
-                    && !names[$0].hasAny([.order, .invoice, .deal])
-            } ?? true
-        if isOfRows, !isSettled(.order), let found = try numberByValues(visits, beside: columns) {
-            (columns.key, columns.id) = (found, nil)
+        let (visits, time) = (Visits(table, columns), columns.times[0])
+        let proposed = names.indices.filter { score(ofNumber: $0, time) > 0 }
+        let groupings = Dictionary(uniqueKeysWithValues: proposed.map { ($0, visits.grouped(by: $0)) })
+        (columns.key, columns.id) = orderNumbers(time: time) { isBorneOut($0, groupings) }
+        if columns.key == nil, !choices.lacks(.order), let found = try numberByValues(visits, beside: columns) {
+            columns.key = found
             columns.reasons[found] = "the rows with one of them have one customer and one day"
         }
         guard let key = columns.key else { return }
@@ -62,32 +39,54 @@ extension ColumnFinder {
             $0 != key && names[$0].hasAll([.paid, .number]) && looks[$0].isOnceEach
                 && looks[$0].filled == looks[$0].rows
         }
-        columns.isNumberOptional = !names[key].has(.order) && (!names[key].has(.invoice) || areRowsPayments)
-        columns.areInstalments = areRowsPayments && names[time].has(.paid) && rows.apart > rows.together
+        // A single row without a number is more likely an opening balance.
+        columns.isNumberOptional =
+            !names[key].has(.order) && (areRowsPayments || !names[key].has(.invoice) && !looks[key].isFull)
+        columns.areInstalments =
+            areRowsPayments && names[time].has(.paid) && rows.apart > rows.together
+            && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
+    }
+
+    /// `groupings`: of all columns that their names propose.
+    private func isBorneOut(_ column: Int, _ groupings: [Int: Visits.Grouping]) -> Bool {
+        guard let rows = groupings[column] else { return false }
+        let (name, look) = (names[column], looks[column])
+        // The number of one invoice for a whole month, say. Numbers that a spreadsheet cut are refused later.
+        let isCut = look.example.count > 15 || look.example.uppercased().contains("E+")
+        if look.values.count == 1 && rows.apart >= 2 && !isCut { return false }
+        // A till gives the number of a receipt again, and what went back has that of its sale.
+        if rows.apart == 0 || isPlainlyNumber(column) && name.hasAny([.order, .invoice]) { return true }
+        let others = groupings.filter { $0.key != column && looks[$0.key].filled >= look.filled }
+        // That of a branch, or of a way to pay.
+        if rows.isScattered,
+            others.contains(where: { $1.isSound && isPlainlyNumber($0) || $1.apart == 0 && names[$0].plain == "id" })
+        {
+            return false
+        }
+        if isPlainlyNumber(column) { return true }
+        if others.values.contains(where: { $0.apart == 0 && $0.together >= max(1, rows.together) }) { return false }
+        return name.plain == "id" || !rows.isOfCustomers && (rows.isSound || rows.apart <= rows.together)
     }
 
     /// A column whose name says nothing, and that holds the rows of a visit together.
     private func numberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
         let found = unknownColumns(beside: columns).filter { column in
             let look = looks[column]
-            guard look.filled * 10 >= look.rows * 9, look.isNumbered || look.isCode, !look.isTime, !look.isClock,
+            guard look.isFull, look.values.count > 1, look.isNumbered || look.isCode, !look.isTime, !look.isClock,
                 !look.isYesOrNo,
                 !look.values.keys.contains(where: { look.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
             let rows = visits.grouped(by: column)
-            return rows.together > (rows.split == 0 ? 0 : 1) && rows.apart * 20 <= rows.together
-                && rows.kept * 20 <= rows.changed && look.values.count > 1
+            // Where nobody comes twice, a postcode holds them together as well.
+            return rows.holdsVisits && (rows.changed + rows.split > 0 || column == 0)
         }
         guard let first = found.first else { return nil }
-        // Where nobody comes twice, a postcode holds them together as well.
         let rows = visits.grouped(by: first)
-        if found.count == 1 && rows.together >= 2 && rows.changed + rows.split > 0 && rows.split <= rows.together {
-            return first
-        }
+        if found.count == 1 && rows.together >= 2 && rows.changed > 0 && rows.split <= rows.together { return first }
         throw Refusal(
             "\(table.name): several rows have the same customer, day and '\(names[first].text)', such as '\(looks[first].example)'. "
-                + "If that is the number of their order: --order \(quoted(first)). If each row is an order: --order "
-                + (columns.key.map(quoted) ?? "none"))
+                + "If that is the number of their order: --order \(quoted(first)). If each row is an order: --order none"
+        )
     }
 
     /// `Order no`, `Invoice`, Shopify's `Name`; and not `Purchase month`, or a bare `Number`.
@@ -110,6 +109,9 @@ extension ColumnFinder {
         if name.plain.hasSuffix(" by") { return 0 }
         let isDocument = ColumnFinder.documents.contains(where: name.plain.contains)
         if name.has(.amount) && !name.has(.number) && !isDocument { return 0 }
+        if look.isAmount && ["bruta", "bruto", "neta", "neto", "net"].contains(where: name.plain.hasSuffix) {
+            return 0
+        }
         // A fee has a minus, and no number has.
         if look.isAmount && look.values.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
         var score = name.has(.order) ? 50 : name.has(.deal) ? 35 : name.has(.invoice) ? 30 : 0

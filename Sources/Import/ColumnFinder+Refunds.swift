@@ -49,7 +49,12 @@ extension ColumnFinder {
             let parts = table.parsed.numbers(column).map { abs($0 ?? 0) }
             let rows = parts.indices.filter { parts[$0] > 0 }
             guard !rows.isEmpty, rows.allSatisfy({ parts[$0] <= sums[$0] ?? 0 }) else { continue }
-            if rows.count >= 2, rows == isToldBack.indices.filter({ isToldBack[$0] }) {
+            if rows.count >= 2, rows == isToldBack.indices.filter({ isToldBack[$0] }),
+                rows.allSatisfy({ row in
+                    parts[row] == sums[row]
+                        || !columns.statuses.contains { StatusWords.meaning(table.sample[row][$0]) == .returned }
+                })
+            {
                 columns.returned = column
                 columns.reasons[column] = "it has a sum just where the status says that something went back"
                 return

@@ -45,9 +45,11 @@ extension ColumnFinder {
                 if !isStatus || looks[column].isYesOrNo || !(2...20).contains(values.count) { continue }
             }
             let tellsCanceled = tellsCanceled(column)
-            if !names[column].has(.status) && !tellsCanceled {
-                guard hasOnlyStatuses(column) else { continue }
-                columns.reasons[column] = "all its words are statuses"
+            if !names[column].has(.status) && !tellsCanceled { continue }
+            // Beside words that the user named, the payment has a say, and what was called off is so.
+            if columns.chosenStatus != nil && !isOfPayment(column) {
+                if tellsEnds(column) { addParcels(column, &columns) }
+                continue
             }
             let isSettled = values.keys.contains { others.contains(ColumnName.plain($0)) }
             let known = isSettled ? values : values.filter { StatusWords.meaning($0.key) != nil }
@@ -56,8 +58,7 @@ extension ColumnFinder {
                 if names[column].has(.item) { columns.itemStatuses.insert(column) }
                 if isOfPayment(column) { columns.payments.insert(column) }
             } else if columns.chosenStatus != nil {
-                // Nobody is asked twice: of the words that are not known here, those count that the other column lets count.
-                if tellsEnds(column) { addParcels(column, &columns) }
+                continue
             } else if leavesSomeOut(column) {
                 throw unknownStatus(column)
             } else if values.count <= 20, !names[column].has(.item),
@@ -82,6 +83,12 @@ extension ColumnFinder {
                 && !isOther && !isOwed(column)
                 && Set(answers).count == 2
                 && looks[column].values.count <= 4
+        }
+        if columns.statuses.count == columns.parcels.count, columns.isPaid == nil,
+            let column = names.indices.first(where: tellsPayments)
+        {
+            columns.statuses.append(column)
+            columns.reasons[column] = "it says of some that they were paid"
         }
         columns.impact = names.firstIndex { $0.plain == "balance impact" }
         findOwed(&columns)
@@ -136,22 +143,19 @@ extension ColumnFinder {
         guard names[column].has(.status) || tellsCanceled(column) else { return false }
         let others = choices.otherStatuses.map(ColumnName.plain)
         return looks[column].values.keys.contains {
-            StatusWords.isCanceled($0) || StatusWords.meaning($0) == .returned || others.contains(ColumnName.plain($0))
+            StatusWords.isUnpaid($0) || [.gone, .returned].contains(StatusWords.meaning($0))
+                || others.contains(ColumnName.plain($0))
         }
     }
 
-    /// Under a name that says nothing: every word of it is known, and some count and some do not.
-    private func hasOnlyStatuses(_ column: Int) -> Bool {
+    /// Under a name that says nothing: every word of it is known, some say "paid" and some do not count.
+    private func tellsPayments(_ column: Int) -> Bool {
         let look = looks[column]
         guard names[column].concepts.isSubset(of: [.order, .invoice]), look.values.count <= 10,
             look.filled * 2 > look.rows, !look.isYesOrNo
         else { return false }
         let meanings = look.values.keys.map(StatusWords.meaning)
-        // `Transfer` and `Deposit` are ways to pay, too.
-        let isWayToPay = look.values.keys.contains { word in
-            ["transfer", "deposit"].contains(where: word.lowercased().contains)
-        }
-        return !isWayToPay && !meanings.contains(nil) && meanings.contains(.sale)
+        return !meanings.contains(nil) && look.values.keys.contains { StatusWords.isPaid($0) && !$0.contains(" ") }
             && meanings.contains { [.open, .gone, .returned, .refund].contains($0) }
     }
 
@@ -325,7 +329,7 @@ extension ColumnFinder {
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
-                + "Say which of these are no sales, with commas between them: --no-sales \(list(unknown)). If they are, name them beside the "
+                + "Say which of these are no sales, with commas between them: --no-sales \(list(unknown)). If they count, name them beside the "
                 + "others: --sales \(list(sales + unknown))"
                 + (others.isEmpty ? "" : ". \(list(others)) count only if they are named there too"))
     }

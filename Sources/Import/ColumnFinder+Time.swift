@@ -20,6 +20,11 @@ extension ColumnFinder {
     /// Where no name says which day is that of the order, the values may speak for another column.
     func questionTime(_ columns: Columns) throws(Refusal) {
         let (time, scores) = (columns.times[0], timeScores)
+        if chosen(.time) == nil, !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
+            throw Refusal(
+                "\(table.name): '\(names[time].text)' has dates, such as '\(looks[time].example)': do the names in row \(table.headerRow) stand above "
+                    + "their columns? If it says when an order was placed: --time \(quoted(time))")
+        }
         let isPlain =
             scores[time] == ColumnFinder.anyTime
             && ColumnFinder.days.contains(names[time].plain.replacing(" utc", with: ""))

@@ -56,6 +56,8 @@ struct ColumnFinder {
                 "no column is found for \(missing.joined(separator: ", nor for ")). Row \(table.headerRow) names \(all)"
             )
         }
+        // One person would be two customers, if another table named him otherwise.
+        if choices.columns[.buyer] != nil { try choices.check(.buyer, against: [table]) }
         var columns = Columns(customers: customers, times: times, amount: amount)
         try findOrder(&columns)
         try findRest(&columns)
@@ -67,7 +69,7 @@ struct ColumnFinder {
     /// What a table says beside who, when and how much.
     private func findRest(_ columns: inout Columns) throws(Refusal) {
         let times = columns.times
-        columns.fullName = fullName(columns.customers[0])
+        columns.fullName = choices.columns[.buyer] == nil ? fullName(columns.customers[0]) : choices.halves(in: table)
         columns.clock = names.indices.first { looks[$0].isClock && names[$0].has(.time) && !times.contains($0) }
         columns.zone = names.indices.first {
             names[$0].has(.zone) && looks[$0].filled > 0 && !looks[$0].isTime && !looks[$0].isClock
@@ -106,7 +108,9 @@ struct ColumnFinder {
     func unknownColumns(beside columns: Columns) -> [Int] {
         let taken = Set(columns.told)
         return names.indices.filter {
-            names[$0].concepts.isEmpty && !names[$0].plain.isEmpty && looks[$0].filled > 0 && !taken.contains($0)
+            let plain = Array(names[$0].plain.utf8)
+            return names[$0].concepts.isEmpty && !plain.isEmpty && looks[$0].filled > 0 && !taken.contains($0)
+                && !Vocabulary.bystanders.contains { $0.stands(in: plain) }
         }
     }
 

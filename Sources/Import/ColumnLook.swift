@@ -80,6 +80,8 @@ struct ColumnLook {
         count > 0 && filled - count <= max(filled / 20, count >= 4 ? 2 : count >= 2 ? 1 : 0)
     }
 
+    /// Nine rows of ten have a value.
+    var isFull: Bool { filled * 10 >= rows * 9 }
     var isTime: Bool { nearlyAll(times) }
     var isSerialTime: Bool { nearlyAll(serials + times) }
     var isClock: Bool { nearlyAll(clocks) }

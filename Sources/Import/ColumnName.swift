@@ -85,8 +85,11 @@ struct ColumnName {
 
     /// It says more than is understood: `Purchase month`, `Customer age`.
     var hasUnknownWord: Bool {
-        plain.split(separator: " ").contains {
-            $0.count > 2 && !["utc", "gmt"].contains($0) && ColumnName(String($0)).concepts.isEmpty
+        let bytes = Array(plain.utf8)
+        let known = Vocabulary.concepts.flatMap { $0.1 }.compactMap { $0.range(in: bytes) }
+        return bytes.split(separator: 0x20).contains { word in
+            word.count > 2 && !Vocabulary.fillers.contains(String(decoding: word, as: UTF8.self))
+                && !known.contains { $0.overlaps(word.indices) }
         }
     }
 

@@ -40,8 +40,15 @@ package struct ImportChoices: Sendable {
     /// nil if the user named none, or one that this table does not have.
     func column(_ role: Role, in table: Table) -> Int? {
         guard let wanted = columns[role], !lacks(role) else { return nil }
-        let plain = ColumnName.plain(wanted)
-        return table.columns.firstIndex { $0.text == wanted } ?? table.columns.firstIndex { $0.plain == plain }
+        return table.column(named: wanted) ?? (role == .buyer ? halves(in: table)?.given : nil)
+    }
+
+    /// Of `--buyer 'First name+Last name'`.
+    func halves(in table: Table) -> (given: Int, family: Int)? {
+        guard let wanted = columns[.buyer], !table.columns.contains(where: { $0.text == wanted }) else { return nil }
+        let parts = wanted.split(separator: "+").map { table.column(named: String($0)) }
+        guard parts.count == 2, let given = parts[0], let family = parts[1] else { return nil }
+        return (given, family)
     }
 
     /// The user said that no column has this role.
@@ -59,17 +66,15 @@ package struct ImportChoices: Sendable {
     }
 
     /// A name that none of the tables has is mistyped.
-    func check(against tables: [Table]) throws(Refusal) {
-        for role in Role.allCases {
-            guard let wanted = columns[role], !lacks(role), let first = tables.first,
-                tables.allSatisfy({ column(role, in: $0) == nil })
-            else { continue }
-            var seen: Set = [""]
-            let all = tables.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
-            let hint = Spelling.nearest(wanted, among: all).map { "; did you mean '\($0)'?" } ?? ":"
-            let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
-            throw Refusal(
-                "\(subject) column '\(wanted)' for --\(role.rawValue)\(hint) There are \(all.joined(separator: ", "))")
-        }
+    func check(_ role: Role, against tables: [Table]) throws(Refusal) {
+        guard let wanted = columns[role], !lacks(role), let first = tables.first,
+            tables.allSatisfy({ column(role, in: $0) == nil })
+        else { return }
+        var seen: Set = [""]
+        let all = tables.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
+        let hint = Spelling.nearest(wanted, among: all).map { "; did you mean '\($0)'?" } ?? ":"
+        let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
+        throw Refusal(
+            "\(subject) column '\(wanted)' for --\(role.rawValue)\(hint) There are \(all.joined(separator: ", "))")
     }
 }

@@ -20,14 +20,19 @@ extension Importer {
             if let column = choices.column(role, in: table) { reasons[column] = "by --\(role.rawValue)" }
         }
         if let column = columns.chosenStatus { reasons[column] = "--sales names its words" }
-        func add(_ role: String, _ column: Int?, _ how: String = "") {
+        func add(_ role: String, _ column: Int?, _ said: String...) {
             guard let column else { return }
-            let why = reasons[column] ?? (table.columns[column].concepts.isEmpty ? "by its values" : "by its name")
-            let isTaken = role != "not read" && role.first != " "
-            let said = ["such as \(table.looks[column].example.prefix(32))", isTaken ? why : "", how]
-            lines.append((role, table.columns[column].text, said.filter { !$0.isEmpty }.joined(separator: "; ")))
+            let example = "such as \(table.looks[column].example.prefix(32))"
+            lines.append(
+                (role, table.columns[column].text, ([example] + said.filter { !$0.isEmpty }).joined(separator: "; ")))
         }
-        add("order", columns.id ?? columns.key, columns.areNumbersReused ? "a number is used again on other days" : "")
+        func take(_ role: String, _ column: Int?, _ how: String = "") {
+            guard let column else { return }
+            add(
+                role, column,
+                reasons[column] ?? (table.columns[column].concepts.isEmpty ? "by its values" : "by its name"), how)
+        }
+        take("order", columns.id ?? columns.key, columns.areNumbersReused ? "a number is used again on other days" : "")
         if columns.key == nil {
             lines.append(("order", "none", "each row is one: --order names a column of their numbers"))
         }
@@ -35,12 +40,12 @@ extension Importer {
         for (place, column) in columns.customers.enumerated() {
             let name = table.columns[column]
             let isName = table.looks[column].isWord && !name.hasAny([.login, .number, .email])
-            add(place == 0 ? "customer" : "  else", column, isName ? "two people of one name are one customer" : "")
+            take(place == 0 ? "customer" : "  else", column, isName ? "two people of one name are one customer" : "")
         }
         add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
         for (place, column) in columns.times.enumerated() {
             let isWritten = read.dates != nil && table.looks[column].isTime
-            add(
+            take(
                 place == 0 ? "time" : "  else", column,
                 isWritten ? (read.dates == .dayFirst ? "the day first" : "the month first") : "")
         }
@@ -48,14 +53,14 @@ extension Importer {
         add("  its zone", columns.zone)
         switch columns.amount {
         case .column(let column):
-            add(
+            take(
                 "amount", column,
                 read.isSummed && !read.isLedBySum ? "the rows of an order are added up" : "once for each order")
         case .product(let price, let quantity):
             let rows = read.isSummed ? "the rows of an order are added up" : "a row that stands twice counts once"
-            add("amount", price, "times '\(table.columns[quantity].text)', \(rows)")
+            take("amount", price, "times '\(table.columns[quantity].text)', \(rows)")
         case .parts(let plus, let minus):
-            for (place, column) in plus.enumerated() { add(place == 0 ? "amount" : "  plus", column) }
+            for (place, column) in plus.enumerated() { take(place == 0 ? "amount" : "  plus", column) }
             for column in minus { add("  less", column) }
         }
         add("  plus", columns.shipping, "once for each order")
@@ -63,18 +68,18 @@ extension Importer {
             let isShare = discount.form != .money && discount.form != .moneyOfTheOrder
             add("  less", discount.column, isShare ? "a share" : discount.form == .money ? "" : "once for each order")
         }
-        add("returned", columns.returned ?? columns.returnedList)
+        take("returned", columns.returned ?? columns.returnedList)
         add("  left", columns.remaining)
-        add("currency", columns.currency)
+        take("currency", columns.currency)
         for column in columns.statuses {
-            add("status", column, columns.parcels.contains(column) ? "only what is canceled or came back" : "")
+            take("status", column, columns.parcels.contains(column) ? "only what is canceled or came back" : "")
         }
-        add("paid", columns.paidAt, "not paid where it is empty")
-        add("paid", columns.isPaid, "yes or no")
-        add("paid", columns.paid, "not paid where it is 0")
-        add("owed", columns.owed, "not paid where it is the whole amount")
-        add("paid", columns.impact, "not paid where it is Memo")
-        add("canceled", columns.isCancelled ?? columns.cancelledAt)
+        take("paid", columns.paidAt, "not paid where it is empty")
+        take("paid", columns.isPaid, "yes or no")
+        take("paid", columns.paid, "not paid where it is 0")
+        take("owed", columns.owed, "not paid where it is the whole amount")
+        take("paid", columns.impact, "not paid where it is Memo")
+        take("canceled", columns.isCancelled ?? columns.cancelledAt)
         for (column, why) in rivals(table, columns) { add("not read", column, why) }
         for column in unread(table, columns).prefix(5) {
             let why =

@@ -131,12 +131,18 @@ package final class Importer {
 
     package var isEmpty: Bool { settlement.orders.isEmpty }
 
-    /// Which columns were taken for the orders' status.
-    package var statusHint: String {
-        let names = tables.flatMap { read in read.columns.statuses.map { "'\(read.table.columns[$0].text)'" } }
-        return names.isEmpty
-            ? ""
-            : ". Whether orders count is taken from \(Set(names).sorted().joined(separator: " and ")): --sales names the words for those that do"
+    /// Where no order counts: which columns decided that.
+    package var emptyHint: String {
+        func named(_ columns: (Columns) -> [Int]) -> String {
+            Set(tables.flatMap { read in columns(read.columns).map { "'\(read.table.columns[$0].text)'" } }).sorted()
+                .joined(separator: " and ")
+        }
+        if settlement.leftOut.joined().contains(where: { [.noAmount, .orphan].contains($0.reason) }) {
+            return ". The amount is taken from \(named { [$0.amounts[0]] }): --amount names another column"
+        }
+        let statuses = named(\.statuses)
+        return statuses.isEmpty
+            ? "" : ". Whether orders count is taken from \(statuses): --sales names the words for those that do"
     }
 
     func tellGone(where isMeant: (SettledOrder) -> Bool) { gone = settlement.gone.filter(isMeant) }
@@ -161,7 +167,7 @@ package final class Importer {
             byFile.append(found)
         }
         byFile = try choices.sheets(of: byFile)
-        try choices.check(against: byFile.flatMap(\.self))
+        for role in ImportChoices.Role.allCases { try choices.check(role, against: byFile.flatMap(\.self)) }
         for (place, file) in files.enumerated() {
             for table in byFile[place] {
                 switch try ColumnFinder(table: table, choices: choices).find() {

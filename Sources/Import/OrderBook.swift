@@ -225,7 +225,14 @@ final class OrderBook {
     /// Where numbers begin anew every year or every month, the second order with one gets a name of its own.
     private func isSame(_ place: Int, _ other: Int, _ forms: [Int]) -> Bool {
         let (one, two) = (orders[place], orders[other])
-        if one.customer >= 0 && two.customer >= 0 && one.customer != two.customer { return false }
+        if one.customer >= 0 && two.customer >= 0 && one.customer != two.customer {
+            // One table has his number, and another his name.
+            guard forms[Int(one.table)] != forms[Int(two.table)], let time = one.time, let before = two.time else {
+                return false
+            }
+            return abs(time - before) < CivilTime.millisecondsPerDay
+                && (one.amount.sum == two.amount.sum || one.amount.first == two.amount.first)
+        }
         guard let time = one.time, let before = two.time else { return true }
         let form = forms[Int(one.table)]
         let most = form >= 0 && form == forms[Int(two.table)] ? CivilTime.millisecondsPerDay : OrderBook.longestChange

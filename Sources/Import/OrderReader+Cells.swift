@@ -92,12 +92,7 @@ extension OrderReader {
 
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
         let found = StatusWords.meaning(text)
-        if columns.parcels.contains(column) {
-            let plain = ColumnName.plain(text)
-            if sales.contains(plain) { return nil }
-            if others.contains(plain) || found == .gone && StatusWords.isCanceled(text) { return .gone }
-            return found == .returned ? found : nil
-        }
+        if columns.parcels.contains(column) { return ending(text, found, column) }
         if !sales.isEmpty && column != columns.chosenStatus {
             if sales.contains(ColumnName.plain(text)) { return .sale }
             if others.contains(ColumnName.plain(text)) { return .gone }
@@ -112,6 +107,22 @@ extension OrderReader {
         if others.contains(ColumnName.plain(text)) { return .gone }
         if found == nil && !others.isEmpty { return .sale }
         return found == .closed ? closed : found
+    }
+
+    /// Of a column that does not say whether an order counts, but may say that it ended.
+    private func ending(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
+        let plain = ColumnName.plain(text)
+        // Where nothing else speaks of a row, one that is on its way keeps its order alive.
+        let goesOn: OrderStatus? = columns.statuses.count == columns.parcels.count ? .sale : nil
+        if sales.contains(plain) { return goesOn }
+        if others.contains(plain) { return .gone }
+        if found == .returned { return found }
+        let name = table.columns[column]
+        guard name.has(.shipping) || name.plain.contains("fulfil") else {
+            return found == .gone || StatusWords.isUnpaid(text) ? found : goesOn
+        }
+        // `Label cancelled` and `Delivery failed` speak of the parcel.
+        return StatusWords.isCanceled(text) && !plain.replacing("order ", with: "").contains(" ") ? .gone : goesOn
     }
 
     func pieces(_ row: Row) -> Int32? { columns.quantity.flatMap { pieces(row, $0) } }

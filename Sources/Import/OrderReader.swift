@@ -114,10 +114,11 @@ final class OrderReader {
             book.orders[place].isPayment = true
         }
         if told == .partlyReturned { book.orders[place].isPartlyReturned = true }
+        // The discount of an order may be more than its first row.
+        let isReturn = isReturn(row, status, amount)
         if let whole = amount, !columns.discounts.isEmpty {
             amount = try discounted(whole, row, isFirst: book.orders[place].amount.rows == 0, &currency)
         }
-        let isReturn = isReturn(row, status, amount)
         if status == .restored, let amount {
             merge(row, into: place, customer, written, .sale, currency)
             // Where the newest rows stand first, it was not taken off yet.
@@ -210,6 +211,7 @@ final class OrderReader {
     private func orderPlace(
         _ row: Row, _ customer: String?, _ time: Int64?, _ amount: Int64?, _ status: OrderStatus?
     ) -> Int? {
+        if let last, continues(last, row, customer, time) { return last }
         guard let key = columns.key, !lacksOptionalNumber(row, key, customer, time) else {
             // Of rows that stand in one group often only the first has the day and the name.
             if customer == nil || isNamedOnce, time == nil, amount != nil, let last, isFurtherLine(row) { return last }
@@ -256,6 +258,14 @@ final class OrderReader {
         let place = order(CustomerText.number(text), customer, isSale ? time : nil, row)
         last = place
         return place
+    }
+
+    /// Only the first item of an order has its number, and each one its customer and its time.
+    private func continues(_ place: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
+        guard let key = columns.key, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
+            return false
+        }
+        return customer != nil && isOf(customer, place) && time != nil && time == book.orders[place].time
     }
 
     private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {

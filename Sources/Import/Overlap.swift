@@ -38,7 +38,7 @@ extension Importer {
     private func sameSums(_ kinds: [Int]) -> (Pair, String)? {
         let spans = spans(kinds)
         var unmatched: [Sale: (kind: Int, time: Int64)] = [:]
-        var matches: [Pair: Int] = [:]
+        var matches: [Pair: (count: Int, sums: Set<Int64>)] = [:]
         for order in settlement.orders where order.amount > 0 {
             let known = book.orders[Int(order.place)]
             let (sale, kind) = (Sale(customer: known.customer, amount: order.amount), kinds[Int(known.table)])
@@ -48,13 +48,17 @@ extension Importer {
                 order.time <= spans[before.kind]?.last ?? .min || before.time >= spans[kind]?.first ?? .max
             else { continue }
             unmatched[sale] = nil
-            matches[Pair(one: min(kind, before.kind), other: max(kind, before.kind)), default: 0] += 1
+            let pair = Pair(one: min(kind, before.kind), other: max(kind, before.kind))
+            matches[pair, default: (0, [])].count += 1
+            matches[pair]?.sums.insert(order.amount)
         }
-        let found = matches.filter { pair, count in
-            count >= 3 && count * 3 > min(spans[pair.one]?.count ?? 0, spans[pair.other]?.count ?? 0)
+        // Regulars buy the same few things at the till and on the web.
+        let found = matches.filter { pair, match in
+            match.sums.count >= 4 && match.sums.count * 4 > match.count
+                && match.count * 3 > min(spans[pair.one]?.count ?? 0, spans[pair.other]?.count ?? 0) * 2
         }
         return found.min { ($0.key.one, $0.key.other) < ($1.key.one, $1.key.other) }.map {
-            ($0.key, "\($0.value) times a customer has the same sum in both")
+            ($0.key, "\($0.value.count) times a customer has the same sum in both")
         }
     }
 

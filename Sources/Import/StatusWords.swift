@@ -127,6 +127,14 @@ package enum StatusWords {
         ColumnName.plain(text).split(separator: " ").first.map { paid.contains(String($0)) } == true
     }
 
+    /// It is open, and not only because its parcel is.
+    static func isUnpaid(_ text: String) -> Bool {
+        let bytes = Array(ColumnName.plain(text).utf8)
+        return meaning(text) == .open && (money + drafts).contains { $0.stands(in: bytes) }
+    }
+
+    private static let drafts = stems("draft, entwurf, brouillon, borrador, rascunho, bozza, quot")
+
     /// A parcel, or a letter.
     static func isSent(_ text: String) -> Bool { sent.contains(ColumnName.plain(text)) }
 

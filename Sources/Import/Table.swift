@@ -99,6 +99,12 @@ final class Table {
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]
 
+    /// As it is written, or but for letter case and signs.
+    func column(named wanted: String) -> Int? {
+        let plain = ColumnName.plain(wanted)
+        return columns.firstIndex { $0.text == wanted } ?? columns.firstIndex { $0.plain == plain }
+    }
+
     /// Of the same export: the same columns.
     func isAlike(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
 

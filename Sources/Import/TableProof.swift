@@ -53,7 +53,8 @@ struct TableProof {
         Refusal(
             "\(table.name): a spreadsheet cut the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
                 + "\(example.row): different ones look the same now, and nothing brings the rest back. In the original, save the column "
-                + "as text, or export anew and import that file without opening it in a spreadsheet")
+                + "as text, or export anew and import that file without opening it in a spreadsheet. If another column has whole ones: "
+                + (columns.customers.contains(column) ? "--buyer COLUMN" : "--order COLUMN"))
     }
 
     /// nil if no date of the table can be read in two ways.

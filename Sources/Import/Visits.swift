@@ -3,6 +3,8 @@
 struct Visits {
     /// What the values of a column do to the rows.
     struct Grouping {
+        /// Those with a value.
+        var rows = 0
         /// Rows with the value of an earlier one, and with its customer and day.
         var together = 0
         /// Those with another customer, or another day.
@@ -14,6 +16,12 @@ struct Visits {
         /// A customer who comes on another day has the value that he had, or a new one.
         var (kept, changed) = (0, 0)
 
+        /// Hardly a row speaks against it: an item may be added to an order on another day.
+        var isSound: Bool { apart * 6 <= rows }
+        /// Most rows do.
+        var isScattered: Bool { apart * 2 > rows }
+        /// It is the same on rows of one visit, more often than by chance, and hardly ever on others.
+        var holdsVisits: Bool { together > min(split, 1) && apart * 20 <= together && kept * 20 <= changed }
         /// As his telephone is.
         var isOfCustomers: Bool { kept >= 2 && kept * 4 > changed }
     }
@@ -41,6 +49,7 @@ struct Visits {
         var grouping = Grouping()
         var (byValue, byCustomer): ([String: Visit], [String: Visit]) = ([:], [:])
         for visit in visits where !visit.cells[column].isEmpty {
+            grouping.rows += 1
             if let before = byValue.updateValue(visit, forKey: visit.cells[column]) {
                 if !visit.customer.isEmpty && !before.customer.isEmpty && visit.customer != before.customer {
                     (grouping.apart, grouping.ofOthers) = (grouping.apart + 1, grouping.ofOthers + 1)

@@ -10,6 +10,8 @@ enum Vocabulary {
         /// `plain` is a name or a status as `ColumnName.plain` makes it.
         func stands(in plain: [UInt8]) -> Bool { place(in: plain) != nil }
 
+        func range(in plain: [UInt8]) -> Range<Int>? { place(in: plain).map { $0..<$0 + text.count } }
+
         /// Where it begins.
         func place(in plain: [UInt8]) -> Int? {
             guard let first = text.first, plain.count >= text.count else { return nil }
@@ -65,6 +67,19 @@ enum Vocabulary {
         "q", "year", "jahr",
         "general", "generale", "all", "orders", "monthly",
     ]
+
+    /// They change nothing of what a name says.
+    static let fillers: Set<String> = [
+        "utc", "gmt", "the", "del", "des", "der", "billing", "primary", "main", "your", "full", "first", "display",
+        "unique", "hang",
+    ]
+
+    /// Columns of numbers that are known to say nothing of what an order is, or came to.
+    static let bystanders = stems(
+        """
+        =room, =table, =week, weekday, =month, =year, duration, latitude, longitude, =lat, =lng, =lon, postcode, tracking, barcode, transfer, \
+        =visa, mastercard, =amex, paypal, klarna
+        """)
 
     private static let totals = concepts.first { $0.0 == .total }?.1 ?? []
 
@@ -221,7 +236,7 @@ enum Vocabulary {
             .unit,
             stems(
                 """
-                unit, each, einzel, stuckpreis, per piece, unitaire, unitario, 单价, 單價, 単価, 단가, jednostk, lineitem price, =rate
+                unit, =uni, each, einzel, stuckpreis, per piece, unitaire, unitario, 单价, 單價, 単価, 단가, jednostk, lineitem price, =rate
                 """)
         ),
         (
@@ -296,7 +311,7 @@ enum Vocabulary {
         (
             .cancelled,
             stems(
-                "cancel, storni, storno, annul, anulow, キャンセル, =void, =voided, =deleted, geloscht, 作废, 取消, 关闭, 취소, отмен"
+                "cancel, storni, storno, annul, =anulada, =anulado, anulow, キャンセル, =void, =voided, =deleted, geloscht, 作废, 取消, 关闭, 취소, отмен"
             )
         ),
         (
@@ -316,7 +331,7 @@ enum Vocabulary {
                 """
                 courier, kurier, spediteur, transporteur, transportista, corriere, 快递, 物流, 택배, seller, vendor, staff, employee, =owner, \
                 cashier, merchant, recipient, receiver, ship to, shipping, empfanger, lieferant, verkaufer, salesperson, sales person, sales rep, =to, vendeur, \
-                vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, carrier, supplier, bearbeiter, 配送先, お届け先
+                vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, affiliate, entregador, repartidor, =driver, carrier, supplier, bearbeiter, 配送先, お届け先
                 """)
         ),
         (
@@ -331,7 +346,9 @@ enum Vocabulary {
         ),
         (
             .company,
-            stems("company, companies, firma, organization, organisation, entreprise, empresa, azienda, 公司, 单位, 会社, 회사")
+            stems(
+                "company, companies, =firma, firmen, versandfirma, organization, organisation, entreprise, empresa, azienda, 公司, 单位, 会社, 회사"
+            )
         ),
         (
             .joined,

@@ -161,7 +161,9 @@ package enum OptionTable {
                 Option("buyer", "COLUMN", help: "the column that says who bought"),
                 Option("time", "COLUMN", help: "the column that says when"),
                 Option("amount", "COLUMN", help: "the column with what was paid"),
-                Option("quantity", "COLUMN", help: "the column that says how often the amount was paid; or none"),
+                Option(
+                    "quantity", "COLUMN",
+                    help: "the column with the number of pieces, where the amount is the price of one; or none"),
                 Option("refunded", "COLUMN", help: "the column with what went back; or none"),
                 Option("discounts", "money|percent", help: "what the discounts beside prices and quantities are"),
                 Option(

@@ -101,15 +101,6 @@ import Testing
             "Id,Created at,Email,Billing Phone,Phone,Total\n1,2025-01-14,a@x.com,,,1.00\n2,2025-01-15,,+4930111111,,2.00\n3,2025-01-16,,,+4930222222,3.00\n",
             orders: ["a@x.com 1.00", "+4930111111 2.00", "+4930222222 3.00"]),
         Export(
-            "a value that is the same however many were bought",
-            """
-            Date,Customer,Product,Value,Quantity
-            2025-01-14,ann,Mug,5.00,1
-            2025-01-15,bo,Mug,5.00,2
-            2025-01-16,cy,Mug,5.00,3
-            2025-01-17,di,Mug,5.00,1
-            """, orders: ["ann 5.00", "bo 10.00", "cy 15.00", "di 5.00"]),
-        Export(
             "an amount of pieces",
             "Date,Customer,Product,Price,Amount\n2025-01-14,ann,Mug,5.50,2\n2025-01-15,bo,Mug,5.50,1\n",
             orders: ["ann 11.00", "bo 5.50"]),
@@ -191,6 +182,55 @@ import Testing
             "Invoice,Day,Customer,Amount\n" + (1...4).map { "B\($0),2025-02-1\($0),c\($0),5.00\n" }.joined(),
             orders: (0..<8).map { "c\($0 % 4 + 1) 5.00" }),
         Export(
+            "one item was added on another day",
+            "Web Order,Date,Customer,Amount\n" + (1...6).map { "\($0),2025-01-14,c\($0),1.00\n" }.joined()
+                + "6,2025-01-16,c6,2.00\n",
+            orders: (1...5).map { "c\($0) 1.00" } + ["c6 3.00"]),
+        Export(
+            "the number of a branch",
+            "id_branch_sales,id_invoice,Date,Customer,Amount\n"
+                + (0..<8).map { "B\($0 % 2),I\($0 / 2),2025-01-14,c\($0 / 2),\($0 % 2 + 1).00\n" }.joined(),
+            orders: (0..<4).map { "c\($0) 3.00" }),
+        Export(
+            "only the first item has the number",
+            "id,Date,Customer,Product,Amount\n7,2025-01-14,ann,Mug,1.00\n,2025-01-14,ann,Cup,2.00\n8,2025-01-15,bo,Cup,2.00\n",
+            orders: ["ann 3.00", "bo 2.00"]),
+        Export(
+            "whole sums below the list price are money",
+            "Date,Client,Service,Amount,Regular Price\n2025-01-14,ann,Cut,27,30\n2025-01-15,bo,Cut,18,30\n",
+            orders: ["ann 27.00", "bo 18.00"]),
+        Export(
+            "the total of an order that was paid in two parts",
+            "Order ID,Payment ID,Paid at,Customer,Order Total\n1,P1,2025-01-14,ann,9.00\n1,P2,2025-01-20,ann,9.00\n",
+            orders: ["ann 9.00"]),
+        Export(
+            "a fee with a minus", "Date,Customer,Amount,Payment charge\n2025-01-14,ann,9.00,-0.30\n",
+            orders: ["ann 9.00"]),
+        Export(
+            "the discount of an order is more than its first row",
+            "Order,Date,Customer,Price,Quantity,Discount amount\n1,2025-01-14,ann,2.00,1,5.00\n1,2025-01-14,ann,20.00,1,0\n",
+            orders: ["ann 17.00"]),
+        Export(
+            "one item of a parcel is called off, and one label",
+            "Order,Date,Customer,Amount,Shipping status\n1,2025-01-14,ann,1.00,Shipped\n1,2025-01-14,ann,2.00,Cancelled\n2,2025-01-15,bo,4.00,Label cancelled\n",
+            orders: ["ann 1.00", "bo 4.00"]),
+        Export(
+            "what else is pending",
+            "Date,Customer,Total,Engraving\n2025-01-14,ann,1.00,Done\n2025-01-15,bo,2.00,Pending\n",
+            orders: ["ann 1.00", "bo 2.00"]),
+        Export(
+            "a first name beside the whole one", "Datum;Name;Vorname;Betrag\n14.01.2025;Ann Weber;Ann;1,00\n",
+            orders: ["Ann Weber 1.00"]),
+        Export(
+            "a confirmation is no firm, and a courier no customer",
+            "Confirmation Code,Date,Driver phone,Name,Amount\nHM1,2025-01-14,+4930111111,Ann Lee,1.00\n",
+            orders: ["Ann Lee 1.00"]),
+        Export(
+            "one table has his number, and another his name",
+            "Order,Date,Customer ID,Total\n1,2025-01-14,7,5.00\n",
+            "Order,Date,Customer,Item,Total\n1,2025-01-14,Ann Lee,Mug,5.00\n",
+            orders: ["7 5.00"]),
+        Export(
             "sums just where something went back",
             """
             Order,Date,Customer,Total,Status,Xyzzy
@@ -259,6 +299,35 @@ import Testing
             "a fee in an unknown language",
             "Order,Date,Xyzzy customer,Customer,Total\n1,2025-01-14,30000,Ann Lee,1.00\n2,2025-01-15,30000,Bo Lind,2.00\n",
             ["--buyer 'Customer'": ["Ann Lee 1.00", "Bo Lind 2.00"]]),
+        Question(
+            "a value that is the same however many were bought",
+            "Date,Customer,Product,Value,Quantity\n" + [1, 2, 3, 1].map { "2025-01-14,ann,Mug,5.00,\($0)\n" }.joined(),
+            [
+                "--amount 'Value' --quantity 'Quantity'": ["ann 5.00", "ann 10.00", "ann 15.00", "ann 5.00"],
+                "--amount 'Value'": Array(repeating: "ann 5.00", count: 4),
+            ]),
+        Question(
+            "pieces, or money", "Date,Customer,Price,Amount\n2025-01-14,ann,5.50,2\n2025-01-15,bo,7.00,1\n",
+            [
+                "--amount 'Price' --quantity 'Amount'": ["ann 11.00", "bo 7.00"],
+                "--amount 'Amount'": ["ann 2.00", "bo 1.00"],
+            ]),
+        Question(
+            "who gets the parcel, in two columns",
+            "Date,Billing name,Shipping first name,Shipping last name,Total\n2025-01-14,Ann Lee,Ann,Lee,1.00\n"
+                + String(repeating: "2025-01-15,,Ann,Roux,2.00\n", count: 3),
+            [
+                "--buyer 'Shipping first name+Shipping last name'": ["Ann Lee 1.00"]
+                    + Array(repeating: "Ann Roux 2.00", count: 3)
+            ]),
+        Question(
+            "the last digits of a card",
+            "Date,Email,Account ending with,Total\n"
+                + (1...4).map { "2025-01-1\($0),a@x.com,400\($0),1.00\n" }.joined(),
+            ["--buyer 'Email'": Array(repeating: "a@x.com 1.00", count: 4)]),
+        Question(
+            "names that stand beside their columns", "Customer,Date,Quantity,Total\nann,7,2025-01-14,2\n",
+            ["--time 'Quantity'": ["ann 2.00"]]),
         Question(
             "a name with a price of its own",
             "Date,Name,Price,Quantity\n2025-01-14,Mug,5.00,2\n2025-01-15,Cup,4.00,1\n2025-01-16,Mug,5.00,1\n",
@@ -415,8 +484,15 @@ import Testing
 extension ImportChoices {
     /// `--order 'No'`, as a message advises it.
     fileprivate mutating func say(_ advice: String) {
-        let name = String(advice.dropFirst(2).prefix { $0 != " " })
-        let value = String(advice.split(separator: advice.contains("'") ? "'" : " ").last ?? "")
-        if let role = Role(rawValue: name) { columns[role] = value } else { discounts = DiscountForm(rawValue: value) }
+        for option in advice.split(separator: "--") {
+            let name = String(option.prefix { $0 != " " })
+            let value = String(
+                option.contains("'") ? option.split(separator: "'")[1] : option.dropFirst(name.count + 1))
+            if let role = Role(rawValue: name) {
+                columns[role] = value
+            } else {
+                discounts = DiscountForm(rawValue: value)
+            }
+        }
     }
 }

@@ -238,7 +238,8 @@ import Testing
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
         #expect(
             Told.refusal(table).contains(
-                "--no-sales 'Xyzzy'. If they are, name them beside the others: --sales 'Livré,Paiement accepté,Xyzzy'"))
+                "--no-sales 'Xyzzy'. If they count, name them beside the others: --sales 'Livré,Paiement accepté,Xyzzy'"
+            ))
         #expect(
             Told.orders(try Told.events(table) { $0.otherStatuses = ["Xyzzy"] }) == [
                 "J. DUPONT 50.00", "M. ROUX 20.00",
