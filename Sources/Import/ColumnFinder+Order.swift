@@ -41,7 +41,8 @@ extension ColumnFinder {
         }
         // A single row without a number is more likely an opening balance.
         columns.isNumberOptional =
-            !names[key].has(.order) && (areRowsPayments || !names[key].has(.invoice) && !looks[key].isFull)
+            !names[key].has(.order)
+            && (areRowsPayments || !names[key].has(.invoice) && looks[key].filled * 5 < looks[key].rows * 4)
         columns.areInstalments =
             areRowsPayments && names[time].has(.paid) && rows.apart > rows.together
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])

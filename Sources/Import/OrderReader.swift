@@ -184,7 +184,13 @@ final class OrderReader {
     }
 
     private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {
-        status == .refund || amount.map { $0 < 0 } ?? false || isTakenBack(row)
+        var isNegative = amount.map { $0 < 0 } ?? false
+        if case .parts(let plus, let minus) = columns.amount, !minus.isEmpty, !row.hasMinus(plus[0]),
+            WrittenAmount.look(row[plus[0]])?.hasValue == true
+        {
+            isNegative = false
+        }
+        return status == .refund || isNegative || isTakenBack(row)
     }
 
     /// `2025-09-30, Total September, 70.00`: what stands where the customer does says so, and the rows above come to it.

@@ -78,7 +78,7 @@ enum Vocabulary {
     static let bystanders = stems(
         """
         =room, =table, =week, weekday, =month, =year, duration, latitude, longitude, =lat, =lng, =lon, postcode, tracking, barcode, transfer, \
-        =visa, mastercard, =amex, paypal, klarna
+        =visa, mastercard, =amex, paypal, pay pal, klarna
         """)
 
     private static let totals = concepts.first { $0.0 == .total }?.1 ?? []

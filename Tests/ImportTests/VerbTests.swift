@@ -111,7 +111,17 @@ import Testing
         #expect(result.status == 1 && result.errorText.contains(advice), "\(result.errorText)")
     }
 
-    @Test(arguments: [["--dates", "ymd"], ["--decimal", "x"], ["--exported", "today"]])
+    @Test func everyColumnCanBeNamed() throws {
+        let folder = try TemporaryFolder()
+        let table = try folder.write("Aa;Bb;Cc;Dd;Ee;Ff\n7;14.01.2025;ann;2;5,00;1,00\n", to: "orders.csv")
+        let columns = "--order Aa --time Bb --buyer Cc --quantity Dd --amount Ee --refunded Ff".split(separator: " ")
+        let result = try run([table, "--currency", "EUR", "-o", "-"] + columns.map(String.init))
+        let order =
+            #""customer_id":"ann","order_id":"7","occurred_at":"2025-01-14T12:00:00.000Z","amount":"10.00","returned":"1.00""#
+        #expect(result.status == 0 && result.outputText.contains(order), "\(result.errorText)")
+    }
+
+    @Test(arguments: [["--dates", "ymd"], ["--decimal", "x"], ["--discounts", "half"], ["--exported", "today"]])
     func wrongValuesAreWrongUsage(arguments: [String]) throws {
         let result = try run(arguments + ["orders.csv"])
         #expect(result.status == 64 && result.errorText.contains(arguments[0]))

@@ -1,0 +1,257 @@
+// Tables that may be read in two ways: the user is asked, and each answer that the message names works.
+import FoundationEssentials
+import Import
+import TestSupport
+import Testing
+
+@Suite struct ColumnQuestionsTests {
+    struct Question: CustomTestStringConvertible, Sendable {
+        let testDescription: String
+        let table: String
+        /// By the option that the message names: what comes of it.
+        let answers: [String: [String]]
+
+        init(_ name: String, _ table: String, _ answers: [String: [String]]) {
+            (testDescription, self.table, self.answers) = (name, table, answers)
+        }
+    }
+
+    static let questions = [
+        Question(
+            "the number of an order, or a postcode",
+            "Xyzzy,Date,Customer,Amount\n10115,2025-01-14,ann,1.00\n10115,2025-01-14,ann,2.00\n20095,2025-01-15,bo,4.00\n",
+            ["--order 'Xyzzy'": ["ann 3.00", "bo 4.00"], "--order none": ["ann 1.00", "ann 2.00", "bo 4.00"]]),
+        Question(
+            "most orders name only who gets the parcel",
+            """
+            Order,Date,Billing name,Shipping name,Total
+            1,2025-01-14,Ann Lee,Ann Lee,1.00
+            2,2025-01-15,,Bo Lind,2.00
+            3,2025-01-16,,Cy Roux,3.00
+            4,2025-01-17,,Bo Lind,4.00
+            """,
+            [
+                "--buyer 'Billing name'": ["Ann Lee 1.00"],
+                "--buyer 'Shipping name'": ["Ann Lee 1.00", "Bo Lind 2.00", "Cy Roux 3.00", "Bo Lind 4.00"],
+            ]),
+        Question(
+            "a company, or its people",
+            "Date,Company ID,Customer name,Total\n2025-01-14,7,Ann Lee,1.00\n2025-01-15,7,Bo Lind,2.00\n2025-01-16,8,Cy Roux,3.00\n",
+            [
+                "--buyer 'Company ID'": ["7 1.00", "7 2.00", "8 3.00"],
+                "--buyer 'Customer name'": ["Ann Lee 1.00", "Bo Lind 2.00", "Cy Roux 3.00"],
+            ]),
+        Question(
+            "the user is the cashier",
+            "Date,user_id,customer_name,Total\n2025-01-14,7,Ann,1\n2025-01-15,7,Bo,2\n2025-01-16,7,Cy,3\n2025-01-17,7,Di,4\n",
+            ["--buyer 'customer_name'": ["Ann 1.00", "Bo 2.00", "Cy 3.00", "Di 4.00"]]),
+        Question(
+            "a number of the customer that only counts the rows",
+            "Customer ID,Order,Date,Email,Total\n"
+                + (1...6).map { "C\($0),\(($0 + 1) / 2),2025-01-14,a@x.com,\($0).00\n" }.joined(),
+            ["--buyer 'Email'": ["a@x.com 3.00", "a@x.com 7.00", "a@x.com 11.00"]]),
+        Question(
+            "deposits to the shop's own account",
+            "Date,Amount,Bank account\n" + (1...5).map { "2025-01-1\($0),1.00,3517\n" }.joined(),
+            ["--buyer 'Bank account'": Array(repeating: "3517 1.00", count: 5)]),
+        Question(
+            "a fee in an unknown language",
+            "Order,Date,Xyzzy customer,Customer,Total\n1,2025-01-14,30000,Ann Lee,1.00\n2,2025-01-15,30000,Bo Lind,2.00\n",
+            ["--buyer 'Customer'": ["Ann Lee 1.00", "Bo Lind 2.00"]]),
+        Question(
+            "a value that is the same however many were bought",
+            "Date,Customer,Product,Value,Quantity\n" + [1, 2, 3, 1].map { "2025-01-14,ann,Mug,5.00,\($0)\n" }.joined(),
+            [
+                "--amount 'Value' --quantity 'Quantity'": ["ann 5.00", "ann 10.00", "ann 15.00", "ann 5.00"],
+                "--amount 'Value'": Array(repeating: "ann 5.00", count: 4),
+            ]),
+        Question(
+            "pieces, or money", "Date,Customer,Price,Amount\n2025-01-14,ann,5.50,2\n2025-01-15,bo,7.00,1\n",
+            [
+                "--amount 'Price' --quantity 'Amount'": ["ann 11.00", "bo 7.00"],
+                "--amount 'Amount'": ["ann 2.00", "bo 1.00"],
+            ]),
+        Question(
+            "who gets the parcel, in two columns",
+            "Date,Billing name,Shipping first name,Shipping last name,Total\n2025-01-14,Ann Lee,Ann,Lee,1.00\n"
+                + String(repeating: "2025-01-15,,Ann,Roux,2.00\n", count: 3),
+            [
+                "--buyer 'Shipping first name+Shipping last name'": ["Ann Lee 1.00"]
+                    + Array(repeating: "Ann Roux 2.00", count: 3)
+            ]),
+        Question(
+            "the last digits of a card",
+            "Date,Email,Account ending with,Total\n"
+                + (1...4).map { "2025-01-1\($0),a@x.com,400\($0),1.00\n" }.joined(),
+            ["--buyer 'Email'": Array(repeating: "a@x.com 1.00", count: 4)]),
+        Question(
+            "names that stand beside their columns", "Customer,Date,Quantity,Total\nann,7,2025-01-14,2\n",
+            ["--time 'Quantity'": ["ann 2.00"]]),
+        Question(
+            "a name with a price of its own",
+            "Date,Name,Price,Quantity\n2025-01-14,Mug,5.00,2\n2025-01-15,Cup,4.00,1\n2025-01-16,Mug,5.00,1\n",
+            ["--buyer 'Name'": ["Mug 10.00", "Cup 4.00", "Mug 5.00"]]),
+        Question(
+            "a day before it was paid",
+            "Xyzzy,Paid on,Customer,Total\n2025-01-14,2025-01-20,ann,1.00\n2025-01-15,2025-01-16,bo,2.00\n",
+            ["--time 'Xyzzy'": ["ann 1.00", "bo 2.00"], "--time 'Paid on'": ["bo 2.00", "ann 1.00"]]),
+        Question(
+            "a day that stays with its customer",
+            """
+            Xyzzy,First date,Customer,Total
+            2025-01-14,2020-02-02,ann,1.00
+            2025-01-15,2019-02-02,bo,2.00
+            2025-01-16,2020-02-02,ann,3.00
+            2025-01-17,2019-02-02,bo,4.00
+            """, ["--time 'Xyzzy'": ["ann 1.00", "bo 2.00", "ann 3.00", "bo 4.00"]]),
+        Question(
+            "a count beside a price", "Date,Customer,Xyzzy,Price\n2025-01-14,ann,2,5.00\n2025-01-15,bo,1,4.00\n",
+            ["--quantity 'Xyzzy'": ["ann 10.00", "bo 4.00"], "--quantity none": ["ann 5.00", "bo 4.00"]]),
+        Question(
+            "a price for each night", "Date,Customer,price_per_night\n2025-01-14,ann,90.00\n",
+            ["--quantity none": ["ann 90.00"]]),
+        Question(
+            "a total of items beside money",
+            "Date,Customer,Total pieces,Total sold,Xyzzy\n2025-01-14,ann,2,2,11.50\n2025-01-15,bo,1,1,4.20\n",
+            ["--amount 'Xyzzy'": ["ann 11.50", "bo 4.20"]]),
+        Question(
+            "round discounts",
+            "Date,Customer,Price,Quantity,Discount\n2025-01-14,ann,20.00,2,10\n2025-01-15,bo,4.00,1,0\n",
+            ["--discounts percent": ["ann 36.00", "bo 4.00"], "--discounts money": ["ann 30.00", "bo 4.00"]]),
+        Question(
+            "the whole sum once more",
+            "Date,Customer,Total,Xyzzy\n2025-01-14,ann,5.00,5.00\n2025-01-15,bo,4.00,\n2025-01-16,cy,3.00,\n",
+            [
+                "--refunded 'Xyzzy'": ["ann 5.00 -5.00", "bo 4.00", "cy 3.00"],
+                "--refunded none": ["ann 5.00", "bo 4.00", "cy 3.00"],
+            ]),
+        Question(
+            "a sum of no known name", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
+            ["--amount COLUMN says it: perhaps 'Xyzzy'": ["ann 5.50"]]),
+    ]
+
+    @Test(arguments: questions) func whatIsNotProvedIsAskedAndTheAnswerHolds(question: Question) throws {
+        let refusal = Told.refusal(question.table)
+        for (option, orders) in question.answers {
+            #expect(refusal.contains(option), "\(refusal)")
+            let events = try Told.events(question.table) { $0.say(option) }
+            #expect(Told.orders(events) == orders, "\(option)")
+        }
+    }
+
+    @Test func aTableInAnUnknownLanguageIsReadByOptions() throws {
+        let table = """
+            Xyzzy 2025
+            Aa;Bb;Cc;Dd;Ee;Ff;Gg
+            7;14.01.2025;Ann Lee;2;5,00;ja;1,00
+            7;14.01.2025;Ann Lee;1;4,00;ja;
+            8;15.01.2025;Bo Lind;1;4,00;zut;
+            """
+        #expect(Told.refusal(table).contains("--buyer COLUMN says it: perhaps 'Cc', such as Ann Lee"))
+        let events = try Told.events(table) {
+            $0.columns = [.order: "aa", .time: "Bb", .buyer: "Cc", .quantity: "Dd", .amount: "Ee", .refunded: "Gg"]
+            $0.otherStatuses = ["zut"]
+        }
+        #expect(Told.orders(events) == ["Ann Lee 14.00 -1.00"] && events.first?["order_id"] == "7")
+    }
+
+    @Test func aNamedColumnHoldsForTheTablesThatHaveIt() throws {
+        let files = ["Date,Customer,Xyzzy\n2025-01-14,ann,5.00\n", "Date,Customer,Total\n2025-01-15,bo,4.00\n"]
+        var choices = ImportChoices()
+        choices.columns[.amount] = "Xyzzy"
+        let importer = try Importer.read(files.map { MemoryFile($0) }, choices, currency: "EUR")
+        #expect(Told.orders(importer.events) == ["ann 5.00", "bo 4.00"])
+        #expect(importer.report.contains("such as 5.00; by --amount") && importer.report.contains("4.00; by its name"))
+        choices.columns[.time] = "Dat"
+        let refusal = #expect(throws: Refusal.self) { try Importer.read(files.map { MemoryFile($0) }, choices) }
+        #expect(refusal?.message.contains("no table has a column 'Dat' for --time; did you mean 'Date'?") == true)
+    }
+
+    @Test func aNamedTimeMustHoldDates() {
+        let refusal = #expect(throws: Refusal.self) {
+            try Told.events("Date,Customer,Total\n2025-01-14,ann,5.00\n") { $0.columns[.time] = "Customer" }
+        }
+        #expect(refusal?.message.contains("--time: 'Customer' has no dates that can be read") == true)
+    }
+
+    @Test func namedSalesLeaveAnotherStatusItsSay() throws {
+        let table = """
+            Order,Date,Customer,Total,Type,Status
+            1,2025-01-14,ann,1.00,Xa,Completed
+            2,2025-01-15,bo,2.00,Xa,Cancelled
+            3,2025-01-16,cy,3.00,Xa,Draft
+            4,2025-01-17,di,4.00,Xb,Completed
+            """
+        #expect(Told.orders(try Told.events(table) { $0.sales = ["Xa"] }) == ["ann 1.00"])
+    }
+
+    @Test(arguments: [("Stage", "Won"), ("Estado", "Entregado"), ("Statut", "Xc")])
+    func unknownStatusesAreAskedForUnderAnyOfTheirNames(column: String, word: String) {
+        let rows = [word, "Xa", "Xb"].map { "2025-01-14,ann,1.00,\($0)\n" }.joined()
+        #expect(Told.refusal("Date,Customer,Total,\(column)\n" + rows).contains("which orders count? '\(column)'"))
+    }
+
+    @Test func aTableOfWhichLittleCanBeReadIsRefused() throws {
+        let table =
+            "Date,Customer,Amount,Xyzzy\n2025-01-14,ann,1.00,1\n"
+            + String(repeating: "2025-01-15,bo,-2.00,2\n", count: 12)
+        #expect(Told.refusal(table).contains("12 of 13 rows would be left out, as row 3: gives back"))
+        #expect(Told.orders(try Told.events(table) { $0.columns[.amount] = "Amount" }) == ["ann 1.00"])
+    }
+
+    @Test func invoicesAndTheirPaymentsDoNotBothCount() throws {
+        let path = Repository.root.appending(path: "Tests/ImportTests/Workbooks/invoices-and-payments.xlsx")
+        let book = MemoryFile("books.xlsx", Array(try Data(contentsOf: path)))
+        let refusal = #expect(throws: Refusal.self) { try Importer.read([book], currency: "EUR") }
+        #expect(refusal?.message.contains("seem to tell the same sales") == true)
+        #expect(refusal?.message.contains("--sheet 'Invoices'") == true)
+        var choices = ImportChoices()
+        choices.sheet = "invoices"
+        #expect(
+            try Importer.read([book], choices, currency: "EUR").events.map { $0["order_id"] } == [
+                "I1", "I2", "I3", "I4",
+            ])
+        choices.sheet = "Orders"
+        let unknown = #expect(throws: Refusal.self) { try Importer.read([book], choices, currency: "EUR") }
+        #expect(unknown?.message.contains("There are Invoices, Payments") == true)
+    }
+
+    @Test func paymentsForSeveralInvoicesDoNotCountBesideThem() {
+        let invoices =
+            "Invoice,Date,Customer,Total\n" + (0..<6).map { "I\($0),2025-01-1\($0),c\($0 / 2),5.00\n" }.joined()
+        let payments =
+            "Payment no,Date,Customer,Amount\n"
+            + (0..<3).map { "P\($0),2025-01-1\($0 * 2 + 2),c\($0),10.00\n" }.joined()
+        let refusal = #expect(throws: Refusal.self) {
+            try Importer.read([MemoryFile(invoices), MemoryFile(payments)], currency: "EUR")
+        }
+        #expect(
+            refusal?.message.contains("the second has payments of the same customers. If so, import only one") == true)
+    }
+
+    @Test func adviceStaysTextAtAShell() {
+        let table = "Date,Customer,Total,Status\n2025-01-14,ann,1.00,Paid\n2025-01-15,bo,2.00,x'; date 'x\n"
+        #expect(Told.refusal(table).contains(#"--no-sales 'x'\''; date '\''x'"#), "\(Told.refusal(table))")
+    }
+
+    @Test func aPriceIsNoDayOfASpreadsheet() {
+        let table = "Order,Customer,Total,Compare at price\n1,ann,40000,45900\n2,bo,41000,45901\n"
+        #expect(Told.refusal(table).contains("no column is found for when"))
+    }
+}
+
+extension ImportChoices {
+    /// `--order 'No'`, as a message advises it.
+    fileprivate mutating func say(_ advice: String) {
+        for option in advice.split(separator: "--") {
+            let name = String(option.prefix { $0 != " " })
+            let value = String(
+                option.contains("'") ? option.split(separator: "'")[1] : option.dropFirst(name.count + 1))
+            if let role = Role(rawValue: name) {
+                columns[role] = value
+            } else {
+                discounts = DiscountForm(rawValue: value)
+            }
+        }
+    }
+}
