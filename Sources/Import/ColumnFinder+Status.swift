@@ -84,7 +84,7 @@ extension ColumnFinder {
                 && Set(answers).count == 2
                 && looks[column].values.count <= 4
         }
-        if columns.statuses.count == columns.parcels.count, columns.isPaid == nil,
+        if !columns.hasStatus, columns.isPaid == nil,
             let column = names.indices.first(where: tellsPayments)
         {
             columns.statuses.append(column)
@@ -92,7 +92,7 @@ extension ColumnFinder {
         }
         columns.impact = names.firstIndex { $0.plain == "balance impact" }
         findOwed(&columns)
-        if columns.statuses.count == columns.parcels.count && columns.isPaid == nil { findPayment(&columns) }
+        if !columns.hasStatus && columns.isPaid == nil { findPayment(&columns) }
         // That an invoice was sent does not say that it was paid.
         if isOfInvoices(columns), columns.chosenStatus == nil {
             columns.areInvoices = true
@@ -134,7 +134,7 @@ extension ColumnFinder {
     /// It tells where the parcel is, and of some orders that there is none any more.
     private func isOfParcels(_ column: Int) -> Bool {
         let name = names[column]
-        return name.has(.status) && (name.has(.shipping) || name.plain.contains("fulfil"))
+        return name.has(.status) && name.isOfDelivery
             && !name.hasAny([.aside, .item]) && tellsEnds(column)
     }
 

@@ -19,8 +19,9 @@ extension ColumnFinder {
 
     /// Where no name says which day is that of the order, the values may speak for another column.
     func questionTime(_ columns: Columns) throws(Refusal) {
+        guard chosen(.time) == nil else { return }
         let (time, scores) = (columns.times[0], timeScores)
-        if chosen(.time) == nil, !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
+        if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
                 "\(table.name): '\(names[time].text)' has dates, such as '\(looks[time].example)': do the names in row \(table.headerRow) stand above "
                     + "their columns? If it says when an order was placed: --time \(quoted(time))")
@@ -28,7 +29,7 @@ extension ColumnFinder {
         let isPlain =
             scores[time] == ColumnFinder.anyTime
             && ColumnFinder.days.contains(names[time].plain.replacing(" utc", with: ""))
-        guard chosen(.time) == nil, scores[time] <= ColumnFinder.anyTime, !isPlain else { return }
+        guard scores[time] <= ColumnFinder.anyTime, !isPlain else { return }
         let visits = Visits(table, columns)
         for other in names.indices where other != time && scores[other] > 0 && looks[other].filled >= looks[time].filled
         {

@@ -83,10 +83,12 @@ struct ColumnName {
         "versicherung", "remboursable", "reembolsable", "rimborsabile",
     ]
 
+    var isOfDelivery: Bool { has(.shipping) || plain.contains("fulfil") }
+
     /// It says more than is understood: `Purchase month`, `Customer age`.
     var hasUnknownWord: Bool {
         let bytes = Array(plain.utf8)
-        let known = Vocabulary.concepts.flatMap { $0.1 }.compactMap { $0.range(in: bytes) }
+        let known = Vocabulary.allStems.compactMap { $0.range(in: bytes) }
         return bytes.split(separator: 0x20).contains { word in
             word.count > 2 && !Vocabulary.fillers.contains(String(decoding: word, as: UTF8.self))
                 && !known.contains { $0.overlaps(word.indices) }

@@ -87,6 +87,9 @@ struct Columns {
     /// Why a column was taken, where its name is not the reason.
     var reasons: [Int: String] = [:]
 
+    /// Some column says whether an order counts, and not only that it ended.
+    var hasStatus: Bool { statuses.count > parcels.count }
+
     /// All columns that hold amounts.
     var amounts: [Int] {
         let own: [Int] =

@@ -113,12 +113,11 @@ extension OrderReader {
     private func ending(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
         let plain = ColumnName.plain(text)
         // Where nothing else speaks of a row, one that is on its way keeps its order alive.
-        let goesOn: OrderStatus? = columns.statuses.count == columns.parcels.count ? .sale : nil
+        let goesOn: OrderStatus? = columns.hasStatus ? nil : .sale
         if sales.contains(plain) { return goesOn }
         if others.contains(plain) { return .gone }
         if found == .returned { return found }
-        let name = table.columns[column]
-        guard name.has(.shipping) || name.plain.contains("fulfil") else {
+        guard table.columns[column].isOfDelivery else {
             return found == .gone || StatusWords.isUnpaid(text) ? found : goesOn
         }
         // `Label cancelled` and `Delivery failed` speak of the parcel.

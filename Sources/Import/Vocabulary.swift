@@ -81,6 +81,8 @@ enum Vocabulary {
         =visa, mastercard, =amex, paypal, pay pal, klarna
         """)
 
+    static let allStems = concepts.flatMap { $0.1 }
+
     private static let totals = concepts.first { $0.0 == .total }?.1 ?? []
 
     static let concepts: [(ColumnName.Concepts, [Stem])] = [
