@@ -14,10 +14,25 @@ let strict: [SwiftSetting] = [
 /// What tests run many times over: optimized also for them, and still with every check of a debug build.
 let busy: [SwiftSetting] = [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
 
+let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
+
+/// A target is named after the last part of its path, which is "Layer/Name" below Sources.
+func name(of path: String) -> String { String(path.split(separator: "/")[1]) }
+
 func library(
-    _ name: String, _ dependencies: [Target.Dependency], _ more: [SwiftSetting] = [], resources: [Resource]? = nil
+    _ path: String, _ dependencies: [Target.Dependency], _ more: [SwiftSetting] = [], resources: [Resource]? = nil
 ) -> Target {
-    .target(name: name, dependencies: dependencies, resources: resources, swiftSettings: strict + more)
+    .target(
+        name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", resources: resources,
+        swiftSettings: strict + more)
+}
+
+func executable(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
+    .executableTarget(name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", swiftSettings: strict)
+}
+
+func debianLibrary(_ name: String, pkgConfig: String, package: String) -> Target {
+    .systemLibrary(name: name, path: "Sources/C/\(name)", pkgConfig: pkgConfig, providers: [.apt([package])])
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
@@ -37,66 +52,78 @@ let fixtures: [String: [String]] = [
 let package = Package(
     name: "rfmd",
     targets: [
-        .systemLibrary(name: "CRDKafka", pkgConfig: "rdkafka", providers: [.apt(["librdkafka-dev"])]),
-        .systemLibrary(name: "CCurl", pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
-        .systemLibrary(
-            name: "CMicroHTTPD", pkgConfig: "libmicrohttpd", providers: [.apt(["libmicrohttpd-dev"])]),
-        .systemLibrary(name: "CYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
-        .systemLibrary(name: "CXXHash", pkgConfig: "libxxhash", providers: [.apt(["libxxhash-dev"])]),
-        .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
-        .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
-        .systemLibrary(name: "CZip", pkgConfig: "libzip", providers: [.apt(["libzip-dev"])]),
-        .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
-        .systemLibrary(name: "CUchardet", pkgConfig: "uchardet", providers: [.apt(["libuchardet-dev"])]),
-        .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
-        .systemLibrary(name: "CSodium", pkgConfig: "libsodium", providers: [.apt(["libsodium-dev"])]),
-        .systemLibrary(name: "CGetopt"),
-        .systemLibrary(name: "CMemory"),
-        .systemLibrary(name: "CThread"),
-        .target(name: "CFiber", cSettings: [.unsafeFlags(["-O2", "-Wall", "-Wextra", "-Werror"])]),
-        .target(
-            name: "CSimdJSON",
-            cxxSettings: [.unsafeFlags(["-O2", "-Wall", "-Wextra", "-Werror"])],
-            linkerSettings: [.linkedLibrary("simdjson")]),
+        // Core: pure and deterministic. It decides tiers and warnings.
+        library("Core/Model", ["CXXHash"], busy),
+        library("Core/Rules", ["Model"], busy),
+        library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], busy),
+        library("Core/Codec", ["Model", "Rules", "CSimdJSON"], busy),
 
-        library("Model", ["CXXHash"], busy),
-        library("Rules", ["Model"], busy),
-        library("Engine", ["Model", "Rules", "CXXHash", "CMemory"], busy),
-        library("Codec", ["Model", "Rules", "CSimdJSON"], busy),
-        library("Intake", ["Model", "Codec", "CSimdJSON"], busy),
-        library("Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"], busy),
-        library("Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"]),
-        library("KafkaTransport", ["CRDKafka", "Model", "Worker"]),
-        library("SnapshotStore", ["CZstd", "Model", "Worker"]),
-        library("HTTPClient", ["CCurl", "Model"]),
-        library("Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
-        library("Telemetry", ["CSystemd", "Model"]),
-        library("HTTPServer", ["CMicroHTTPD"]),
-        library("History", ["CSQLite"]),
+        // Ingest: turns records and files of any shape into native events.
+        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON"], busy),
+        library("Ingest/Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"], busy),
+        library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
+
+        // Runtime: runs the core exactly once, on Kafka and on disk.
+        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"]),
+        library("Runtime/KafkaTransport", ["CRDKafka", "Model", "Worker"]),
+        library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
+
+        // Serve: answers queries about customers.
+        library("Serve/History", ["CSQLite"]),
         library(
-            "Cockpit", ["CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History"],
+            "Serve/Cockpit",
+            ["CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History"],
             resources: [.embedInCode("Page"), .embedInCode("openapi.json")]),
-        library("Settings", ["CYAML", "Model"], resources: [.embedInCode("Formats")]),
-        library("Options", ["CGetopt", "Model"]),
-        library("Demo", ["CRDKafka", "Model"]),
+
+        // Support: logs, metrics and HTTP. It knows nothing about customers.
+        library("Support/Telemetry", ["CSystemd", "Model"]),
+        library("Support/HTTPServer", ["CMicroHTTPD"]),
+        library("Support/HTTPClient", ["CCurl", "Model"]),
+
+        // App: the configuration, the commands and the executable.
+        library("App/Settings", ["CYAML", "Model"], resources: [.embedInCode("Formats")]),
+        library("App/Options", ["CGetopt", "Model"]),
+        library("App/Demo", ["CRDKafka", "Model"]),
         library(
-            "Bench",
-            [
-                "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport", "SnapshotStore",
-                "HTTPServer", "HTTPClient", "Cockpit",
-            ]),
-        library(
-            "Daemon",
+            "App/Daemon",
             [
                 "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport",
                 "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings",
                 "Options", "Demo", "Bench",
             ]),
-        .executableTarget(name: "rfmd", dependencies: ["Daemon"], swiftSettings: strict),
+        executable("App/rfmd", ["Daemon"]),
 
-        // Not shipped: the whole daemon but its ports' real sides, under faults (docs/development/simulation.md).
-        library("Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
-        .executableTarget(name: "rfmd-simulate", dependencies: ["Simulator"], swiftSettings: strict),
+        // Tools: the benchmarks, and the simulator, which is not shipped (docs/development/simulation.md).
+        library(
+            "Tools/Bench",
+            [
+                "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport", "SnapshotStore",
+                "HTTPServer", "HTTPClient", "Cockpit",
+            ]),
+        library(
+            "Tools/Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
+        executable("Tools/rfmd-simulate", ["Simulator"]),
+
+        // C: module maps for Debian's libraries, and the little C and C++ that rfmd has of its own.
+        debianLibrary("CRDKafka", pkgConfig: "rdkafka", package: "librdkafka-dev"),
+        debianLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-openssl-dev"),
+        debianLibrary("CMicroHTTPD", pkgConfig: "libmicrohttpd", package: "libmicrohttpd-dev"),
+        debianLibrary("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
+        debianLibrary("CXXHash", pkgConfig: "libxxhash", package: "libxxhash-dev"),
+        debianLibrary("CZstd", pkgConfig: "libzstd", package: "libzstd-dev"),
+        debianLibrary("CSystemd", pkgConfig: "libsystemd", package: "libsystemd-dev"),
+        debianLibrary("CZip", pkgConfig: "libzip", package: "libzip-dev"),
+        debianLibrary("CExpat", pkgConfig: "expat", package: "libexpat1-dev"),
+        debianLibrary("CUchardet", pkgConfig: "uchardet", package: "libuchardet-dev"),
+        debianLibrary("CSQLite", pkgConfig: "sqlite3", package: "libsqlite3-dev"),
+        debianLibrary("CSodium", pkgConfig: "libsodium", package: "libsodium-dev"),
+        .systemLibrary(name: "CGetopt", path: "Sources/C/CGetopt"),
+        .systemLibrary(name: "CMemory", path: "Sources/C/CMemory"),
+        .systemLibrary(name: "CThread", path: "Sources/C/CThread"),
+        .target(name: "CFiber", path: "Sources/C/CFiber", cSettings: [.unsafeFlags(strictC)]),
+        .target(
+            name: "CSimdJSON", path: "Sources/C/CSimdJSON", cxxSettings: [.unsafeFlags(strictC)],
+            linkerSettings: [.linkedLibrary("simdjson")]),
 
         .target(name: "TestSupport", dependencies: ["Model"], path: "Tests/TestSupport", swiftSettings: strict),
         // What the real ports and the simulated ones promise alike.

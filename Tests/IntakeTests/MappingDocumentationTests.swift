@@ -31,7 +31,7 @@ import Testing
     /// Each word that a mapping may hold is on the page.
     @Test func everyWordIsTold() throws {
         let text = try Repository.text("docs/mapping.md")
-        let reader = try Repository.text("Sources/Settings/MappingReader.swift")
+        let reader = try Repository.text("Sources/App/Settings/Loader/MappingReader.swift")
         let words = Set(
             reader.matches(
                 of:

@@ -19,7 +19,7 @@ import urllib.parse
 from answers import answer, bare, rich
 from shop import Answer, Query, Refused
 
-PAGE = pathlib.Path(__file__).parents[2] / "Sources" / "Cockpit" / "Page"
+PAGE = pathlib.Path(__file__).parents[2] / "Sources" / "Serve" / "Cockpit" / "Page"
 TYPES = {
     ".html": "text/html",
     ".css": "text/css",

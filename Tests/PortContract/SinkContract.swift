@@ -1,4 +1,4 @@
-// What a TransactionSink promises, and what the group keeps of it (Sources/Worker/Ports.swift).
+// What a TransactionSink promises, and what the group keeps of it (Sources/Runtime/Worker/Ports/Ports.swift).
 import Model
 import Worker
 

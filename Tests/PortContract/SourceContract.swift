@@ -1,4 +1,4 @@
-// What a RecordSource and a LogReader promise (Sources/Worker/Ports.swift).
+// What a RecordSource and a LogReader promise (Sources/Runtime/Worker/Ports/Ports.swift).
 import Worker
 
 /// A record as it was read, its bytes copied.

@@ -1,4 +1,4 @@
-// What a SnapshotVault promises (Sources/Worker/SnapshotPort.swift).
+// What a SnapshotVault promises (Sources/Runtime/Worker/Ports/SnapshotPort.swift).
 import Model
 import Worker
 

@@ -16,6 +16,11 @@ package enum Repository {
         return found.filter { path in endings.contains { path.hasSuffix($0) } }.map { "\(folder)/\($0)" }.sorted()
     }
 
+    /// Returns the Swift files of a target, whichever layer holds it.
+    package static func sources(of target: String) throws -> [String] {
+        try files("Sources", endings: [".swift"]).filter { $0.split(separator: "/").dropFirst(2).first == target[...] }
+    }
+
     /// The binary under test: `$RFMD_BINARY`, which `make test` sets.
     package static func binary() throws -> String {
         let path =

@@ -24,7 +24,7 @@ import Testing
     /// What the program logs has the same text each time; what differs stands in fields.
     @Test func everyAlarmHasARow() throws {
         var alarms: [String: String] = [:]
-        for path in try Repository.files("Sources/Daemon", endings: [".swift"]) {
+        for path in try Repository.sources(of: "Daemon") {
             let text = try Repository.text(path)
             for match in text.matches(of: /logger\.(warning|error)\(\s*"([^"]+)"/) {
                 alarms[String(match.2)] = String(match.1)

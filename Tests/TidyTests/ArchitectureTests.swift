@@ -26,7 +26,7 @@ import Testing
     @Test func thePackageAllowsWhatTheTableSays() throws {
         let table = try ImportTests.table()
         let package = try Repository.text("Package.swift")
-        let libraries = package.matches(of: /library\(\s*"(\w+)",\s*\[([^\]]*)\]/)
+        let libraries = package.matches(of: /library\(\s*"\w+\/(\w+)",\s*\[([^\]]*)\]/)
         #expect(libraries.count > 10)
         #expect(Set(libraries.map { String($0.1) }) == Set(table.keys), "the table has a row for every library")
         for library in libraries {
@@ -38,7 +38,7 @@ import Testing
     @Test func everyFileImportsWhatItsTargetMay() throws {
         for (target, row) in try ImportTests.table() {
             var used: Set<String> = []
-            for path in try Repository.files("Sources/\(target)", endings: [".swift"]) {
+            for path in try Repository.sources(of: target) {
                 for match in try Repository.text(path).matches(of: /(?m)^\s*(?:@\w+ |package |private )?import (\w+)/) {
                     let name = String(match.1)
                     used.insert(name)
@@ -65,7 +65,7 @@ import Testing
             if files.contains(where: { $0 == span || $0.hasSuffix("/\(span)") }) { continue }
             for word in span.split(whereSeparator: { !($0.isLetter || $0.isNumber || $0 == "_") }) {
                 count += 1
-                let isFolder = files.contains { $0.hasPrefix("\(word)/") }
+                let isFolder = files.contains { "/\($0)".contains("/\(word)/") }
                 let isFile = files.contains { $0.hasSuffix("/\(word)") || $0.hasSuffix("+\(word)") }
                 #expect(words.contains(word) || isFolder || isFile || word == "swift", "docs/ARCHITECTURE.md: \(span)")
             }

@@ -6,7 +6,7 @@ import Testing
 @Suite struct DescriptionTests {
     /// What answers are like, a test with a running cockpit looks at: `everyAnswerIsAsItIsDescribed`.
     @Test func everyPathIsDescribed() throws {
-        let text = try Repository.text("Sources/Cockpit/openapi.json")
+        let text = try Repository.text("Sources/Serve/Cockpit/openapi.json")
         let description = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
         let described = Set(try #require(description["paths"] as? [String: Any]).keys)
         var answered: Set<String> = []

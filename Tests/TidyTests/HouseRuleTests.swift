@@ -10,7 +10,7 @@ import Testing
     /// The core is pure: what it needs it is given.
     @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Import"])
     func theCoreAsksTheSystemNothing(target: String) throws {
-        let files = try sources().filter { $0.path.hasPrefix("Sources/\(target)/") }
+        let files = try Repository.sources(of: target).map { ($0, try Repository.text($0)) }
         #expect(!files.isEmpty)
         for (path, text) in files {
             for word in ["Date()", ".random(", "SystemRandomNumberGenerator", "ContinuousClock", "async ", "await "] {
@@ -24,11 +24,15 @@ import Testing
         // Beside librdkafka's: a raw record on its way to the decoder (a real one, or the simulation's number of one),
         // simdjson's handles, the mock broker of the demo, the plain clients of a measurement, and the stack of a simulated thread.
         let allowed = [
-            "Sources/KafkaTransport/", "Sources/Worker/Ports.swift", "Sources/Codec/RecordDecoder.swift",
-            "Sources/Codec/PackedData.swift", "Sources/Codec/ProductList.swift", "Sources/Intake/Document.swift",
-            "Sources/Demo/", "Sources/Import/Workbook/", "Sources/HTTPServer/", "Sources/History/Database.swift",
-            "Sources/Bench/KafkaClients.swift", "Sources/Bench/TransactionalCopy.swift",
-            "Sources/SnapshotStore/", "Sources/Simulator/World.swift", "Sources/Simulator/Fiber.swift",
+            "Sources/Runtime/KafkaTransport/", "Sources/Runtime/Worker/Ports/Ports.swift",
+            "Sources/Core/Codec/Records/RecordDecoder.swift",
+            "Sources/Core/Codec/Records/PackedData.swift", "Sources/Core/Codec/Records/ProductList.swift",
+            "Sources/Ingest/Intake/Records/Document.swift",
+            "Sources/App/Demo/", "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
+            "Sources/Serve/History/Database.swift",
+            "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",
+            "Sources/Runtime/SnapshotStore/", "Sources/Tools/Simulator/World/World.swift",
+            "Sources/Tools/Simulator/Scheduler/Fiber.swift",
         ]
         for (path, text) in try sources() where text.contains("OpaquePointer") {
             #expect(allowed.contains { path.hasPrefix($0) }, "\(path) holds an OpaquePointer")

@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test func theTableHasEveryLimitWithItsValue() throws {
-        let source = try Repository.text("Sources/Model/Limits.swift")
+        let source = try Repository.text("Sources/Core/Model/Limits.swift")
         let names = source.matches(of: /static let (\w+)/).map { String($0.1) }
         #expect(limits.map(\.name) == names, "this test lists every limit")
         var documented: [String: Int64] = [:]
@@ -101,8 +101,10 @@ import Testing
 
     /// A limit that is named and documented holds only if something asks for it.
     @Test func everyLimitIsRead() throws {
-        let used = try Repository.files("Sources", endings: [".swift"]).filter { $0 != "Sources/Model/Limits.swift" }
-            .map { try Repository.text($0) }.joined(separator: "\n")
+        let used = try Repository.files("Sources", endings: [".swift"]).filter {
+            $0 != "Sources/Core/Model/Limits.swift"
+        }
+        .map { try Repository.text($0) }.joined(separator: "\n")
         for (name, _) in limits { #expect(used.contains("Limits.\(name)"), "nothing in Sources reads Limits.\(name)") }
     }
 }
