@@ -17,9 +17,9 @@ struct HistorySetup {
         func all(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
-        let ladders = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) }
+        let topics = outputs.eventTopics(ladders: configuration.version.ladders.map(\.name))
         let options = HistoryFeed.Options(
-            events: (ladders + [outputs.warnings]).flatMap(all), letters: all(outputs.deadLetters),
+            events: topics.flatMap(all), letters: all(outputs.deadLetters),
             zone: configuration.version.zone)
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-history")
         client.onLog = FollowerLog(logger: logger).library

@@ -15,7 +15,7 @@ struct OutputEnds {
         func partitions(_ topic: String) -> [TopicPartition] {
             (0..<(counts[topic] ?? 0)).map { TopicPartition(topic: topic, partition: $0) }
         }
-        let names = (ladders.map(topics.topic(ofLadder:)) + [topics.warnings]).filter { counts[$0] != nil }
+        let names = topics.eventTopics(ladders: ladders).filter { counts[$0] != nil }
         let events = try reader.stableEnds(of: names.flatMap(partitions))
         let journal = try reader.highWatermarks(of: partitions(topics.journal))
         return TopicEnds(

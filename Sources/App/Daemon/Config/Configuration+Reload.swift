@@ -29,11 +29,7 @@ extension Configuration {
             [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
         }
         let ladders = Set((version.ladders + running.version.ladders).map(\.name)).sorted()
-        compare("outputs.topics") { configuration in
-            let topics = configuration.outputs
-            return ladders.map { topics.topic(ofLadder: $0) }
-                + [topics.warnings, topics.deadLetters, topics.journal, topics.versions, topics.events, topics.intake]
-        }
+        compare("outputs.topics") { $0.outputs.allOutputs(ladders: ladders, hasIntake: true).map(\.topic) }
         compare("outputs.format") { $0.settings.outputs.format }
         compare("snapshots") { configuration in
             let snapshots = configuration.settings.snapshots

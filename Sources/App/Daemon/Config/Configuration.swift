@@ -342,7 +342,8 @@ private struct Check {
         // Without an intake these are anybody's names for a ladder, and do no harm where there is none.
         let ofIntake = ["events", "intake"]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
-        let own = ["warnings", "dead_letters", "journal", "versions"] + (hasIntake ? ofIntake : [])
+        let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders)
+        let own = outputs.allOutputs(ladders: [], hasIntake: hasIntake).map(\.key)
         let keys = own + ladders
         for (key, topic) in settings.outputs.topics where !keys.contains(key) && !ofIntake.contains(key) {
             add(
@@ -355,12 +356,7 @@ private struct Check {
         }
         var seen: [String: String] = [:]
         // Topics that are not configured have default names, which another topic must not have either.
-        let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders)
-        let defaults =
-            ladders.map { ($0, outputs.topic(ofLadder: $0)) } + [
-                ("warnings", outputs.warnings), ("dead_letters", outputs.deadLetters), ("journal", outputs.journal),
-                ("versions", outputs.versions),
-            ] + (!hasIntake ? [] : [("events", outputs.events), ("intake", outputs.intake)])
+        let defaults = outputs.allOutputs(ladders: ladders, hasIntake: hasIntake)
         for (key, topic) in defaults where settings.outputs.topics[key] == nil { seen[topic] = "the topic of \(key)" }
         for input in settings.inputs {
             if let other = seen[input.topic.value], other != "an input" {

@@ -14,7 +14,7 @@ struct OwnTopics {
         partitions: Int32, largestInput: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {
         let stamped = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
-        let events = Set(ladders.map(outputs.topic(ofLadder:)) + [outputs.warnings]).sorted()
+        let events = outputs.eventTopics(ladders: ladders).sorted()
         return events.map { TopicSpecification(name: $0, partitions: partitions, configuration: stamped) } + [
             TopicSpecification(
                 name: outputs.deadLetters, partitions: partitions,

@@ -22,9 +22,27 @@ package struct OutputTopics: Sendable {
     /// The topic of a ladder; an added one goes to rfm.NAME-changes.
     package func topic(ofLadder name: String) -> String { ladders[name] ?? "rfm.\(name)-changes" }
 
+    /// Returns every output that carries events, with its key in `outputs.topics`. This is the only list of them: topic
+    /// creation, transactions, recovery, reload and the cockpit all derive theirs from it.
+    package func eventOutputs(ladders: [String]) -> [(key: String, topic: String)] {
+        ladders.map { ($0, topic(ofLadder: $0)) } + [("warnings", warnings)]
+    }
+
+    /// Returns the topics of `eventOutputs` in the same order, without repeats.
+    package func eventTopics(ladders: [String]) -> [String] {
+        var seen: Set<String> = []
+        return eventOutputs(ladders: ladders).map(\.topic).filter { seen.insert($0).inserted }
+    }
+
+    /// Returns every output that a configuration can name, with its key in `outputs.topics`.
+    package func allOutputs(ladders: [String], hasIntake: Bool) -> [(key: String, topic: String)] {
+        eventOutputs(ladders: ladders) + [("dead_letters", deadLetters), ("journal", journal), ("versions", versions)]
+            + (hasIntake ? [("events", events), ("intake", intake)] : [])
+    }
+
     /// Every partition to which the batches of these shards may write, with these ladders.
     package func partitions(shards: [Int32], ladders: [String]) -> [TopicPartition] {
-        let topics = Set(ladders.map(topic(ofLadder:)) + [warnings, deadLetters, journal]).sorted()
+        let topics = Set(eventTopics(ladders: ladders) + [deadLetters, journal]).sorted()
         return topics.flatMap { topic in shards.map { TopicPartition(topic: topic, partition: $0) } }
             + [TopicPartition(topic: versions, partition: 0)]
     }

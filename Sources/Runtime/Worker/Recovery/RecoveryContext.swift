@@ -58,7 +58,7 @@ struct RecoveryContext {
 
     /// The latest instant of the events that were sent of a shard, with these ladders.
     func sentUpTo(_ shard: Int32, ladders: [String]) throws(Obstacle) -> Int64? {
-        let topics = Set(ladders.map(topics.topic(ofLadder:)) + [topics.warnings])
+        let topics = topics.eventTopics(ladders: ladders)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }
         do throws(TransportFailure) { return try SentEvents.latest(in: partitions, reader, progress: progress) } catch {
             throw .failure(.transport(error))

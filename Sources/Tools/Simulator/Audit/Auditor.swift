@@ -135,9 +135,9 @@ struct Auditor {
     {
         if genesis.genesis.rebuiltPositions.isEmpty { return }
         // Of a ladder that is no more nothing can come again.
-        let ladders = versions[genesis.version]?.ladders.map { World.outputs.topic(ofLadder: $0.name) } ?? []
+        let topics = World.outputs.eventTopics(ladders: versions[genesis.version]?.ladders.map(\.name) ?? [])
         for (partition, events) in expected.events
-        where partition.partition == genesis.shard && (ladders + [World.outputs.warnings]).contains(partition.topic) {
+        where partition.partition == genesis.shard && topics.contains(partition.topic) {
             for event in events {
                 let text = String(decoding: event.value ?? [], as: UTF8.self)
                 guard let due = text.firstMatch(of: #/"kind":"deadline","due":"([^"]+)"/#)?.1,

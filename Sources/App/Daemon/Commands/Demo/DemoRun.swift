@@ -89,7 +89,7 @@ final class DemoRun {
         do throws(DemoFailure) {
             shop = try DemoShop(
                 duration: duration, inputTopic: DemoRun.input,
-                watched: ladders.map(outputs.topic(ofLadder:)) + [outputs.warnings],
+                watched: outputs.eventTopics(ladders: ladders),
                 others: [(outputs.deadLetters, 4), (outputs.journal, 4), (outputs.versions, 1)])
         } catch { throw Failure(text: error.description) }
         show(
