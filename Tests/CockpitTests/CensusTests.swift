@@ -15,7 +15,7 @@ import Testing
             customers.append(orders)
             days.addBuyer(orders)
         }
-        for (place, period) in Census.periods.enumerated() {
+        for (place, period) in CustomerAggregates.periods.enumerated() {
             let told = days.repeats(place)
             #expect(told.first?.day == today - Int64(length) + Int64(period) && told.last?.day == today)
             for one in told {

@@ -136,11 +136,11 @@ import Testing
 
     @Test func ticksStay() throws {
         let path = folder.url("ticks.db").path
-        let tick = Tick(reason: "overdue", episode: 7, by: "梅", at: 1)
-        do { try TickStore(path).add(tick, of: Array("a'b".utf8)) }
-        let store = try TickStore(path)
+        let tick = FollowUpMark(reason: "overdue", episode: 7, by: "梅", at: 1)
+        do { try FollowUpStore(path).add(tick, of: Array("a'b".utf8)) }
+        let store = try FollowUpStore(path)
         #expect(store.ticks == [Array("a'b".utf8): [tick]])
         try store.remove(reason: "overdue", episode: 7, of: Array("a'b".utf8))
-        #expect(try TickStore(path).ticks.isEmpty)
+        #expect(try FollowUpStore(path).ticks.isEmpty)
     }
 }

@@ -10,20 +10,20 @@ import Testing
 
     init() throws { folder = try TemporaryFolder() }
 
-    private func people() throws -> People { try People(folder.url("people").path) }
+    private func people() throws -> UserStore { try UserStore(folder.url("people").path) }
 
     @Test func aPasswordLetsIn() throws {
         let people = try people()
         #expect(people.isEmpty)
         try people.set("小梅", password: "geheim geheim", mayWork: true)
         try people.set("bo", password: "nur schauen", mayWork: false)
-        #expect(people.signIn("小梅", password: "geheim geheim") == .welcome(Visitor(name: "小梅", mayWork: true)))
+        #expect(people.signIn("小梅", password: "geheim geheim") == .welcome(Principal(name: "小梅", mayWork: true)))
         #expect(people.signIn("小梅", password: "geheim") == .wrong)
         #expect(people.signIn("nobody", password: "geheim geheim") == .wrong)
         // The next process knows them, and no file has a password.
         let next = try self.people()
         #expect(next.all.map(\.name) == ["bo", "小梅"])
-        #expect(next.signIn("bo", password: "nur schauen") == .welcome(Visitor(name: "bo", mayWork: false)))
+        #expect(next.signIn("bo", password: "nur schauen") == .welcome(Principal(name: "bo", mayWork: false)))
         let text = try String(contentsOf: folder.url("people"), encoding: .utf8)
         #expect(text.contains("$argon2id$") && !text.contains("geheim") && !text.contains("schauen"))
         let rights = try FileManager.default.attributesOfItem(atPath: folder.url("people").path)[.posixPermissions]
@@ -50,7 +50,7 @@ import Testing
 
     @Test(arguments: [("", "12345678"), ("a\tb", "12345678"), (" a", "12345678"), ("a", "1234567")])
     func whatCannotBeKeptIsRefused(name: String, password: String) throws {
-        #expect(throws: People.Failure.self) { try people().set(name, password: password, mayWork: true) }
+        #expect(throws: UserStore.Failure.self) { try people().set(name, password: password, mayWork: true) }
         #expect(try people().isEmpty)
     }
 }

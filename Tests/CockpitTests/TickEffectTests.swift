@@ -30,7 +30,7 @@ import Testing
     @Test func ordersWithinTwoWeeksCount() throws {
         let folder = try TemporaryFolder()
         let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
-        let ticks = try TickStore(folder.url("ticks.db").path)
+        let ticks = try FollowUpStore(folder.url("ticks.db").path)
         let version = Version(
             engineNumber: Engine.number, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
             halfLives: [7 * TickEffectTests.day, 28 * TickEffectTests.day], zone: .utc, clockMode: .event,
@@ -45,7 +45,7 @@ import Testing
                     at: warnedAt, day: warnedAt / TickEffectTests.day, customer: Array(customer.utf8), kind: .raised,
                     subject: "overdue", from: nil, to: nil, cause: .deadline, version: "v1"))
             if number < 20 {
-                let tick = Tick(
+                let tick = FollowUpMark(
                     reason: "overdue", episode: warnedAt, by: "mei", at: warnedAt + TickEffectTests.day)
                 try ticks.add(tick, of: Array(customer.utf8))
             }
@@ -59,11 +59,11 @@ import Testing
 
         let shards = FollowedShards()
         shards.begin([RestingShard(engine, version)])
-        let effect = try #require(try TickEffect(shards, ticks, history, now: TickEffectTests.now))
+        let effect = try #require(try FollowUpEffect(shards, ticks, history, now: TickEffectTests.now))
         #expect(effect.done == .init(customers: 20, ordered: 9))
         #expect(effect.others == .init(customers: 10, ordered: 0))
         // Few say nothing.
         try ticks.remove(reason: "overdue", episode: warnedAt, of: Array("c0".utf8))
-        #expect(try TickEffect(shards, ticks, history, now: TickEffectTests.now) == nil)
+        #expect(try FollowUpEffect(shards, ticks, history, now: TickEffectTests.now) == nil)
     }
 }

@@ -11,7 +11,7 @@ struct Read: Equatable, CustomStringConvertible {
     init(_ text: String) { self.text = text }
 }
 
-private func standing(_ standing: Standing) -> String {
+private func standing(_ standing: OrderState) -> String {
     let (updated, returned) = (standing.updatedAt.map(String.init) ?? "-", standing.returned.map(String.init) ?? "-")
     return " \(standing.isGone ? "gone" : "counts") \(updated) \(returned)"
 }

@@ -6,12 +6,12 @@ import Worker
 @testable import Daemon
 
 @Suite struct LetterTests {
-    private func letter(_ headers: [(String, String)]) -> Letter? {
+    private func letter(_ headers: [(String, String)]) -> StoredDeadLetter? {
         let raw = RawRecord(offset: 7, timestamp: 1, key: nil, value: nil, message: nil)
         let record = KeptRecord(
             raw,
             headers: headers.map { RecordHeader(name: DeadLetter.headerPrefix + $0.0, value: Array($0.1.utf8)) })
-        return Letter(record, at: LetterPlace(partition: 0, offset: 7), isReplayed: false)
+        return StoredDeadLetter(record, at: DeadLetterID(partition: 0, offset: 7), isReplayed: false)
     }
 
     private static let own = [

@@ -50,7 +50,7 @@ import Testing
             .init(index: 0, problem: nil, customers: 5, batch: 3, instant: 1_796_083_200_000, behind: 1_500),
             .init(index: 1, problem: "a \"reason\""),
         ]
-        var questions = Durations()
+        var questions = DurationHistogram()
         questions.add(30)
         return CockpitMetrics(followers: [status], questions: questions, memoryLimit: 1 << 30).text
     }
@@ -102,11 +102,11 @@ import Testing
     }
 
     @Test func shardsAreSummedOnlyWhereAllOfThemTell() {
-        let figures = Figures(Self.text())
+        let figures = ScrapedMetrics(Self.text())
         #expect(figures["tier_customers", "gold"] == 6 && figures["tier_changes_total", "gold/plain"] == 0)
         #expect(figures["churn_warnings_total", "medium"] == 2 && figures.sum("emitted_events_total") == 4)
         #expect(figures["kafka_consumer_lag", "shop/1"] == 4 && figures["kafka_consumer_lag_seconds", "shop/1"] == 90)
-        #expect(Figures(Self.text { $0.shards[1].tiers = nil }).all("tier_customers").isEmpty)
+        #expect(ScrapedMetrics(Self.text { $0.shards[1].tiers = nil }).all("tier_customers").isEmpty)
     }
 
     /// A figure that was renamed would silence an alert for ever.

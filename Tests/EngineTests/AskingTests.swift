@@ -29,10 +29,10 @@ import Testing
     private static func ask(_ engine: Engine, _ versions: [Ruleset], _ random: inout RandomSource) throws {
         let instant = (engine.clock ?? 0) + random.pick([0, 0, 1, day, 100 * day])
         _ = (engine.hasDue(at: instant), engine.isSettled)
-        let source = Question.Source(
+        let source = Query.Source(
             condition: random.pick(["recency > 10", "spend(60d) > 100 || activity_trend < 0.7", "idle < typical_gap"]),
             order: random.pick(["spend(30d)", "tier"]), sum: "spend_total", values: ["typical_gap", "activity_trend"])
-        let question = random.one(in: 2) ? Question(to: random.pick(versions)) : try Question(source, to: engine.rules)
+        let question = random.one(in: 2) ? Query(to: random.pick(versions)) : try Query(source, to: engine.rules)
         let reader = CustomerReader(engine, question, at: instant)
         _ = reader.refusal
         for ordinal in reader.sortedByID() where random.one(in: 2) {
@@ -120,7 +120,7 @@ import Testing
             Event(kind: .purchase, customer: "ann", id: "e1", occurredAt: start, amount: 100).apply(to: engine)
             engine.finishSlice(advancingTo: start + 20 * AskingTests.day)
             #expect(try engine.takeChanges().count { $0.what.hasPrefix("raised") } == expected)
-            let reader = CustomerReader(engine, Question(to: try rules([])), at: start + 20 * AskingTests.day)
+            let reader = CustomerReader(engine, Query(to: try rules([])), at: start + 20 * AskingTests.day)
             #expect(reader.change(of: 0).warnings == expected)
         }
     }

@@ -95,7 +95,7 @@ struct Event {
     var isHistory = false
     var isToldAgain = false
     /// Of orders.
-    var standing = Standing(isGone: false)
+    var standing = OrderState(isGone: false)
 
     @discardableResult
     func apply(to engine: Engine, at instant: Int64? = nil) -> Outcome {

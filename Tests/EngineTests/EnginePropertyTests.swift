@@ -151,7 +151,7 @@ import Testing
             event.adds = random.one(in: 2)
         case .order:
             event.amount = random.pick([0, 40_00, 100_00, 160_00])
-            event.standing = Standing(
+            event.standing = OrderState(
                 isGone: random.one(in: 5),
                 updatedAt: random.pick([nil, clock, event.occurredAt, clock - random.int64(0...20 * day)]),
                 returned: random.pick([nil, nil, 0, 10_00, 100_00]))

@@ -129,7 +129,7 @@ import Testing
         case .order:
             event.amount = 40_00
             event.order = "shared\(random.int(0...2))"
-            event.standing = Standing(
+            event.standing = OrderState(
                 isGone: random.one(in: 5), updatedAt: random.pick([nil, clock, clock - day]),
                 returned: random.pick([nil, 10_00]))
         case .refund:

@@ -144,7 +144,7 @@ private struct DecoderCheck {
         }
     }
 
-    private func text(_ standing: Standing) throws(Finding) -> String {
+    private func text(_ standing: OrderState) throws(Finding) -> String {
         if let returned = standing.returned {
             try Finding.require((0...Limits.amountMinorUnits).contains(returned), "what went back is \(returned)")
         }

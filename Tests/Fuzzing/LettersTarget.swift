@@ -14,7 +14,7 @@ extension FuzzTarget {
 
 /// A letter's name, as it is printed.
 enum LetterPlaceText {
-    static func read(_ text: String) -> String? { LetterPlace(text).map { "\($0)" } }
+    static func read(_ text: String) -> String? { DeadLetterID(text).map { "\($0)" } }
 }
 
 private enum LettersCheck {
@@ -36,21 +36,23 @@ private enum LettersCheck {
         let raw = RawRecord(
             offset: 0, timestamp: nil, key: choices.optional { $0.piece() },
             value: choices.isEmpty ? nil : choices.remaining, message: nil)
-        let place = LetterPlace(partition: 3, offset: 77)
-        guard let letter = Letter(KeptRecord(raw, headers: headers), at: place, isReplayed: headers.count % 2 == 0)
+        let place = DeadLetterID(partition: 3, offset: 77)
+        guard
+            let letter = StoredDeadLetter(
+                KeptRecord(raw, headers: headers), at: place, isReplayed: headers.count % 2 == 0)
         else { return }
         let buffer = ByteBuffer()
-        LetterText.appendLine(letter, to: buffer)
+        DeadLetterText.appendLine(letter, to: buffer)
         try isSafe(buffer, lines: 1)
         buffer.removeAll()
-        LetterText.appendWhole(letter, to: buffer)
+        DeadLetterText.appendWhole(letter, to: buffer)
         try isSafe(buffer, lines: nil)
         buffer.removeAll()
-        LetterText.appendTotals([letter.reason: 1], replayed: 0, to: buffer)
+        DeadLetterText.appendTotals([letter.reason: 1], replayed: 0, to: buffer)
         try isSafe(buffer, lines: 1)
         for whole in [false, true] {
             buffer.removeAll()
-            LetterText.appendJSON(letter, whole: whole, to: buffer)
+            DeadLetterText.appendJSON(letter, whole: whole, to: buffer)
             try Finding.require(
                 StrictJSON.isObject(buffer.bytes, depth: 8) && buffer.bytes.dropLast().allSatisfy { $0 >= 0x20 },
                 "no line of JSON: \(String(decoding: buffer.bytes, as: UTF8.self))")

@@ -11,14 +11,14 @@ final class MemoryDisk: @unchecked Sendable {
     private var nextDescriptor: Int32 = 100
     private let lanes = WaitingLanes()
 
-    func vault() -> FileSnapshotVault {
+    func vault() -> FileSnapshotStorage {
         do throws(SnapshotFailure) {
-            return try FileSnapshotVault(folder: "/disk", instance: "one", writer: "1", calls: calls, lanes: lanes)
+            return try FileSnapshotStorage(folder: "/disk", instance: "one", writer: "1", calls: calls, lanes: lanes)
         } catch { preconditionFailure(error.text) }
     }
 
     /// Publishes a snapshot; nil if the vault says that it cannot be.
-    func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]], in vault: FileSnapshotVault) -> String? {
+    func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]], in vault: FileSnapshotStorage) -> String? {
         let before = Set(files.keys)
         do throws(SnapshotFailure) {
             let sink = try vault.beginFile(identity)
@@ -82,10 +82,12 @@ final class MemoryDisk: @unchecked Sendable {
     }
 }
 
-private final class WaitingLanes: Lanes, @unchecked Sendable {
+private final class WaitingLanes: ExecutorFactory, @unchecked Sendable {
     private var queue: [@Sendable () -> Void] = []
 
-    func lane(_ name: String, _ priority: LanePriority) -> any Lane { WaitingLane { [self] in queue.append($0) } }
+    func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
+        WaitingLane { [self] in queue.append($0) }
+    }
 
     func work() { while !queue.isEmpty { queue.removeFirst()() } }
 
@@ -98,7 +100,7 @@ private final class WaitingLanes: Lanes, @unchecked Sendable {
     }
 }
 
-private final class WaitingLane: Lane, @unchecked Sendable {
+private final class WaitingLane: BackgroundExecutor, @unchecked Sendable {
     private let add: (@escaping @Sendable () -> Void) -> Void
 
     init(_ add: @escaping (@escaping @Sendable () -> Void) -> Void) { self.add = add }

@@ -19,7 +19,7 @@ extension FuzzTarget {
 
 struct SnapshotCheck {
     private let disk = MemoryDisk()
-    private let vault: FileSnapshotVault
+    private let vault: FileSnapshotStorage
 
     init() { vault = disk.vault() }
 

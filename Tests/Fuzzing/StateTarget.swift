@@ -121,7 +121,7 @@ struct StateCheck {
         let begin = min(max(engine.clock ?? 0, 0), Limits.latestTime - 5_000 * 86_400_000)
         let ids: [[UInt8]] = [Array("c0".utf8), Array("c1".utf8), Array("somebody new".utf8)]
         for (number, id) in ids.enumerated() {
-            let standing = Standing(isGone: number == 1, updatedAt: begin, returned: number == 0 ? nil : 10)
+            let standing = OrderState(isGone: number == 1, updatedAt: begin, returned: number == 0 ? nil : 10)
             for kind in [EngineInput.Kind.purchase, .click, .refund, .order] {
                 id.withUnsafeBytes { id in
                     withUnsafePointer(to: standing) { standing in

@@ -6,9 +6,9 @@ import Testing
 @Suite struct HTTPServerTests {
     private func server(at text: String = "127.0.0.1:0") throws -> HTTPServer {
         try HTTPServer(at: #require(ListenAddress(text))) { question in
-            if question.path != "/echo" { return HTTPAnswer(404, "nothing\n") }
+            if question.path != "/echo" { return HTTPResponse(404, "nothing\n") }
             let parameters = question.parameters.sorted { $0.key < $1.key }.map { "\($0)=\($1)" }
-            return HTTPAnswer(200, parameters.joined(separator: "&") + " 金卡\n")
+            return HTTPResponse(200, parameters.joined(separator: "&") + " 金卡\n")
         }
     }
 

@@ -45,7 +45,7 @@ import Testing
     @Test func aByteOrderMarkIsNoText() throws {
         #expect(try problems([0xEF, 0xBB, 0xBF] + Array(SnippetTests.start.utf8)).isEmpty)
         let found = try problems([0xEF, 0xBB, 0xBF] + Array("kafkaa: 1\n".utf8))
-        #expect(found.contains { $0.key == "kafkaa" && $0.place == Place(line: 1, column: 1) }, "\(found)")
+        #expect(found.contains { $0.key == "kafkaa" && $0.place == FileLocation(line: 1, column: 1) }, "\(found)")
     }
 
     @Test func tabsAndWideCharactersKeepTheCaretInPlace() throws {
@@ -99,7 +99,7 @@ import Testing
             found.map(\.description) == [
                 "f:2:5: error: not valid UTF-8: save the file in this encoding\n      客 \u{FFFD}x\n         ^"
             ])
-        #expect(try problems([0xE5, 0xAE]).map(\.place) == [Place(line: 1, column: 1)])
+        #expect(try problems([0xE5, 0xAE]).map(\.place) == [FileLocation(line: 1, column: 1)])
     }
 
     @Test func aFileThatCannotBeReadHasNoPlace() {
@@ -127,7 +127,7 @@ import Testing
         let text = SnippetTests.start + "warnings:\n  - name: w\n    when: \(rule)"
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f") } catch {
             #expect(
-                error.problems.map(\.place) == [Place(line: line + 1, column: column)],
+                error.problems.map(\.place) == [FileLocation(line: line + 1, column: column)],
                 "\(error.problems.map(\.description))")
             return
         }

@@ -85,10 +85,10 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
 
     // MARK: Disk
 
-    func vault(_ name: String) throws -> any SnapshotVault {
+    func vault(_ name: String) throws -> any SnapshotStorage {
         let process = process(name)
-        return try FileSnapshotVault(
+        return try FileSnapshotStorage(
             folder: SimulatedDisk.folder, instance: name, writer: name, calls: world.disk.calls(process),
-            lanes: SimulatedLanes(world: world, process: process))
+            lanes: SimulatedExecutorFactory(world: world, process: process))
     }
 }

@@ -12,9 +12,9 @@ import Worker
 
         init() throws { folder = try TestFolder() }
 
-        func vault(_ name: String) throws -> any SnapshotVault {
-            try FileSnapshotVault(
-                folder: folder.path, instance: name, writer: name, calls: .system, lanes: ThreadLanes())
+        func vault(_ name: String) throws -> any SnapshotStorage {
+            try FileSnapshotStorage(
+                folder: folder.path, instance: name, writer: name, calls: .system, lanes: ThreadExecutorFactory())
         }
 
         func pause() { usleep(1_000) }

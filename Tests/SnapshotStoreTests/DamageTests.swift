@@ -9,14 +9,14 @@ import Worker
 
 @Suite struct DamageTests {
     let folder: TestFolder
-    let vault: FileSnapshotVault
+    let vault: FileSnapshotStorage
     let original = identity(batch: 12)
     let name: String
     let bytes: [UInt8]
 
     init() throws {
         folder = try TestFolder()
-        vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         var random = RandomSource(seed: 99)
         try vault.publish(original, [random.bytes(40), [UInt8](repeating: 7, count: 3_000), [], random.bytes(70)])
         name = SnapshotName(original).text

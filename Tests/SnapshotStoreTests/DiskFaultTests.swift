@@ -12,12 +12,12 @@ import Worker
 
     init() throws { folder = try TestFolder() }
 
-    private func vault(_ calls: FileCalls) throws -> FileSnapshotVault {
-        try FileSnapshotVault(folder: folder.path, instance: "one", calls: calls)
+    private func vault(_ calls: FileCalls) throws -> FileSnapshotStorage {
+        try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls)
     }
 
     /// Whose disk takes nothing until `gate` is opened.
-    private func vault(writingThrough gate: Gate) throws -> FileSnapshotVault {
+    private func vault(writingThrough gate: Gate) throws -> FileSnapshotStorage {
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
             gate.pass()
@@ -27,7 +27,7 @@ import Worker
     }
 
     /// Hands over `chunks` and asks for the rest; returns the failure.
-    private func failure(_ vault: FileSnapshotVault, chunks: Int = 3) throws -> SnapshotFailure? {
+    private func failure(_ vault: FileSnapshotStorage, chunks: Int = 3) throws -> SnapshotFailure? {
         let sink = try vault.beginFile(identity(batch: 1))
         for number in 0..<chunks { sink.write(chunk([UInt8](repeating: UInt8(number), count: 1_000))) }
         sink.finish()
@@ -232,7 +232,7 @@ import Worker
     func theDiskIsFull() throws {
         let disk = try Tmpfs(bytes: 1 << 20)
         var random = RandomSource(seed: 5)
-        let vault = try FileSnapshotVault(folder: disk.path, instance: "one")
+        let vault = try FileSnapshotStorage(folder: disk.path, instance: "one")
         try vault.publish(identity(batch: 1), [random.bytes(100_000)])
         let sink = try vault.beginFile(identity(batch: 2))
         for _ in 0..<20 { sink.write(chunk(random.bytes(100_000))) }

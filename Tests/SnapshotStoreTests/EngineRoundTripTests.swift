@@ -11,11 +11,11 @@ import Worker
 
 @Suite struct EngineRoundTripTests {
     let folder: TestFolder
-    let vault: FileSnapshotVault
+    let vault: FileSnapshotStorage
 
     init() throws {
         folder = try TestFolder()
-        vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
     }
 
     private static let rules: Ruleset = compiled(Presets.fourTierWarnings)

@@ -13,11 +13,11 @@ import Testing
     /// Commits batches in which nothing comes, and keeps a snapshot of each; and one more whenever somebody has read its journal.
     private final class Daemon: LogReader {
         let version: Version
-        private let vault: FileSnapshotVault
+        private let vault: FileSnapshotStorage
         private let shard: Shard
         private var journal: [[UInt8]] = []
 
-        init(_ version: Version, _ vault: FileSnapshotVault) throws {
+        init(_ version: Version, _ vault: FileSnapshotStorage) throws {
             (self.version, self.vault) = (version, vault)
             let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
             var record = JournalRecord(
@@ -29,7 +29,7 @@ import Testing
                 applier: RecordApplier(
                     engine: Engine(rules: try version.ruleset(), key: genesis.id.low), version: version),
                 bounds: BatchBounds(), versionDigest: version.digest, versionBefore: nil, positions: ["t": 0],
-                sealed: JournalPlace(batch: 0, chain: record.chain, record: journal[0]))
+                sealed: JournalPosition(batch: 0, chain: record.chain, record: journal[0]))
         }
 
         func commit() throws(SnapshotFailure) {
@@ -68,11 +68,11 @@ import Testing
     }
 
     /// Counts the snapshots that are loaded.
-    private final class Counted: SnapshotVault {
-        private let vault: FileSnapshotVault
+    private final class Counted: SnapshotStorage {
+        private let vault: FileSnapshotStorage
         let loads = Mutex(0)
 
-        init(_ vault: FileSnapshotVault) { self.vault = vault }
+        init(_ vault: FileSnapshotStorage) { self.vault = vault }
 
         func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
             try vault.begin(identity)
@@ -100,7 +100,7 @@ import Testing
         _ body: (FollowedShard, Counted) throws -> Void
     ) throws -> [WorkerEvent] {
         let folder = try TestFolder()
-        let files = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let files = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let daemon = try Daemon(RecoveryTests.version(["t"], engine: engine), files)
         for _ in 0..<2 { try daemon.commit() }
         for name in folder.snapshots.dropFirst(snapshots) { unlink(folder.file(name)) }
@@ -109,9 +109,9 @@ import Testing
         let context = RecoveryContext(
             group: "rfmd",
             topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "journal", versions: "v"),
-            bounds: BatchBounds(), inputs: [], clock: TrustedClock(), vault: vault, lanes: ThreadLanes(),
+            bounds: BatchBounds(), inputs: [], clock: TrustedClock(), vault: vault, lanes: ThreadExecutorFactory(),
             observe: { event in told.withLock { $0.append(event) } }, reader: daemon,
-            versions: VersionBook(source: ""), progress: {}, pause: {}, tick: {})
+            versions: VersionCache(source: ""), progress: {}, pause: {}, tick: {})
         try body(FollowedShard(0, context), vault)
         return told.withLock { $0 }
     }

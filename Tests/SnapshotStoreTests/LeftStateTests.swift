@@ -143,7 +143,7 @@ private final class LeftRecords: LogReader {
     }
 
     private let lines: [Line]
-    private let vault: FileSnapshotVault
+    private let vault: FileSnapshotStorage
     private let folder = try? TestFolder()
 
     /// With the oldest `snapshots` of them, as if the others had not been written.
@@ -158,7 +158,7 @@ private final class LeftRecords: LogReader {
             try FileManager.default.copyItem(
                 atPath: left.appending(path: "snapshots/\(name)").path(), toPath: "\(path)/\(name)")
         }
-        vault = try FileSnapshotVault(folder: path, instance: "one")
+        vault = try FileSnapshotStorage(folder: path, instance: "one")
     }
 
     func versions() throws -> [Digest: [UInt8]] {
@@ -173,7 +173,7 @@ private final class LeftRecords: LogReader {
         let last = try #require(history.last?.record)
         var version = try #require(versions[last.version]?.withUnsafeBytes { Version(encoded: $0) })
         (version.engineNumber, version.programLimits) = (Engine.number, Version.ownLimits)
-        let book = VersionBook(source: "/rfmd/test")
+        let book = VersionCache(source: "/rfmd/test")
         book.stored = versions
         try book.makeCurrent(version)
         var recovery = RecoveryTests.recovery(version, vault, self, history, book)

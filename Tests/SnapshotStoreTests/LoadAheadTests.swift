@@ -19,7 +19,7 @@ import Worker
         var random = RandomSource(seed: 5)
         let bytes = random.bytes(64 << 10)
         chunks = (0..<40).map { index in (0..<8).flatMap { _ in bytes }.map { $0 &+ UInt8(index) } }
-        try FileSnapshotVault(folder: folder.path, instance: "one")
+        try FileSnapshotStorage(folder: folder.path, instance: "one")
             .publish(original, chunks.map { LoadAheadTests.scrambled($0) })
     }
 
@@ -33,17 +33,17 @@ import Worker
     }
 
     /// Counts bytes that were read, and lanes that were made and have ended.
-    private final class Meter: Lanes {
+    private final class Meter: ExecutorFactory {
         let bytesRead = Atomic<Int>(0)
         let begun = Atomic<Int>(0)
         let ended = Atomic<Int>(0)
-        private let real = ThreadLanes()
+        private let real = ThreadExecutorFactory()
 
-        private final class Metered: Lane {
-            private let real: any Lane
+        private final class Metered: BackgroundExecutor {
+            private let real: any BackgroundExecutor
             private let meter: Meter
 
-            init(_ real: any Lane, _ meter: Meter) {
+            init(_ real: any BackgroundExecutor, _ meter: Meter) {
                 self.real = real
                 self.meter = meter
             }
@@ -56,7 +56,7 @@ import Worker
             }
         }
 
-        func lane(_ name: String, _ priority: LanePriority) -> any Lane {
+        func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
             begun.add(1, ordering: .relaxed)
             return Metered(real.lane(name, priority), self)
         }
@@ -73,8 +73,8 @@ import Worker
             return calls
         }
 
-        func vault(_ folder: TestFolder) throws -> FileSnapshotVault {
-            try FileSnapshotVault(folder: folder.path, instance: "one", calls: calls, lanes: self)
+        func vault(_ folder: TestFolder) throws -> FileSnapshotStorage {
+            try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls, lanes: self)
         }
     }
 
@@ -157,7 +157,7 @@ import Worker
             }
             return system(descriptor, target, count, offset)
         }
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one", calls: calls, lanes: meter)
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls, lanes: meter)
         var seen = 0
         let failure = #expect(throws: SnapshotFailure.self) {
             try vault.load(original) { (_) throws(SnapshotFailure) in seen += 1 }
@@ -172,13 +172,13 @@ import Worker
 
     /// Lanes of a process that is dead: nothing is waited for in vain.
     @Test func lanesThatDoNothingAnyMore() throws {
-        final class Dead: Lanes, Lane {
-            func lane(_ name: String, _ priority: LanePriority) -> any Lane { self }
+        final class Dead: ExecutorFactory, BackgroundExecutor {
+            func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor { self }
             func wait(until isDone: () -> Bool) -> Bool { isDone() }
             func run(_ work: @escaping @Sendable () -> Void) {}
             func end() {}
         }
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one", lanes: Dead())
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one", lanes: Dead())
         let path = folder.file(SnapshotName(original).text)
         #expect(throws: SnapshotFailure.io(file: path, reason: "the load was given up")) {
             try vault.load(original) { (_) throws(SnapshotFailure) in Issue.record("nothing was read") }

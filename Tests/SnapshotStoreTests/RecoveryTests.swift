@@ -14,7 +14,7 @@ import Testing
 @Suite struct RecoveryTests {
     @Test func aSnapshotWithoutStateIsTold() throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let version = RecoveryTests.version(["t"])
         // The journal was trimmed behind batch 1, of which there is a snapshot.
         let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
@@ -27,7 +27,7 @@ import Testing
                 group: "rfmd", topics: ["t"], shard: 0, batch: 1, chain: record.chain, journalRecord: bytes), [])
         let log = FixedLog([bytes])
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        let book = VersionBook(source: "/rfmd/test")
+        let book = VersionCache(source: "/rfmd/test")
         try book.makeCurrent(version)
         let observer = Notes()
         var recovery = RecoveryTests.recovery(version, vault, log, observer, history, book)
@@ -40,7 +40,7 @@ import Testing
     /// A disk may give tomorrow what it does not give today: that is no loss for `--rebuild` to accept.
     @Test func aSnapshotThatCannotBeReadIsNotLost() throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let version = RecoveryTests.version(["t"])
         let bytes = RecoveryTests.journal(of: "rfmd", 1)[1]
         let record = try #require(bytes.withUnsafeBytes { JournalRecord($0) })
@@ -52,10 +52,10 @@ import Testing
             errno = EIO
             return -1
         }
-        let ill = try FileSnapshotVault(folder: folder.path, instance: "one", calls: calls)
+        let ill = try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls)
         let log = FixedLog([bytes])
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        let book = VersionBook(source: "/rfmd/test")
+        let book = VersionCache(source: "/rfmd/test")
         try book.makeCurrent(version)
         var recovery = RecoveryTests.recovery(version, ill, log, Notes(), history, book)
         do throws(WorkerFailure) {
@@ -74,10 +74,10 @@ import Testing
     @Test(arguments: [true, false], [true, false])
     func whatAnotherEngineLeftUndoneIsRefused(isSettled: Bool, hasOtherLimits: Bool) throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         var (old, new) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t"]))
         if hasOtherLimits { old.programLimits[9] += 1 } else { old.engineNumber -= 1 }
-        let book = VersionBook(source: "/rfmd/test")
+        let book = VersionCache(source: "/rfmd/test")
         try book.makeCurrent(new)
         book.stored = [old.digest: old.encoded]
         let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
@@ -92,7 +92,7 @@ import Testing
         let shard = Shard(
             index: 0, genesis: genesis, applier: RecordApplier(engine: engine, version: old), bounds: BatchBounds(),
             versionDigest: old.digest, versionBefore: nil, positions: ["t": 5],
-            sealed: JournalPlace(batch: 1, chain: record.chain, record: bytes))
+            sealed: JournalPosition(batch: 1, chain: record.chain, record: bytes))
         let progress = try SnapshotProgress(shard, group: "rfmd", vault: vault, clock: TrustedClock())
         while case .writing = progress.step(engine, isCommitted: true) { usleep(1_000) }
         let log = FixedLog([bytes])
@@ -109,7 +109,7 @@ import Testing
     /// Without a snapshot another engine's batches are its own to redo; but no rfmd can redo those of both, and `--rebuild` accepts that loss.
     @Test(arguments: [false, true]) func batchesOfTwoEnginesAreALoss(hasGoneOn: Bool) throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let (old, new) = (RecoveryTests.version(["t"], engine: Engine.number - 1), RecoveryTests.version(["t"]))
         let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
         var (records, chain) = ([[UInt8]](), Digest.zero)
@@ -124,7 +124,7 @@ import Testing
         }
         let log = FixedLog(records)
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        let book = VersionBook(source: "/rfmd/test")
+        let book = VersionCache(source: "/rfmd/test")
         try book.makeCurrent(new)
         book.stored = [old.digest: old.encoded]
         var recovery = RecoveryTests.recovery(new, vault, log, Notes(), history, book)
@@ -159,7 +159,7 @@ import Testing
     /// A version added an input, and what was read of it since is gone: with no snapshot after that the state cannot be made again.
     @Test func recordsOfAnAddedInputThatAreGoneAreTold() throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let (old, new) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t", "u"]))
         let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
         var first = JournalRecord(
@@ -179,7 +179,7 @@ import Testing
         ] {
             let log = FixedLog(records, firsts: ["u": kept], ends: ["u": end])
             let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-            let book = VersionBook(source: "/rfmd/test")
+            let book = VersionCache(source: "/rfmd/test")
             for version in [old, new] { try book.makeCurrent(version) }
             // The rules of today do not name it any more.
             var recovery = RecoveryTests.recovery(old, vault, log, Notes(), history, book)
@@ -244,16 +244,16 @@ import Testing
 
     /// Of a shard whose whole journal is at hand.
     static func recovery(
-        _ version: Version, _ vault: FileSnapshotVault, _ log: any LogReader, _ journal: JournalHistory,
-        _ versions: VersionBook
+        _ version: Version, _ vault: FileSnapshotStorage, _ log: any LogReader, _ journal: JournalHistory,
+        _ versions: VersionCache
     ) -> ShardRecovery {
         recovery(version, vault, log, Notes(), journal, versions)
     }
 
     private static func recovery(
-        _ version: Version, _ vault: FileSnapshotVault, _ log: any LogReader, _ observer: Notes,
+        _ version: Version, _ vault: FileSnapshotStorage, _ log: any LogReader, _ observer: Notes,
         _ journal: JournalHistory,
-        _ versions: VersionBook
+        _ versions: VersionCache
     ) -> ShardRecovery {
         let options = WorkerOptions(
             number: 0, group: "rfmd", partitions: 1,
@@ -262,7 +262,8 @@ import Testing
             snapshotsKept: 2, rebuilds: false)
         let context = RecoveryContext(
             group: options.group, topics: options.topics, bounds: options.bounds,
-            inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), vault: vault, lanes: ThreadLanes(),
+            inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), vault: vault,
+            lanes: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             tick: {})
         let facts = ShardFacts(index: 0, committed: [:], journal: journal, kept: nil)

@@ -9,11 +9,11 @@ import Worker
 
 @Suite struct RoundTripTests {
     let folder: TestFolder
-    let vault: FileSnapshotVault
+    let vault: FileSnapshotStorage
 
     init() throws {
         folder = try TestFolder()
-        vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
     }
 
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
@@ -114,7 +114,7 @@ import Worker
 
     @Test func makesTheFolderForTheOwnerAlone() throws {
         let path = folder.file("a/b//c/")
-        let deep = try FileSnapshotVault(folder: path, instance: "one")
+        let deep = try FileSnapshotStorage(folder: path, instance: "one")
         try deep.publish(identity(batch: 1), [[1]])
         #expect(deep.batches() == [1])
         for part in ["a", "a/b", "a/b/c"] {
@@ -131,7 +131,7 @@ import Worker
 
     @Test func theFolderMayBeALink() throws {
         #expect(mkdir(folder.file("real"), 0o700) == 0 && symlink("real", folder.file("link")) == 0)
-        let linked = try FileSnapshotVault(folder: folder.file("link"), instance: "one")
+        let linked = try FileSnapshotStorage(folder: folder.file("link"), instance: "one")
         try linked.publish(identity(batch: 1), [[1]])
         #expect(linked.batches() == [1])
         for name in TestFolder.names(folder.file("real")) { unlink(folder.file("real/\(name)")) }
@@ -147,7 +147,7 @@ import Worker
             ("/proc/snapshots", "the folder cannot be created: No such file or directory"),
         ] {
             #expect(throws: SnapshotFailure.io(file: path, reason: reason)) {
-                _ = try FileSnapshotVault(folder: path, instance: "one")
+                _ = try FileSnapshotStorage(folder: path, instance: "one")
             }
         }
     }

@@ -93,7 +93,7 @@ func chunk(_ bytes: [UInt8]) -> ByteBuffer {
     return buffer
 }
 
-extension FileSnapshotVault {
+extension FileSnapshotStorage {
     /// Writes a whole snapshot and gives it its name.
     func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]]) throws {
         let sink = try beginFile(identity)

@@ -9,11 +9,11 @@ import Worker
 
 @Suite struct VaultTests {
     let folder: TestFolder
-    let vault: FileSnapshotVault
+    let vault: FileSnapshotStorage
 
     init() throws {
         folder = try TestFolder()
-        vault = try FileSnapshotVault(folder: folder.path, instance: "one")
+        vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
     }
 
     private func prune(keep: Int, isCurrent: (SnapshotIdentity) -> Bool = { _ in true }) -> UInt64? {
@@ -132,7 +132,7 @@ import Worker
 
     @Test func unfinishedOnesOfThisProcessAreLeftAlone() throws {
         let first = try vault.beginFile(identity(batch: 1))
-        let twin = try FileSnapshotVault(folder: folder.path, instance: "one")
+        let twin = try FileSnapshotStorage(folder: folder.path, instance: "one")
         try twin.publish(identity(batch: 2), [[2]])
         first.write(chunk([1]))
         first.finish()
@@ -182,7 +182,7 @@ import Worker
         let problems = Problems()
         DispatchQueue.concurrentPerform(iterations: shards) { shard in
             do {
-                let vault = try FileSnapshotVault(folder: path, instance: "process \(shard)")
+                let vault = try FileSnapshotStorage(folder: path, instance: "process \(shard)")
                 for round in 1...rounds {
                     let own = identity(batch: UInt64(round), shard: Int32(shard))
                     try vault.publish(own, [[UInt8(shard)], [UInt8](repeating: UInt8(round), count: 50_000)])
@@ -211,7 +211,7 @@ import Worker
         let problems = Problems()
         DispatchQueue.concurrentPerform(iterations: 2) { writer in
             do {
-                let vault = try FileSnapshotVault(folder: path, instance: "one")
+                let vault = try FileSnapshotStorage(folder: path, instance: "one")
                 for _ in 0..<20 {
                     try vault.publish(identity(batch: 1), [[UInt8](repeating: 3, count: 10_000)])
                     if try vault.chunks(of: identity(batch: 1)).count != 1 { problems.add("not whole") }

@@ -10,7 +10,7 @@ import Worker
     private func batches(_ change: (inout BatchBounds) -> Void = { _ in }) throws -> Int {
         let workload = Workload(customers: 500, mixed: 38_000)
         #expect(workload.count % 4_096 < Limits.recordsOfFullRound)
-        let scratch = try ScratchVault()
+        let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         var bounds = BatchBounds()
         change(&bounds)

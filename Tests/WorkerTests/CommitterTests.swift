@@ -8,13 +8,13 @@ import Testing
 
 @Suite struct CommitterTests {
     /// Does at once what it is given.
-    private final class SameThread: Lane {
+    private final class SameThread: BackgroundExecutor {
         func run(_ work: @escaping @Sendable () -> Void) { work() }
         func end() {}
     }
 
     /// Never begins what it is given.
-    private final class NoThread: Lane {
+    private final class NoThread: BackgroundExecutor {
         func run(_ work: @escaping @Sendable () -> Void) {}
         func end() {}
     }

@@ -23,7 +23,7 @@ import Testing
             index: 0, genesis: genesis,
             applier: RecordApplier(engine: Engine(rules: try version.ruleset(), key: 1), version: version),
             bounds: bounds, versionDigest: version.digest, versionBefore: nil, positions: positions,
-            sealed: JournalPlace(batch: 0, chain: .zero, record: []))
+            sealed: JournalPosition(batch: 0, chain: .zero, record: []))
     }
 
     /// Reads `count` records of 100 bytes into an input; and then its end, if there is one.

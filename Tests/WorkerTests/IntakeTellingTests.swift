@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct IntakeTellingTests {
     @Test func manyRejectionsMakeOneLine() {
-        var telling = IntakeTelling()
+        var telling = IntakeReporter()
         for _ in 0..<3 { telling.countRejected(.notJSON) }
         #expect(telling.events(at: 10_000) == [.rejected([.notJSON: 3])])
         telling.countRejected(.unknownCurrency)
@@ -16,7 +16,7 @@ import Testing
     }
 
     @Test func aSourceWithoutAnyEventIsToldOnce() {
-        var telling = IntakeTelling()
+        var telling = IntakeReporter()
         for _ in 0..<100 { telling.countSkipped("customers") }
         for _ in 0..<100 { telling.countSkipped("orders") }
         telling.countUsed("orders")

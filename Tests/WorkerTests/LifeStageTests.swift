@@ -1,4 +1,4 @@
-// A worker's life takes the steps that are drawn in LifeStage.swift, and no other.
+// A worker's life takes the steps that are drawn in SessionStage.swift, and no other.
 import Testing
 
 @testable import Worker
@@ -7,7 +7,7 @@ import Testing
     private final class Member: Membership {}
 
     @Test func onlyTheStepsThatAreDrawnAreTaken() {
-        let stages: [(name: String, stage: LifeStage)] = [
+        let stages: [(name: String, stage: SessionStage)] = [
             ("joining", .joining(kept: [:])),
             ("assigned", .assigned(Assignment(partitions: [], membership: Member()), kept: [:])),
             ("recovering", .recovering), ("stopping", .stopping(nil)), ("ended", .ended),

@@ -6,20 +6,20 @@ import Testing
 @Suite struct OwnerBookTests {
     private static let day: Int64 = 86_400_000
 
-    private func owner(_ book: OwnerBook, _ order: String, _ shop: String) -> String? {
+    private func owner(_ book: OrderOwnerIndex, _ order: String, _ shop: String) -> String? {
         Array(order.utf8).withUnsafeBytes { book.owner(of: $0, source: shop) }.map {
             String(decoding: $0, as: UTF8.self)
         }
     }
 
-    private func remember(_ book: OwnerBook, _ customer: String, _ order: String, _ shop: String) {
+    private func remember(_ book: OrderOwnerIndex, _ customer: String, _ order: String, _ shop: String) {
         Array(customer.utf8).withUnsafeBytes { customer in
             Array(order.utf8).withUnsafeBytes { book.remember(owner: customer, of: $0, source: shop) }
         }
     }
 
     @Test func whoOrderedFirstKeepsTheOrder() {
-        let book = OwnerBook()
+        let book = OrderOwnerIndex()
         remember(book, "ann@example.com", "1001", "north")
         remember(book, "4711", "1001", "north")
         remember(book, "bob", "1001", "south")
@@ -32,7 +32,7 @@ import Testing
 
     /// A sale at a till, for which somebody gives his name later.
     @Test func nobodyGivesWayToSomebody() {
-        let book = OwnerBook()
+        let book = OrderOwnerIndex()
         for customer in ["-", "-", "ann", "-", "bob"] { remember(book, customer, "1001", "north") }
         #expect(owner(book, "1001", "north") == "ann")
         #expect(book.takeNotes().count == 2)
@@ -40,7 +40,7 @@ import Testing
 
     /// An order that is no longer known is forgotten, and that is written down.
     @Test func ordersAreForgottenAfterTheirTime() {
-        let book = OwnerBook()
+        let book = OrderOwnerIndex()
         let now = 500 * OwnerBookTests.day
         let order = Array("1001".utf8)
         book.learn(Array("ann".utf8), of: order, source: "north", at: 99 * OwnerBookTests.day, now: now)

@@ -35,7 +35,7 @@ import Testing
         func close() {}
     }
 
-    private final class Nothing: SnapshotVault {
+    private final class Nothing: SnapshotStorage {
         func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
             throw .io(file: "", reason: "nothing is kept")
         }
@@ -55,9 +55,10 @@ import Testing
         let context = RecoveryContext(
             group: "g", topics: MemoryCluster.outputs, bounds: BatchBounds(), inputs: [MemoryCluster.input],
             clock: TrustedClock(interval: { now.milliseconds.load(ordering: .relaxed) }), vault: Nothing(),
-            lanes: ThreadLanes(), observe: { _ in }, reader: Reader(), versions: VersionBook(source: "s"), progress: {},
+            lanes: ThreadExecutorFactory(), observe: { _ in }, reader: Reader(), versions: VersionCache(source: "s"),
+            progress: {},
             pause: { _ = now.milliseconds.add(1_000, ordering: .relaxed) }, tick: {})
-        do throws(Obstacle) {
+        do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: "gone", partition: 0))
             Issue.record("there is no such topic")
         } catch {
@@ -68,7 +69,7 @@ import Testing
             #expect(text.contains("'gone'"))
         }
         // One that is read is waited for by the next life.
-        do throws(Obstacle) {
+        do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: MemoryCluster.input, partition: 0))
         } catch { if case .lost = error { Issue.record("\(error)") } }
     }

@@ -62,7 +62,7 @@ import Testing
     @Test func itIsServedBeforeTheRecoveryAndAfterIt() throws {
         let cluster = MemoryCluster(Workload(customers: 10, mixed: 0), limit: 0)
         let (served, producerServed) = (Served(), Served())
-        let (nobody, scratch) = (Nobody(), try ScratchVault())
+        let (nobody, scratch) = (Nobody(), try ScratchStorage())
         let options = WorkerOptions(
             number: 0, group: "g", partitions: 1, topics: MemoryCluster.outputs, format: .structured, source: "s",
             version: WorkerRun.version, emitFrom: nil, snapshotEvery: 3_600_000, snapshotsKept: 1, rebuilds: false)
@@ -71,7 +71,8 @@ import Testing
             WorkerPorts(
                 source: { MemorySource(cluster, worker: 0, probe: { _ in }) },
                 sink: { Sink(cluster, served, producerServed) },
-                reader: { Reader(cluster, served) }, lanes: ThreadLanes(), vault: scratch.vault, housekeeper: nobody,
+                reader: { Reader(cluster, served) }, lanes: ThreadExecutorFactory(), vault: scratch.vault,
+                housekeeper: nobody,
                 clock: TrustedClock(), randomID: { Digest(high: 1, low: 2) }, observer: nobody))
         worker.start()
         defer {

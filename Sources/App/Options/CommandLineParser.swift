@@ -47,7 +47,7 @@ package enum CommandLineParser {
         return parse(verb, Array(arguments.dropFirst()))
     }
 
-    private static func parse(_ verb: Verb, _ arguments: [String]) -> ParseResult {
+    private static func parse(_ verb: CommandSpec, _ arguments: [String]) -> ParseResult {
         let options = verb.options
         // A prefix is not guessed: getopt_long would, so the names are checked first.
         var isValue = false
@@ -121,7 +121,7 @@ package enum CommandLineParser {
         return .run(invocation)
     }
 
-    private static func usage(_ verb: Verb, _ message: String) -> ParseResult {
+    private static func usage(_ verb: CommandSpec, _ message: String) -> ParseResult {
         .usage("rfmd \(verb.name): \(message)\n\(Help.usageLine(verb))Try 'rfmd \(verb.name) --help'.\n")
     }
 

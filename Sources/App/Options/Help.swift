@@ -8,7 +8,7 @@ package enum Help {
         return text + "\n'rfmd VERB --help' explains a verb.\n"
     }
 
-    static func usageLine(_ verb: Verb) -> String {
+    static func usageLine(_ verb: CommandSpec) -> String {
         var text = "Usage: rfmd \(verb.name)"
         for option in verb.options {
             let body =
@@ -18,7 +18,7 @@ package enum Help {
         return text + (verb.operands.isEmpty ? "" : " \(verb.operands)") + "\n"
     }
 
-    package static func text(_ verb: Verb) -> String {
+    package static func text(_ verb: CommandSpec) -> String {
         var text = usageLine(verb) + "\n\(capitalized(verb.summary)).\n"
         if !verb.details.isEmpty { text += "\n\(verb.details)\n" }
         text += "\nOptions:\n"

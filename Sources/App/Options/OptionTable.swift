@@ -27,7 +27,7 @@ package struct Option: Sendable {
     var takesFile: Bool { argument == "FILE" }
 }
 
-package struct Verb: Sendable {
+package struct CommandSpec: Sendable {
     package var name: String
     package var summary: String
     package var details: String
@@ -66,8 +66,8 @@ package enum OptionTable {
     private static let state = Option(
         "state", "FILE", help: "ask this file, which 'rfmd replay --state NAME.snapshot' wrote, and no daemon")
 
-    package static let verbs: [Verb] = [
-        Verb(
+    package static let verbs: [CommandSpec] = [
+        CommandSpec(
             "run", "read events from Kafka and publish changes, until SIGTERM",
             details: """
                 Recovers every assigned shard from its snapshot and journal, then works. SIGTERM and SIGINT end it in order: what is
@@ -82,21 +82,21 @@ package enum OptionTable {
                         "accept that state is lost where it cannot be recovered at this start: begin anew from what the inputs still hold"
                 ),
             ]),
-        Verb(
+        CommandSpec(
             "reload", "have a running daemon take its changed configuration over, without a restart",
             details: """
                 For 'systemctl reload rfmd', which runs it with the daemon's process id. Ends with 1 if the configuration was refused, and says why:
                 the one before stays in force then.
                 """, operands: "PID", operandCount: 1...1),
-        Verb(
+        CommandSpec(
             "status", "show how the running daemon is: lag, records, snapshots, shards, and what keeps it from working",
             details: """
                 Asks the daemon that runs with this configuration, at the address of its 'http.listen'. Ends with 1 if nobody answers there.
                 """,
             options: [config, Option("json", help: "print all figures as one JSON object")]),
-        Verb(
+        CommandSpec(
             "top", "show the same, renewed each second, until q or Ctrl-C", options: [config]),
-        Verb(
+        CommandSpec(
             "demo", "show rfmd at work with an embedded broker and invented shoppers",
             details: """
                 Needs nothing but this binary. The embedded broker (librdkafka's mock cluster) has no real transactions: the demo shows
@@ -107,7 +107,7 @@ package enum OptionTable {
                 Option("stay", help: "show the cockpit also where the output is no terminal"),
                 Option("json", help: "print the summary as JSON"),
             ]),
-        Verb(
+        CommandSpec(
             "validate", "check a configuration, and show what it makes of the first records of an input",
             details: """
                 Alone it also prints the topics that rfmd makes, and the rights that it needs in Kafka. With --sample or --topic it
@@ -122,12 +122,12 @@ package enum OptionTable {
                     "input", "TOPIC",
                     help: "read them by this input's mapping (default: the topic's, or the first input's)"),
             ], operands: "[FILE]", operandCount: 0...1),
-        Verb(
+        CommandSpec(
             "formats", "list the ready formats of inputs, or print one",
             details: """
                 Each is a file of the language of docs/mapping.md: print one, change it, and name the file as the format of an input.
                 """, operands: "[NAME]", operandCount: 0...1),
-        Verb(
+        CommandSpec(
             "import", "read a shop's exported orders from CSV, TSV and XLSX files, and write or send them as events",
             details: """
                 Tells first what it understood: which column says what, how many orders and customers, what was left out and why. What the
@@ -184,7 +184,7 @@ package enum OptionTable {
                         "statuses of orders that do not count, with commas between them: for those that rfmd does not know"
                 ),
             ], operands: "FILE...|-", operandCount: 1...10_000),
-        Verb(
+        CommandSpec(
             "replay", "run events from files or live topics through the same decoder and engine, and commit nothing",
             details: """
                 One shard, event clock. Changes go to standard output, rejected records to standard error with counts at the end. Files
@@ -213,7 +213,7 @@ package enum OptionTable {
                         "move the clock to this instant after the last event (default with --topic: now, unless time.clock is event)"
                 ),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
-        Verb(
+        CommandSpec(
             "cockpit", "follow the daemon, and answer people and programs who ask about customers",
             details: """
                 A process beside the daemon, which it does not disturb: it makes the same state again from snapshots, journal and inputs,
@@ -224,7 +224,7 @@ package enum OptionTable {
                 config, Option("look", help: "this person may look, and neither tick nor take lists away (user)"),
                 Option("remove", help: "this person may not sign in any more (user)"),
             ], operands: "[link|user [NAME]]", operandCount: 0...2),
-        Verb(
+        CommandSpec(
             "query", "find customers by a rule, such as 'tier == \"high_value\" && recency > 40'",
             details: """
                 The rule is written as in the configuration (docs/rules.md); warned("overdue") holds while that warning stands. Without
@@ -252,13 +252,13 @@ package enum OptionTable {
                 ),
                 state,
             ], operands: "[RULE]", operandCount: 0...1),
-        Verb(
+        CommandSpec(
             "explain", "say why a customer is where he is, and what comes next if he stays silent",
             options: [config, Option("json", help: "print JSON"), state], operands: "CUSTOMER", operandCount: 1...1),
-        Verb(
+        CommandSpec(
             "whatif", "say who would move, and how many events that would send, under another configuration",
             options: [config, Option("json", help: "print JSON"), state], operands: "NEW.yaml", operandCount: 1...1),
-        Verb(
+        CommandSpec(
             "dlq", "look at dead letters, and send them to their inputs again",
             details: """
                 list prints the letters, show prints whole ones, replay sends them to their inputs again, where they take the same way
@@ -274,7 +274,7 @@ package enum OptionTable {
                 Option("value", help: "print the value alone, byte for byte (show)"),
                 Option("json", help: "print JSON, one object a line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
-        Verb(
+        CommandSpec(
             "recount", "forget what was counted, so that the next start counts anew from the inputs",
             details: """
                 For whoever finds that a mapping was wrong. Stop every rfmd of the group first. Deletes the group's positions, the
@@ -287,7 +287,7 @@ package enum OptionTable {
                     "accept-loss",
                     help: "also if inputs no longer hold their first records, which nobody can count again"),
             ]),
-        Verb(
+        CommandSpec(
             "bench", "measure rfmd on this machine",
             details: """
                 Without an operand everything that can be measured. engine: decoded events into the engine, one core, and the bytes of
@@ -311,9 +311,9 @@ package enum OptionTable {
                 Option("json", help: "print figures as JSON"),
             ], operands: "engine|decode|workers|snapshot|restore|deadlines|questions|end-to-end|latency|asked...",
             operandCount: 0...10),
-        Verb("version", "print the version"),
-        Verb("help", "explain a verb", operands: "[VERB]", operandCount: 0...1),
-        Verb("man", "print the manual page in roff"),
-        Verb("completion", "print shell completions", operands: "bash|zsh|fish", operandCount: 1...1),
+        CommandSpec("version", "print the version"),
+        CommandSpec("help", "explain a verb", operands: "[VERB]", operandCount: 0...1),
+        CommandSpec("man", "print the manual page in roff"),
+        CommandSpec("completion", "print shell completions", operands: "bash|zsh|fish", operandCount: 1...1),
     ]
 }

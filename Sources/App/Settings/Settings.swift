@@ -1,18 +1,18 @@
 // The configuration as it was written: one struct per section, with defaults filled in. Daemon turns it into what the parts need.
 
 package struct Settings: Sendable {
-    package var instance: Placed<String>?
+    package var instance: Located<String>?
     package var kafka = KafkaSettings()
     package var schemaRegistry: RegistrySettings?
     /// Where it is told how the daemon is: an address and port.
-    package var listen: Placed<String>?
+    package var listen: Located<String>?
     package var cockpit = CockpitSettings()
     package var inputs: [InputSettings] = []
     package var time = TimeSettings()
     package var money = MoneySettings()
     /// `four-tier` or `none`.
     /// nil: four-tier.
-    package var preset: Placed<String>?
+    package var preset: Located<String>?
     package var ladders: [LadderSettings] = []
     package var warnings: [WarningSettings] = []
     /// ms.
@@ -29,7 +29,7 @@ package struct Settings: Sendable {
         case firstStart
         case earliest
         /// RFC 3339 text, checked by who reads times.
-        case instant(String, Place)
+        case instant(String, FileLocation)
     }
 }
 
@@ -37,9 +37,9 @@ package struct KafkaSettings: Sendable {
     package var bootstrap = ""
     package var group = "rfmd"
     /// librdkafka properties as text.
-    package var properties: [(name: String, value: Placed<String>)] = []
+    package var properties: [(name: String, value: Located<String>)] = []
     /// Credentials that were out of reach.
-    package var unread: [Placed<String>] = []
+    package var unread: [Located<String>] = []
 }
 
 package struct InputSettings: Sendable {
@@ -48,17 +48,17 @@ package struct InputSettings: Sendable {
     }
 
     package enum FieldSource: Sendable {
-        case pointer(Placed<String>)
-        case constant(Placed<String>)
+        case pointer(Located<String>)
+        case constant(Located<String>)
     }
 
-    package var topic = Placed("", place: Place(line: 0, column: 0))
+    package var topic = Located("", place: FileLocation(line: 0, column: 0))
     package var format = Format.native
     /// Its records become native events first. What stands below is of inputs that are read directly.
     package var intake: IntakeSettings?
     package var kindAt: FieldSource?
     /// purchase, refund, click: the values that name them.
-    package var kinds: [String: [Placed<String>]] = [:]
+    package var kinds: [String: [Located<String>]] = [:]
     /// By the field names of docs/inputs.md.
     package var fields: [String: FieldSource] = [:]
     /// rfc3339, utc, s, ms, us.
@@ -70,33 +70,33 @@ package struct InputSettings: Sendable {
 }
 
 package struct TimeSettings: Sendable {
-    package var zone = Placed("UTC", place: Place(line: 1, column: 1))
+    package var zone = Located("UTC", place: FileLocation(line: 1, column: 1))
     package var usesEventClock = false
     /// ms.
     package var maxFuture: Int64 = 600_000
 }
 
 package struct MoneySettings: Sendable {
-    package var currency = Placed("USD", place: Place(line: 1, column: 1))
-    package var rates: [(currency: Placed<String>, rate: Placed<String>)] = []
+    package var currency = Located("USD", place: FileLocation(line: 1, column: 1))
+    package var rates: [(currency: Located<String>, rate: Located<String>)] = []
 }
 
 package struct LadderSettings: Sendable {
     package struct Rung: Sendable {
         package var name: String
         package var labels: [String: String]
-        package var when: Placed<String>?
-        package var place: Place
+        package var when: Located<String>?
+        package var place: FileLocation
     }
 
-    package var name: Placed<String>
+    package var name: Located<String>
     package var rungs: [Rung]
 }
 
 package struct WarningSettings: Sendable {
-    package var name: Placed<String>
+    package var name: Located<String>
     package var severity: String
-    package var when: Placed<String>
+    package var when: Located<String>
     /// ms.
     package var cooldown: Int64?
 }
@@ -105,7 +105,7 @@ package struct OutputSettings: Sendable {
     package enum Format: String, CaseIterable, Sendable { case structured, binary }
 
     /// By key: `tier`, `lifecycle`, the name of a ladder, `warnings`, `dead_letters`, `journal`, `versions`.
-    package var topics: [String: Placed<String>] = [:]
+    package var topics: [String: Located<String>] = [:]
     package var format = Format.structured
 }
 
@@ -117,7 +117,8 @@ package struct LimitSettings: Sendable {
 }
 
 package struct SnapshotSettings: Sendable {
-    package var folder = Placed("/var/lib/rfmd/snapshots", place: Place(line: 1, column: 1), key: "snapshots.folder")
+    package var folder = Located(
+        "/var/lib/rfmd/snapshots", place: FileLocation(line: 1, column: 1), key: "snapshots.folder")
     /// ms.
     package var every: Int64 = 300_000
     package var keep = 2

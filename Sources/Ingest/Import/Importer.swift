@@ -55,7 +55,7 @@ struct ReadTable {
 package final class Importer {
     let choices: ImportChoices
     let surroundings: ImportSurroundings
-    let book = OrderBook()
+    let book = OrderLedger()
     private(set) var tables: [ReadTable] = []
     /// Tables without orders.
     private(set) var passedOver: [PassedOver] = []

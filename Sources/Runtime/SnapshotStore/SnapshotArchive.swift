@@ -10,7 +10,7 @@ package enum SnapshotArchive {
     ) throws(SnapshotFailure) {
         // Beside the file, so that it can be renamed.
         let folder = "\(path).\(getpid()).tmp"
-        let vault = try FileSnapshotVault(folder: folder, instance: "archive")
+        let vault = try FileSnapshotStorage(folder: folder, instance: "archive")
         defer {
             vault.waitForWriters()
             rmdir(folder)
@@ -44,6 +44,6 @@ package enum SnapshotArchive {
             throw .io(file: path, reason: "there is no such file")
         }
         try begin(file.identity)
-        try SnapshotLoad(file, ThreadLanes()).run(body)
+        try SnapshotLoad(file, ThreadExecutorFactory()).run(body)
     }
 }

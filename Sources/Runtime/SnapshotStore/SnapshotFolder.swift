@@ -8,7 +8,7 @@ final class SnapshotFolder: @unchecked Sendable {
     let path: String
     let instance: String
     let calls: FileCalls
-    let lanes: any Lanes
+    let lanes: any ExecutorFactory
     /// The process, in the names of its temporary files.
     private let writer: String
 
@@ -16,7 +16,9 @@ final class SnapshotFolder: @unchecked Sendable {
     private var writers = 0
     private var number: UInt64 = 0
 
-    init(_ path: String, instance: String, writer: String, calls: FileCalls, lanes: any Lanes) throws(SnapshotFailure) {
+    init(_ path: String, instance: String, writer: String, calls: FileCalls, lanes: any ExecutorFactory)
+        throws(SnapshotFailure)
+    {
         self.path = path
         self.instance = instance
         self.writer = writer

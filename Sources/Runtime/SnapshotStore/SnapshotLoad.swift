@@ -9,8 +9,8 @@ final class SnapshotLoad: @unchecked Sendable {
     static let bytesAhead = 4 << 20
 
     private let path: String
-    private let lanes: any Lanes
-    private let lane: any Lane
+    private let lanes: any ExecutorFactory
+    private let lane: any BackgroundExecutor
 
     // The lane's, and from the end on the taker's.
     private var walk: ChunkWalk?
@@ -29,7 +29,7 @@ final class SnapshotLoad: @unchecked Sendable {
     private var failure: SnapshotFailure?
     private var isGivenUp = false
 
-    init(_ file: SnapshotFile, _ lanes: any Lanes) throws(SnapshotFailure) {
+    init(_ file: SnapshotFile, _ lanes: any ExecutorFactory) throws(SnapshotFailure) {
         guard let decompressor = Decompressor() else {
             throw .io(file: file.path, reason: "there is no memory to unpack it")
         }

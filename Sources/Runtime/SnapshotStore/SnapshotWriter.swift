@@ -23,7 +23,7 @@ final class SnapshotWriter: @unchecked Sendable {
     }
 
     private let folder: SnapshotFolder
-    private let lane: any Lane
+    private let lane: any BackgroundExecutor
     private let lock = ConditionLock()
     private var queue: [ByteBuffer] = []
     private var pendingBytes = 0

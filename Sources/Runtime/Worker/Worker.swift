@@ -9,9 +9,9 @@ final class WorkerControl: Sendable {
     private let stops = Atomic<Bool>(false)
     private let recovered = Atomic<Bool>(false)
     /// Of workers: the version that takes the place of the one to be in force.
-    let nextVersion = Handover<Version>()
+    let nextVersion = Mailbox<Version>()
     /// Of the intake: how its sources are read from here on.
-    let nextSources = Handover<IntakeOptions>()
+    let nextSources = Mailbox<IntakeOptions>()
     let board: StatusBoard
     let ending = Mutex<WorkerEnding?>(nil)
 
@@ -79,7 +79,7 @@ package final class Worker: Sendable {
 
     /// Lives on the calling thread until it has ended.
     package func live() {
-        var delays = LifeDelay()
+        var delays = RestartBackoff()
         while true {
             let began = ports.clock.elapsed()
             let (failure, heldWork) = oneLife()
@@ -120,7 +120,7 @@ package final class Worker: Sendable {
     }
 
     private func oneLife() -> (failure: WorkerFailure?, heldWork: Bool) {
-        do throws(TransportFailure) { return try WorkerLife(options.withLock { $0 }, ports, control).live() } catch {
+        do throws(TransportFailure) { return try WorkerSession(options.withLock { $0 }, ports, control).live() } catch {
             return (.transport(error), false)
         }
     }

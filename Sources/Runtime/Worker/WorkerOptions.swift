@@ -71,8 +71,8 @@ package struct WorkerPorts: Sendable {
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var sink: @Sendable () throws(TransportFailure) -> any TransactionSink
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-    package var lanes: any Lanes
-    package var vault: any SnapshotVault
+    package var lanes: any ExecutorFactory
+    package var vault: any SnapshotStorage
     package var housekeeper: any Housekeeper
     package var clock: TrustedClock
     /// Names a genesis; never the same twice.
@@ -82,8 +82,8 @@ package struct WorkerPorts: Sendable {
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
         sink: @escaping @Sendable () throws(TransportFailure) -> any TransactionSink,
-        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, lanes: any Lanes,
-        vault: any SnapshotVault,
+        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, lanes: any ExecutorFactory,
+        vault: any SnapshotStorage,
         housekeeper: any Housekeeper, clock: TrustedClock, randomID: @escaping @Sendable () -> Digest,
         observer: any WorkerObserver
     ) {

@@ -48,27 +48,29 @@ package final class Cockpit: Sendable {
 
     let shards: FollowedShards
     let options: Options
-    let figures: Figures
+    let figures: CustomerAggregatesCache
     private let keeper: Keeper
-    let ticks: TickStore?
+    let ticks: FollowUpStore?
     private let lists = KeptAnswers<CustomerList>()
     private let followUps = KeptAnswers<FollowUpList>()
-    private let effects = KeptAnswers<TickEffect?>(moment: 600_000)
+    private let effects = KeptAnswers<FollowUpEffect?>(moment: 600_000)
 
-    package init(_ shards: FollowedShards, _ options: Options, ticks: TickStore? = nil) {
+    package init(_ shards: FollowedShards, _ options: Options, ticks: FollowUpStore? = nil) {
         (self.shards, self.options, self.ticks) = (shards, options, ticks)
         let keeper = Keeper()
-        figures = Figures(shards, followUp: options.followUp) { census in keeper.past.withLock { $0 }?.keep(census) }
+        figures = CustomerAggregatesCache(shards, followUp: options.followUp) { census in
+            keeper.past.withLock { $0 }?.keep(census)
+        }
         self.keeper = keeper
     }
 
     package func answer(
-        _ question: HTTPQuestion, _ visitor: Visitor = .local, hasPeople: Bool = false
-    ) -> HTTPAnswer {
+        _ question: HTTPRequest, _ visitor: Principal = .local, hasPeople: Bool = false
+    ) -> HTTPResponse {
         do throws(Problem) {
             // On the machine itself nobody need sign in or out.
             if question.path == "/v1/session/end" || question.path == "/v1/session" && question.method == "POST" {
-                return HTTPAnswer(204, "")
+                return HTTPResponse(204, "")
             }
             if question.path == "/v1/session" { return session(visitor, hasPeople: hasPeople) }
             if !visitor.mayWork && Cockpit.isWork(question) {
@@ -88,10 +90,10 @@ package final class Cockpit: Sendable {
 
     /// The history, once there is one.
     private final class Keeper: Sendable {
-        let past = Mutex<Past?>(nil)
+        let past = Mutex<HistoryQueries?>(nil)
     }
 
-    package var past: Past? {
+    package var past: HistoryQueries? {
         get { keeper.past.withLock { $0 } }
         set { keeper.past.withLock { $0 = newValue } }
     }
@@ -102,7 +104,7 @@ package final class Cockpit: Sendable {
         figures.refresh()
     }
 
-    private static func isWork(_ question: HTTPQuestion) -> Bool {
+    private static func isWork(_ question: HTTPRequest) -> Bool {
         let isList = question.path.hasSuffix(".csv") || question.path.hasSuffix(".ndjson")
         return isList || question.method == "POST" && question.path.hasPrefix("/v1/follow-up")
     }
@@ -114,7 +116,7 @@ package final class Cockpit: Sendable {
         "days", "customer", "warning", "reason", "due", "id", "as", "token",
     ]
 
-    private func route(_ question: HTTPQuestion, _ visitor: Visitor) throws(Problem) -> HTTPAnswer {
+    private func route(_ question: HTTPRequest, _ visitor: Principal) throws(Problem) -> HTTPResponse {
         switch question.path {
         case "/v1/overview": return try overview(question)
         case "/v1/trend": return try trend(question)
@@ -126,7 +128,7 @@ package final class Cockpit: Sendable {
         case "/v1/names": return try names()
         case "/v1/status": return status()
         case "/v1/openapi.json":
-            return HTTPAnswer(200, .whole(PackageResources.openapi_json), type: RowFormat.json.type)
+            return HTTPResponse(200, .whole(PackageResources.openapi_json), type: RowFormat.json.type)
         case "/v1/customers": return try customers(question, visitor, .json)
         case "/v1/customers.csv": return try customers(question, visitor, .csv)
         case "/v1/customers.ndjson":
@@ -155,12 +157,12 @@ package final class Cockpit: Sendable {
 
     private static let onePrefix = "/v1/customers/"
 
-    func json<Failure: Error>(_ body: (JSONWriter) throws(Failure) -> Void) throws(Failure) -> HTTPAnswer {
+    func json<Failure: Error>(_ body: (JSONWriter) throws(Failure) -> Void) throws(Failure) -> HTTPResponse {
         let json = JSONWriter()
         var failure: Failure?
         json.object { do throws(Failure) { try body(json) } catch { failure = error } }
         if let failure { throw failure }
-        return HTTPAnswer(200, .whole(json.out.array), type: RowFormat.json.type)
+        return HTTPResponse(200, .whole(json.out.array), type: RowFormat.json.type)
     }
 
     // MARK: Lists
@@ -171,11 +173,11 @@ package final class Cockpit: Sendable {
     private static let mostRanked = 100_000
 
     private func customers(
-        _ question: HTTPQuestion, _ visitor: Visitor, _ format: RowFormat
-    ) throws(Problem) -> HTTPAnswer {
+        _ question: HTTPRequest, _ visitor: Principal, _ format: RowFormat
+    ) throws(Problem) -> HTTPResponse {
         let page = try Page(question.parameters)
-        let wanted = CustomerQuestion(question.parameters)
-        let moved = try MovedQuestion(question.parameters)
+        let wanted = CustomerQuery(question.parameters)
+        let moved = try MovementQuery(question.parameters)
         let name = "\(format) \(wanted) \(moved.map { "\($0)" } ?? "")"
         let list = try lists.answer(name, isNewWanted: page.number == 1) { () throws(Problem) in
             try CustomerSearch(
@@ -198,7 +200,7 @@ package final class Cockpit: Sendable {
             if count > list.rows.count {
                 let stream = CustomerStream(
                     shards, wanted, of: try candidates(moved), format, head: list.head)
-                return HTTPAnswer(
+                return HTTPResponse(
                     200, .parts { stream.part() }, type: format.type, headers: Cockpit.headers(format, "customers"))
             }
             return whole(format, list.head, list.rows, question, "customers")
@@ -211,7 +213,7 @@ package final class Cockpit: Sendable {
         }
     }
 
-    private func firstLoad(_ question: HTTPQuestion, _ visitor: Visitor) throws(Problem) -> HTTPAnswer {
+    private func firstLoad(_ question: HTTPRequest, _ visitor: Principal) throws(Problem) -> HTTPResponse {
         if let other = question.parameters.keys.sorted().first(where: { !["offsets", "as"].contains($0) }) {
             throw .unknown(other, question.parameters[other] ?? "", "with offsets everybody comes, in no order")
         }
@@ -220,24 +222,24 @@ package final class Cockpit: Sendable {
     }
 
     /// Whom a question goes through.
-    private func candidates(_ moved: MovedQuestion?) throws(Problem) -> Candidates {
+    private func candidates(_ moved: MovementQuery?) throws(Problem) -> Candidates {
         guard let moved else { return .all }
         guard let past else { throw Cockpit.noHistory }
         return .listed(try moved.customers(past, try figures.current()))
     }
 
     /// Lists for a terminal are read on the machine itself, where every command is noted anyhow.
-    private func note(_ question: HTTPQuestion, _ visitor: Visitor, rows: Int) {
+    private func note(_ question: HTTPRequest, _ visitor: Principal, rows: Int) {
         guard !question.path.hasSuffix(".txt") else { return }
         let asked = question.parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         options.exported(visitor.name, "\(question.path) \(asked.joined(separator: " "))", rows)
     }
 
     private func followUp(
-        _ question: HTTPQuestion, _ visitor: Visitor, _ format: RowFormat
-    ) throws(Problem) -> HTTPAnswer {
+        _ question: HTTPRequest, _ visitor: Principal, _ format: RowFormat
+    ) throws(Problem) -> HTTPResponse {
         let page = try Page(question.parameters)
-        let wanted = try FollowUpQuestion(question.parameters)
+        let wanted = try FollowUpQuery(question.parameters)
         let list = try followUps.answer("\(format) \(wanted)", isNewWanted: page.number == 1) { () throws(Problem) in
             try FollowUpSearch(
                 wanted, options.followUp, format, most: Cockpit.mostKept, ticks: ticks?.ticks ?? [:],
@@ -269,19 +271,19 @@ package final class Cockpit: Sendable {
     func forgetFollowUps() { followUps.removeAll() }
 
     /// nil where too little is known to say anything.
-    private func effectOfTicks() -> TickEffect? {
+    private func effectOfTicks() -> FollowUpEffect? {
         guard let ticks, let past else { return nil }
         return effects.answer("", isNewWanted: true) { () throws(Never) in
-            (try? TickEffect(shards, ticks, past.store, now: TrustedClock.machine().real)) ?? nil
+            (try? FollowUpEffect(shards, ticks, past.store, now: TrustedClock.machine().real)) ?? nil
         }
     }
 
     /// A table or lines: all that is kept, or the first `limit`.
     private func whole(
-        _ format: RowFormat, _ head: [UInt8], _ rows: [[UInt8]], _ question: HTTPQuestion, _ name: String
-    ) -> HTTPAnswer {
+        _ format: RowFormat, _ head: [UInt8], _ rows: [[UInt8]], _ question: HTTPRequest, _ name: String
+    ) -> HTTPResponse {
         let most = question.parameters["limit"].flatMap { Int($0) } ?? .max
-        return HTTPAnswer(
+        return HTTPResponse(
             200, .whole(head + rows.prefix(most).joined()), type: format.type, headers: Cockpit.headers(format, name))
     }
 
@@ -290,14 +292,14 @@ package final class Cockpit: Sendable {
     }
 
     /// How many there are, and what something comes to.
-    private func count(_ question: HTTPQuestion, isText: Bool) throws(Problem) -> HTTPAnswer {
-        let wanted = CustomerQuestion(question.parameters)
+    private func count(_ question: HTTPRequest, isText: Bool) throws(Problem) -> HTTPResponse {
+        let wanted = CustomerQuery(question.parameters)
         let list = try CustomerSearch(
-            wanted, of: try candidates(try MovedQuestion(question.parameters)), .json, most: 0, isGone: question.isGone
+            wanted, of: try candidates(try MovementQuery(question.parameters)), .json, most: 0, isGone: question.isGone
         ).run(shards)
         if isText {
             let sum = list.sum.map { "\t\(JSONWriter.decimal($0, digits: list.sumDigits))" } ?? ""
-            return HTTPAnswer(200, "\(list.total)\(sum)\n")
+            return HTTPResponse(200, "\(list.total)\(sum)\n")
         }
         return json { json in
             list.standpoint.write(to: json)
@@ -306,7 +308,7 @@ package final class Cockpit: Sendable {
         }
     }
 
-    private func whatIf(_ question: HTTPQuestion) throws(Problem) -> HTTPAnswer {
+    private func whatIf(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         guard question.method == "POST" else {
             throw Problem(405, "a configuration is wanted", "send the whole file as the body of a POST")
         }
@@ -317,7 +319,7 @@ package final class Cockpit: Sendable {
         let search = WhatIfSearch(
             wanted.rules, currency: wanted.version.money.currency, isGone: question.isGone)
         let standpoint = try search.run(shards)
-        if question.parameters["as"] == "text" { return HTTPAnswer(200, search.text()) }
+        if question.parameters["as"] == "text" { return HTTPResponse(200, search.text()) }
         return json { json in
             standpoint.write(to: json)
             search.write(to: json)
@@ -326,7 +328,7 @@ package final class Cockpit: Sendable {
 
     // MARK: One customer
 
-    private func customer(_ id: String, isText: Bool) throws(Problem) -> HTTPAnswer {
+    private func customer(_ id: String, isText: Bool) throws(Problem) -> HTTPResponse {
         let found = Found()
         let standpoint = shards.ask { shard in
             guard let answer = CustomerAnswer(Array(id.utf8), shard) else { return }
@@ -342,7 +344,7 @@ package final class Cockpit: Sendable {
                 404, "there is no customer '\(id)'",
                 isPartial ? "\(standpoint.all - standpoint.answering) of \(standpoint.all) shards do not answer" : nil)
         }
-        if isText { return HTTPAnswer(200, .whole(bytes), type: RowFormat.table.type) }
+        if isText { return HTTPResponse(200, .whole(bytes), type: RowFormat.table.type) }
         return json { json in
             standpoint.write(to: json)
             json.members(bytes.dropFirst().dropLast())
@@ -355,7 +357,7 @@ package final class Cockpit: Sendable {
 
     // MARK: Names and state
 
-    private func names() throws(Problem) -> HTTPAnswer {
+    private func names() throws(Problem) -> HTTPResponse {
         let known = Known()
         shards.ask { shard in known.version.withLock { $0 = $0 ?? (shard.version, shard.engine.rules) } }
         guard let (version, rules) = known.version.withLock({ $0 }) else { throw .nobodyAnswers(shards) }
@@ -399,7 +401,7 @@ package final class Cockpit: Sendable {
         }
     }
 
-    private func status() -> HTTPAnswer {
+    private func status() -> HTTPResponse {
         let followers = shards.status
         let all = followers.flatMap(\.shards).sorted { $0.index < $1.index }
         return json { json in

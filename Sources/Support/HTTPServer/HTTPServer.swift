@@ -17,9 +17,9 @@ package final class HTTPServer: Sendable {
     /// What a callback needs; it lives as long as the library's threads.
     private final class Context: Sendable {
         let options: Options
-        let answer: @Sendable (HTTPQuestion) -> HTTPAnswer
+        let answer: @Sendable (HTTPRequest) -> HTTPResponse
 
-        init(_ options: Options, _ answer: @escaping @Sendable (HTTPQuestion) -> HTTPAnswer) {
+        init(_ options: Options, _ answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse) {
             (self.options, self.answer) = (options, answer)
         }
     }
@@ -40,7 +40,7 @@ package final class HTTPServer: Sendable {
     /// `answer` is called on the server's threads. Throws the system's reason if the address cannot be had.
     package init(
         at listen: ListenAddress, _ options: Options = Options(),
-        answer: @escaping @Sendable (HTTPQuestion) -> HTTPAnswer
+        answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse
     ) throws(HTTPFailure) {
         let context = Context(options, answer)
         guard let daemon = listen.withSocketAddress({ HTTPServer.start($0, socket: -1, context) }) else {
@@ -52,7 +52,7 @@ package final class HTTPServer: Sendable {
 
     /// Answers whoever may open the file `path`, a socket that is made for this user and his group alone.
     package init(
-        socket path: String, _ options: Options = Options(), answer: @escaping @Sendable (HTTPQuestion) -> HTTPAnswer
+        socket path: String, _ options: Options = Options(), answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse
     ) throws(HTTPFailure) {
         let context = Context(options, answer)
         let socket = try LocalSocket.listen(at: path)
@@ -86,7 +86,8 @@ package final class HTTPServer: Sendable {
         let verb = String(cString: method)
         guard ["GET", "HEAD"].contains(verb) || verb == "POST" && context.options.acceptsPosts else {
             let allowed = context.options.acceptsPosts ? "GET, HEAD, POST" : "GET, HEAD"
-            return HTTPAnswer(405, "only \(allowed) are answered\n", headers: [("Allow", allowed)]).send(to: connection)
+            return HTTPResponse(405, "only \(allowed) are answered\n", headers: [("Allow", allowed)]).send(
+                to: connection)
         }
         // The first call comes with the headers, before a body has arrived.
         guard let known = seen.pointee else {
@@ -103,9 +104,9 @@ package final class HTTPServer: Sendable {
             return .YES
         }
         if body.isTooLong {
-            return HTTPAnswer(413, "more than \(mostBodyBytes) bytes were sent\n").send(to: connection)
+            return HTTPResponse(413, "more than \(mostBodyBytes) bytes were sent\n").send(to: connection)
         }
-        let question = HTTPQuestion(connection, verb, path: String(cString: url), body: body.bytes)
+        let question = HTTPRequest(connection, verb, path: String(cString: url), body: body.bytes)
         return context.answer(question).send(to: connection)
     }
 

@@ -47,7 +47,7 @@ package struct Bench {
             return try SnapshotBench(customers: customers)
                 .measure(writing: parts.contains(.snapshot), restoring: parts.contains(.restore))
         case .deadlines: return try DeadlineBench(customers: customers).measure()
-        case .questions: return try QuestionsBench(customers: customers, events: events).measure()
+        case .questions: return try QueryBench(customers: customers, events: events).measure()
         case .endToEnd:
             return try EndToEndBench(customers: customers, events: events, try BenchBroker(bootstrap: bootstrap))
                 .measure()

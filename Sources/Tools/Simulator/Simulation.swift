@@ -29,8 +29,8 @@ public enum Simulation {
         var options = Options(seed: seed)
         if mutation?.isOfIntake ?? SourceOptions.areDrawn(seed) {
             options.topics[options.topics.count - 1] = World.outputs.events
-            if Dice(seed, 17).one(in: 3) { options.faults.append(.registryAway) }
-            if Dice(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
+            if SeededRandom(seed, 17).one(in: 3) { options.faults.append(.registryAway) }
+            if SeededRandom(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
         }
         mutation?.focus(&options)
         let world = World(options, mutation: mutation, show: show)
@@ -59,8 +59,8 @@ public enum Simulation {
         init(_ world: World, hasCockpit: Bool) {
             self.world = world
             began = world.schedule.now
-            workload = Workload(world, dice: Dice(world.options.seed, 6))
-            faults = Faults(world, dice: Dice(world.options.seed, 7))
+            workload = Workload(world, dice: SeededRandom(world.options.seed, 6))
+            faults = Faults(world, dice: SeededRandom(world.options.seed, 7))
             cockpit = hasCockpit ? SimulatedCockpit(world) : nil
         }
 

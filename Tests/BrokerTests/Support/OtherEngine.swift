@@ -43,8 +43,8 @@ final class OtherEngine {
                 sink: { () throws(TransportFailure) in
                     try TransactionalProducer(options, worker: 0, messageBytes: 2 << 20)
                 }, reader: { () throws(TransportFailure) in try PartitionReader(options, name: "other-reader") },
-                lanes: ThreadLanes(),
-                vault: try FileSnapshotVault(folder: scene.folder.url.path, instance: instance), housekeeper: Idle(),
+                lanes: ThreadExecutorFactory(),
+                vault: try FileSnapshotStorage(folder: scene.folder.url.path, instance: instance), housekeeper: Idle(),
                 clock: clock, randomID: { Digest(high: 1, low: 1) }, observer: Idle()))
         worker.start()
     }

@@ -7,20 +7,20 @@ import Worker
 
 final class CockpitHealth: Sendable {
     private let shards: FollowedShards
-    private let questions = Mutex(Durations())
+    private let questions = Mutex(DurationHistogram())
 
     init(_ shards: FollowedShards) { self.shards = shards }
 
     /// `others` answers what is about something else.
-    func answer(_ question: HTTPQuestion, _ others: () -> HTTPAnswer) -> HTTPAnswer {
+    func answer(_ question: HTTPRequest, _ others: () -> HTTPResponse) -> HTTPResponse {
         switch question.path {
         case "/metrics":
             let metrics = CockpitMetrics(
                 followers: shards.status, questions: questions.withLock { $0 }, memoryLimit: MemoryLimit.bytes())
-            return HTTPAnswer(200, metrics.text, type: MetricsText.type)
+            return HTTPResponse(200, metrics.text, type: MetricsText.type)
         case "/readyz", "/-/ready":
             guard let most = HealthCheck.most("behind", question) else {
-                return HTTPAnswer(400, "behind is a number of seconds: /readyz?behind=60\n")
+                return HTTPResponse(400, "behind is a number of seconds: /readyz?behind=60\n")
             }
             return HealthCheck.answer(ready(mostBehind: most), question)
         default:

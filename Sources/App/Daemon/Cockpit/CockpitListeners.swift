@@ -9,7 +9,7 @@ final class CockpitListeners {
     private let settings: CockpitSettings
     private let answers: CockpitServer
     private let health: CockpitHealth
-    private let people: People
+    private let people: UserStore
     private let logger: Logger
     private let wanted: ListenAddress
     private var page: HTTPServer?
@@ -17,7 +17,7 @@ final class CockpitListeners {
     private var hasComplained = false
 
     init(
-        _ settings: CockpitSettings, _ answers: CockpitServer, _ health: CockpitHealth, _ people: People,
+        _ settings: CockpitSettings, _ answers: CockpitServer, _ health: CockpitHealth, _ people: UserStore,
         _ logger: Logger
     ) {
         guard let address = ListenAddress(settings.listen.value) else {

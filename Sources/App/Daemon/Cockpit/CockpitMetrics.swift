@@ -4,7 +4,7 @@ import Worker
 
 struct CockpitMetrics {
     var followers: [FollowerStatus]
-    var questions: Durations
+    var questions: DurationHistogram
     /// Of this process, bytes.
     var memoryLimit: Int
 
@@ -42,7 +42,7 @@ struct CockpitMetrics {
             questions)
         metrics.add(
             "rfmd_cockpit_memory_limit_bytes", .gauge, "Memory that this process may have.", Double(memoryLimit))
-        ProcessFigures.now().add(to: &metrics)
+        ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }
 }

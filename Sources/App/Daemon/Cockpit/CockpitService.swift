@@ -13,7 +13,7 @@ final class CockpitService {
     private let stores: CockpitStores
     private let cockpit: Cockpit
     private let watch: DaemonWatch
-    private let gate: Gate
+    private let gate: Authenticator
     private let listeners: CockpitListeners
     private let search: FollowerSearch
     private let history: HistorySetup
@@ -38,8 +38,8 @@ final class CockpitService {
                 [("person", person ?? "by link or socket"), ("question", question), ("customers", String(rows))])
         }
         cockpit = Cockpit(shards, options, ticks: stores.ticks)
-        gate = Gate(names: settings.names.map(\.value))
-        ProcessFigures.noteStart()
+        gate = Authenticator(names: settings.names.map(\.value))
+        ProcessMetrics.noteStart()
         listeners = CockpitListeners(
             settings, CockpitServer(cockpit, gate, stores.people), CockpitHealth(shards), stores.people, logger)
         search = FollowerSearch(configuration, evidence: CockpitService.evidence, FollowerLog(logger: logger))

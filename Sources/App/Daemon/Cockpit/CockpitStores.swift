@@ -6,8 +6,8 @@ import Settings
 import Telemetry
 
 struct CockpitStores {
-    let people: People
-    let ticks: TickStore?
+    let people: UserStore
+    let ticks: FollowUpStore?
     let history: HistoryStore?
     /// Held as long as the process lives: no other cockpit writes there.
     private let lock: Int32
@@ -36,10 +36,10 @@ struct CockpitStores {
                 history = try HistoryStore("\(folder)/history.db", limits)
             } catch { throw Failure(text: "\(folder)/history.db: \(error.text)") }
             do throws(DatabaseFailure) {
-                ticks = settings.takesTicks ? try TickStore("\(folder)/ticks.db") : nil
+                ticks = settings.takesTicks ? try FollowUpStore("\(folder)/ticks.db") : nil
             } catch { throw Failure(text: "\(folder)/ticks.db: \(error.text)") }
         }
-        do throws(People.Failure) { people = try People("\(folder)/people") } catch {
+        do throws(UserStore.Failure) { people = try UserStore("\(folder)/people") } catch {
             throw Failure(text: error.text)
         }
     }

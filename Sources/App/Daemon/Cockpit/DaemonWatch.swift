@@ -42,7 +42,7 @@ final class DaemonWatch: Sendable {
         var report = DaemonReport()
         report.minutes = state.withLock { $0.minutes }
         do throws(WebClient.Failure) {
-            let figures = Figures(try question("/metrics"))
+            let figures = ScrapedMetrics(try question("/metrics"))
             let problems = try question("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
             report.address = address
             report.version = figures.version
@@ -74,7 +74,7 @@ final class DaemonWatch: Sendable {
         guard let text = try? question("/metrics") else {
             return state.withLock { state in (state.records, state.sampledAt) = (nil, now) }
         }
-        let figures = Figures(text)
+        let figures = ScrapedMetrics(text)
         let records = figures.sum("records_total") ?? 0
         state.withLock { state in
             if let before = state.records, records >= before {

@@ -19,7 +19,8 @@ struct FollowerSetup {
         let topics = configuration.outputs
         guard let count = partitions[topics.journal], count > 0 else { return nil }
         let clock = TrustedClock()
-        let vault = try FileSnapshotVault(following: configuration.settings.snapshots.folder.value, evidence: evidence)
+        let vault = try FileSnapshotStorage(
+            following: configuration.settings.snapshots.folder.value, evidence: evidence)
         // The time that the intake tells, if there is one or will be.
         let intake = IntakeInput(topic: topics.events, follower: IntakeFollower(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)
@@ -38,7 +39,7 @@ struct FollowerSetup {
                             client, name: name, topics: nil, ahead: ahead, intake: intake, now: { clock.now() })
                     },
                     reader: { () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
-                    lanes: ThreadLanes(), vault: vault, clock: clock, observe: observe))
+                    lanes: ThreadExecutorFactory(), vault: vault, clock: clock, observe: observe))
         }
     }
 

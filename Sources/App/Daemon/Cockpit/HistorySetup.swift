@@ -12,7 +12,7 @@ struct HistorySetup {
     let logger: Logger
 
     /// `partitions`: of every topic that the brokers know.
-    func begin(_ store: HistoryStore, _ partitions: [String: Int32]) -> (feed: HistoryFeed, past: Past) {
+    func begin(_ store: HistoryStore, _ partitions: [String: Int32]) -> (feed: HistoryFeed, past: HistoryQueries) {
         let outputs = configuration.outputs
         func all(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
@@ -36,7 +36,7 @@ struct HistorySetup {
             clock: clock, observe: complain)
         let feed = HistoryFeed(options, ports, store)
         feed.start()
-        return (feed, Past(store, feed, observe: complain))
+        return (feed, HistoryQueries(store, feed, observe: complain))
     }
 
     private var complain: @Sendable (String) -> Void {

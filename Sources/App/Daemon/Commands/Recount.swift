@@ -130,7 +130,7 @@ struct Recount {
         let folder = configuration.settings.snapshots.folder.value
         if access(folder, F_OK) != 0 { return }
         do throws(SnapshotFailure) {
-            let count = try FileSnapshotVault(folder: folder, instance: configuration.instance).forget(
+            let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).forget(
                 group: client.group)
             printOut("forgotten: \(count) \(count == 1 ? "snapshot" : "snapshots") in \(folder)\n")
         } catch { throw FileFailure(message: error.text) }

@@ -102,7 +102,7 @@ package struct Configuration {
                 bytes: settings.limits.bytesPerShard), money: money,
             mappings: Configuration.mappings(settings, sources))
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
-            problems.add(Place(line: 1, column: 1), "ladders", "\(error)")
+            problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
         }
         guard Configuration.areAccepted(settings.cockpit, by: rules, problems) else { return nil }
@@ -113,9 +113,9 @@ package struct Configuration {
 
     /// The questions of the cockpit are put to the rules as customers are.
     private static func areAccepted(_ cockpit: CockpitSettings, by rules: Ruleset, _ problems: Problems) -> Bool {
-        func check(_ text: Placed<String>?, _ source: (String) -> Question.Source) {
+        func check(_ text: Located<String>?, _ source: (String) -> Query.Source) {
             guard let text else { return }
-            do throws(Question.Problem) { _ = try Question(source(text.value), to: rules) } catch {
+            do throws(Query.Problem) { _ = try Query(source(text.value), to: rules) } catch {
                 problems.add(
                     text.place(atByte: error.problem.offset, of: text.value), text.key, error.problem.message)
             }
@@ -129,14 +129,14 @@ package struct Configuration {
     }
 
     /// What can be run, and weakens a guarantee or may fail for somebody else.
-    var doubts: [(place: Place, key: String, message: String)] {
+    var doubts: [(place: FileLocation, key: String, message: String)] {
         let weak = ClientOptions.doubts(settings.kafka.properties.map { ($0.name, $0.value.value) }).compactMap {
             name, message in
             settings.kafka.properties.first { $0.name == name }.map {
                 (place: $0.value.place, key: "kafka.properties.\(name)", message: message)
             }
         }
-        var idle: [(place: Place, key: String, message: String)] = []
+        var idle: [(place: FileLocation, key: String, message: String)] = []
         if let preset = settings.preset, version.ladders.isEmpty && version.warnings.isEmpty {
             idle = [
                 (preset.place, "preset", "there is no ladder and no warning: nothing about a customer will be told")
@@ -160,13 +160,13 @@ package struct Configuration {
         }
     }
 
-    private var openPassword: [(place: Place, key: String, message: String)] {
+    private var openPassword: [(place: FileLocation, key: String, message: String)] {
         guard let url = settings.schemaRegistry?.url, let registry, registry.isOpen else { return [] }
         return [(url.place, url.key, "the password is sent as it is, for anybody on the way to read: use https")]
     }
 
-    private var hiddenRungs: [(place: Place, key: String, message: String)] {
-        settings.ladders.flatMap { written -> [(place: Place, key: String, message: String)] in
+    private var hiddenRungs: [(place: FileLocation, key: String, message: String)] {
+        settings.ladders.flatMap { written -> [(place: FileLocation, key: String, message: String)] in
             guard let ladder = rules.ladders.first(where: { $0.source.name == written.name.value }) else { return [] }
             return ladder.hiddenRungs.map { hidden in
                 let (rung, above) = (written.rungs[hidden.rung], written.rungs[hidden.by])
@@ -243,9 +243,9 @@ package struct Configuration {
 private struct Check {
     let problems: Problems
 
-    func add(_ place: Place, _ key: String, _ message: String) { problems.add(place, key, message) }
+    func add(_ place: FileLocation, _ key: String, _ message: String) { problems.add(place, key, message) }
 
-    func zone(_ name: Placed<String>) -> ZoneTable {
+    func zone(_ name: Located<String>) -> ZoneTable {
         if let zone = ZoneLoader.load(name.value) { return zone }
         add(
             name.place, "time.zone",
@@ -374,7 +374,7 @@ private struct Check {
 
     /// Names that stand twice, and more of them than there may be.
     func names(_ settings: Settings, _ ladderCount: Int, _ warningCount: Int) {
-        func twice(_ names: [Placed<String>], _ what: String) {
+        func twice(_ names: [Located<String>], _ what: String) {
             for (index, name) in names.enumerated() where names[..<index].contains(where: { $0.value == name.value }) {
                 add(name.place, name.key, "there already is a \(what) '\(name.value)'")
             }
@@ -419,8 +419,8 @@ private struct Check {
         }
     }
 
-    private func add(_ when: Placed<String>?, _ rule: String, _ problem: RuleProblem, fallback: String) {
-        let place = when?.place(atByte: problem.offset, of: rule) ?? Place(line: 1, column: 1)
+    private func add(_ when: Located<String>?, _ rule: String, _ problem: RuleProblem, fallback: String) {
+        let place = when?.place(atByte: problem.offset, of: rule) ?? FileLocation(line: 1, column: 1)
         add(place, when?.key ?? fallback, problem.message)
     }
 

@@ -99,6 +99,6 @@ enum ShellText {
             }
         }
         if isPlain && !text.isEmpty { return text }
-        return "'\(LetterText.escaped(text).replacing("'", with: "'\\''"))'"
+        return "'\(DeadLetterText.escaped(text).replacing("'", with: "'\\''"))'"
     }
 }

@@ -49,12 +49,12 @@ final class MappingCompiler {
     }
 
     /// What is wrong with a field of several events is told once.
-    private func add(_ place: Place, _ key: String, _ message: String) {
+    private func add(_ place: FileLocation, _ key: String, _ message: String) {
         let isTold = problems.list.contains { $0.place == place && $0.key == key && $0.message == message }
         if !isTold { problems.add(place, key, message) }
     }
 
-    private func zone(_ name: Placed<String>) -> ZoneTable? {
+    private func zone(_ name: Located<String>) -> ZoneTable? {
         if let zone = zones[name.value] ?? ZoneLoader.load(name.value) {
             zones[name.value] = zone
             return zone
@@ -84,7 +84,7 @@ final class MappingCompiler {
     }
 
     /// The short form: `kind`, with the names of each.
-    private func named(_ written: Written, at places: [Placed<String>], isOwn: Bool) -> [SourceMapping.Event] {
+    private func named(_ written: Written, at places: [Located<String>], isOwn: Bool) -> [SourceMapping.Event] {
         if let constant = own.constantKind ?? written.constantKind { return constantKind(constant, isOwn: isOwn) }
         let kinds = Written.eventKinds.filter { written.kinds[$0]?.isEmpty == false }
         if kinds.isEmpty { return [] }
@@ -103,7 +103,7 @@ final class MappingCompiler {
     }
 
     /// All records are of one kind.
-    private func constantKind(_ name: Placed<String>, isOwn: Bool) -> [SourceMapping.Event] {
+    private func constantKind(_ name: Located<String>, isOwn: Bool) -> [SourceMapping.Event] {
         guard isOwn == (own.constantKind != nil) else { return [] }
         guard let kind = SourceMapping.Kind(rawValue: name.value) else {
             add(
@@ -121,7 +121,7 @@ final class MappingCompiler {
 
     private func make(
         _ kind: SourceMapping.Kind, _ when: [[SourceMapping.Condition]], _ layers: [[String: [Written.Source]]],
-        _ place: Place, _ key: String
+        _ place: FileLocation, _ key: String
     ) -> SourceMapping.Event {
         var event = SourceMapping.Event(kind: kind, when: when)
         if kind == .skip { return event }
@@ -165,7 +165,7 @@ final class MappingCompiler {
         return written
     }
 
-    private func addUnclear(_ returned: Placed<String>) {
+    private func addUnclear(_ returned: Located<String>) {
         add(returned.place, returned.key, "the amount is in 'unit: minor': say 'unit: minor' or 'unit: major' here too")
     }
 
@@ -217,9 +217,9 @@ final class MappingCompiler {
         written.map { .init(places: paths($0.places), patterns: patterns($0.values), unlike: paths($0.unlike)) }
     }
 
-    private func paths(_ places: [Placed<String>]) -> [RecordPath] { places.compactMap(path) }
+    private func paths(_ places: [Located<String>]) -> [RecordPath] { places.compactMap(path) }
 
-    private func path(_ place: Placed<String>) -> RecordPath? {
+    private func path(_ place: Located<String>) -> RecordPath? {
         do throws(RecordPath.Problem) { return try RecordPath(place.value) } catch {
             add(place.place(atByte: error.offset, of: place.value), place.key, error.message)
             return nil

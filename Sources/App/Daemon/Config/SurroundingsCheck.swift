@@ -32,7 +32,7 @@ struct SurroundingsCheck {
             let message = ClientOptions.trial(properties)
         else { return }
         let named = settings.properties.first { message.contains($0.name) } ?? settings.properties.first
-        problems.add(named?.value.place ?? Place(line: 1, column: 1), "kafka.properties", message)
+        problems.add(named?.value.place ?? FileLocation(line: 1, column: 1), "kafka.properties", message)
     }
 
     func registry(_ settings: RegistrySettings) {
@@ -44,14 +44,14 @@ struct SurroundingsCheck {
         }
     }
 
-    func folder(_ folder: Placed<String>) {
+    func folder(_ folder: Located<String>) {
         var status = stat()
         guard stat(folder.value, &status) == 0, status.st_mode & S_IFMT != S_IFDIR else { return }
         problems.add(folder.place, "snapshots.folder", "'\(folder.value)' is no folder")
     }
 
     /// Warnings and not errors: `rfmd validate` may be run by another user than the daemon, who may not write to the folder.
-    static func doubts(_ folder: Placed<String>) -> [(place: Place, key: String, message: String)] {
+    static func doubts(_ folder: Located<String>) -> [(place: FileLocation, key: String, message: String)] {
         var path = folder.value
         while path != "/" && access(path, F_OK) != 0 {
             guard let end = path.lastIndex(of: "/") else {

@@ -49,7 +49,7 @@ struct DaemonMetrics {
         addSnapshots(to: &metrics)
         if let intake { addIntake(intake, to: &metrics) }
         metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory that this process may have.", Double(settings.memory))
-        ProcessFigures.now().add(to: &metrics)
+        ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }
 

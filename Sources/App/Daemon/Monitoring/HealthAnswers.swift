@@ -23,7 +23,7 @@ final class HealthAnswers: Sendable {
 
     func begin(_ service: Service) { self.service.withLock { $0 = service } }
 
-    func answer(_ question: HTTPQuestion) -> HTTPAnswer {
+    func answer(_ question: HTTPRequest) -> HTTPResponse {
         let service = service.withLock { $0 }
         switch question.path {
         case "/metrics":
@@ -31,17 +31,17 @@ final class HealthAnswers: Sendable {
             let metrics = DaemonMetrics(
                 workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status, isReady: isReady,
                 settings: settings.withLock { $0 })
-            return HTTPAnswer(200, metrics.text, type: MetricsText.type)
+            return HTTPResponse(200, metrics.text, type: MetricsText.type)
         case "/livez", "/-/healthy":
             return HealthCheck.answer(live(service), question)
         case "/readyz", "/-/ready":
             guard let most = HealthCheck.most("lag", question) else {
-                return HTTPAnswer(400, "lag is a number of records: /readyz?lag=10000\n")
+                return HTTPResponse(400, "lag is a number of records: /readyz?lag=10000\n")
             }
             return HealthCheck.answer(live(service) + ready(service, mostLag: most), question)
-        case "/version": return HTTPAnswer(200, "\(programVersion)\n")
-        case "/": return HTTPAnswer(200, "rfmd \(programVersion)\n/metrics\n/livez\n/readyz?verbose\n/version\n")
-        default: return HTTPAnswer(404, "there is /metrics, /livez, /readyz and /version\n")
+        case "/version": return HTTPResponse(200, "\(programVersion)\n")
+        case "/": return HTTPResponse(200, "rfmd \(programVersion)\n/metrics\n/livez\n/readyz?verbose\n/version\n")
+        default: return HTTPResponse(404, "there is /metrics, /livez, /readyz and /version\n")
         }
     }
 

@@ -8,17 +8,17 @@ struct HealthCheck {
 
     init(_ name: String, _ problem: String?) { (self.name, self.problem) = (name, problem) }
 
-    static func answer(_ checks: [HealthCheck], _ question: HTTPQuestion) -> HTTPAnswer {
+    static func answer(_ checks: [HealthCheck], _ question: HTTPRequest) -> HTTPResponse {
         let failed = checks.contains { $0.problem != nil }
-        if !failed && question.parameters["verbose"] == nil { return HTTPAnswer(200, "ok\n") }
+        if !failed && question.parameters["verbose"] == nil { return HTTPResponse(200, "ok\n") }
         let lines = checks.map { check in
             check.problem.map { "[-]\(check.name) failed: \($0)\n" } ?? "[+]\(check.name) ok\n"
         }
-        return HTTPAnswer(failed ? 503 : 200, lines.joined() + (failed ? "check failed\n" : "check passed\n"))
+        return HTTPResponse(failed ? 503 : 200, lines.joined() + (failed ? "check failed\n" : "check passed\n"))
     }
 
     /// The most that whoever asks still takes for well; nil if it is no number.
-    static func most(_ parameter: String, _ question: HTTPQuestion) -> Int64? {
+    static func most(_ parameter: String, _ question: HTTPRequest) -> Int64? {
         guard let text = question.parameters[parameter] else { return .max }
         return Int64(text).flatMap { $0 < 0 ? nil : $0 }
     }

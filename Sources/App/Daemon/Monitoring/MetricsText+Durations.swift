@@ -3,7 +3,7 @@ import Telemetry
 import Worker
 
 extension MetricsText {
-    mutating func add(_ name: String, _ help: String, _ durations: Durations) {
+    mutating func add(_ name: String, _ help: String, _ durations: DurationHistogram) {
         addHistogram(
             name, help, zip(durations.bounds, durations.counts).map { (Double($0) / 1_000, $1) },
             count: durations.count,

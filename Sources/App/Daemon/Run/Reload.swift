@@ -26,7 +26,7 @@ final class Reload {
     private struct Attempt {
         let next: Configuration
         let admin: KafkaAdmin
-        let question: BrokerQuestion
+        let question: TopicLookup
         let endsAt: Int64
     }
 
@@ -91,7 +91,7 @@ final class Reload {
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(target.service.environment.client)
             attempt = Attempt(
-                next: next, admin: admin, question: BrokerQuestion(TopicPreparation(next, admin)),
+                next: next, admin: admin, question: TopicLookup(TopicPreparation(next, admin)),
                 endsAt: TrustedClock.monotonic() + Reload.patience)
         } catch { refuse([error.text]) }
     }

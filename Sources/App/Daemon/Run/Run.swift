@@ -119,7 +119,7 @@ struct Run {
 
     private func listen(_ health: HealthAnswers) throws(Stop) -> HTTPServer? {
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
-        ProcessFigures.noteStart()
+        ProcessMetrics.noteStart()
         do throws(HTTPFailure) {
             let server = try HTTPServer(at: address) { health.answer($0) }
             logger.notice("figures and health are answered over HTTP", [("at", "\(server.address)/metrics")])
@@ -128,9 +128,9 @@ struct Run {
     }
 
     /// Before anything is made in Kafka: a folder that cannot be written is found now.
-    private func makeVault(_ instance: String) throws(Stop) -> FileSnapshotVault {
+    private func makeVault(_ instance: String) throws(Stop) -> FileSnapshotStorage {
         do throws(SnapshotFailure) {
-            return try FileSnapshotVault(folder: configuration.settings.snapshots.folder.value, instance: instance)
+            return try FileSnapshotStorage(folder: configuration.settings.snapshots.folder.value, instance: instance)
         } catch { throw .failed(error.text) }
     }
 
@@ -141,7 +141,7 @@ struct Run {
         do throws(TransportFailure) {
             admin = try KafkaAdmin(client) { waiting.tell($0) }
         } catch { throw .failed(error.text) }
-        let question = BrokerQuestion(TopicPreparation(configuration, admin))
+        let question = TopicLookup(TopicPreparation(configuration, admin))
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNoticeAt: Int64 = 0
         while true {

@@ -31,7 +31,7 @@ final class Service: Sendable {
         var rebuilds: Bool
     }
 
-    init(_ configuration: Configuration, _ environment: Environment, vault: FileSnapshotVault, logger: Logger) {
+    init(_ configuration: Configuration, _ environment: Environment, vault: FileSnapshotStorage, logger: Logger) {
         let settings = configuration.settings
         let clock = TrustedClock()
         self.environment = environment
@@ -79,7 +79,7 @@ final class Service: Sendable {
                     },
                     reader: { () throws(TransportFailure) in
                         try PartitionReader(client, name: "\(client.instance)-\(number)-reader")
-                    }, lanes: ThreadLanes(), vault: vault, housekeeper: trimmer, clock: clock,
+                    }, lanes: ThreadExecutorFactory(), vault: vault, housekeeper: trimmer, clock: clock,
                     randomID: Service.randomID, observer: log))
         }
     }
@@ -120,7 +120,7 @@ final class Service: Sendable {
                     defer { reader.close() }
                     return try reader.committed(partitions)
                 },
-                schemas: schemas, lanes: ThreadLanes(), clock: clock, observer: log))
+                schemas: schemas, lanes: ThreadExecutorFactory(), clock: clock, observer: log))
     }
 
     private static func intakeOptions(_ configuration: Configuration, _ environment: Environment) -> IntakeOptions {

@@ -94,7 +94,7 @@ struct MappingReader {
         return section.namesWithValue.compactMap { name in
             guard let node = section.node(name) else { return nil }
             let key = section.full(name)
-            let own = [Placed(name, place: section.placeOfKey(name), key: key)]
+            let own = [Located(name, place: section.placeOfKey(name), key: key)]
             if case .mapping = node.content {
                 var inner = Section(node, path: key, problems: problems)
                 defer { inner.finish() }
@@ -109,9 +109,9 @@ struct MappingReader {
     private func values(_ nodes: [YAMLNode], _ key: String, _ section: Section) -> [MappingSettings.Value] {
         nodes.compactMap { node in
             if case .scalar(let text, isPlain: true) = node.content, ["null", "~", "Null", "NULL"].contains(text) {
-                return Placed(nil, place: node.place, key: key)
+                return Located(nil, place: node.place, key: key)
             }
-            return section.text(of: node, key: key).map { Placed($0.value, place: $0.place, key: key) }
+            return section.text(of: node, key: key).map { Located($0.value, place: $0.place, key: key) }
         }
     }
 
@@ -212,13 +212,13 @@ struct MappingReader {
 
     // MARK: Places
 
-    private func places(_ node: YAMLNode, _ path: String, _ section: Section) -> [Placed<String>] {
+    private func places(_ node: YAMLNode, _ path: String, _ section: Section) -> [Located<String>] {
         guard case .sequence(let items) = node.content else { return place(node, path, section).map { [$0] } ?? [] }
         return items.enumerated().compactMap { place($1, "\(path)[\($0)]", section) }
     }
 
     /// Names of members may begin with a dollar sign; what no variable is called stays as it is.
-    private func place(_ node: YAMLNode, _ path: String, _ section: Section) -> Placed<String>? {
+    private func place(_ node: YAMLNode, _ path: String, _ section: Section) -> Located<String>? {
         section.text(of: node, key: path, keepsUnknown: true)
     }
 }

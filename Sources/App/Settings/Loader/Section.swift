@@ -19,7 +19,7 @@ package final class Problems {
         return files.count - 1
     }
 
-    package func add(_ place: Place, _ key: String, _ message: String) {
+    package func add(_ place: FileLocation, _ key: String, _ message: String) {
         let (name, source) = files[place.file]
         // Of a file that breaks off libyaml names the line below the last one, where there is nothing to show.
         let place = source.inside(place)
@@ -35,9 +35,9 @@ package final class Problems {
 
 struct Section {
     let path: String
-    let place: Place
+    let place: FileLocation
     let problems: Problems
-    private var pairs: [String: (place: Place, value: YAMLNode)] = [:]
+    private var pairs: [String: (place: FileLocation, value: YAMLNode)] = [:]
     private var order: [String] = []
     private var known: Set<String> = []
 
@@ -45,7 +45,7 @@ struct Section {
     init(_ node: YAMLNode?, path: String, problems: Problems) {
         self.path = path
         self.problems = problems
-        place = node?.place ?? Place(line: 1, column: 1)
+        place = node?.place ?? FileLocation(line: 1, column: 1)
         guard let node else { return }
         guard case .mapping(let pairs) = node.content else {
             problems.add(node.place, path, "expected a mapping (key: value), found \(node.kind)")
@@ -82,7 +82,7 @@ struct Section {
         }
     }
 
-    func placeOfKey(_ key: String) -> Place { pairs[key]?.place ?? place }
+    func placeOfKey(_ key: String) -> FileLocation { pairs[key]?.place ?? place }
 
     mutating func node(_ key: String) -> YAMLNode? {
         known.insert(key)
@@ -120,25 +120,25 @@ struct Section {
     }
 
     /// `keepsUnknown`: a dollar sign before what no variable is called is no mistake.
-    func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Placed<String>? {
+    func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Located<String>? {
         guard case .scalar(let raw, _) = node.content else {
             problems.add(node.place, key, "expected a text, found \(node.kind)")
             return nil
         }
         // Who shares the file of a format does not know the variables here.
-        if node.place.file != 0 { return Placed(raw, place: node.place, places: node.places, key: key) }
+        if node.place.file != 0 { return Located(raw, place: node.place, places: node.places, key: key) }
         do {
             let text = try Environment.expand(raw, keepsUnknown: keepsUnknown)
-            return Placed(text, place: node.place, places: text == raw ? node.places : [], key: key)
+            return Located(text, place: node.place, places: text == raw ? node.places : [], key: key)
         } catch {
             problems.add(node.place, key, error.message)
             return nil
         }
     }
 
-    mutating func text(_ key: String) -> Placed<String>? { node(key).flatMap { text(of: $0, key: full(key)) } }
+    mutating func text(_ key: String) -> Located<String>? { node(key).flatMap { text(of: $0, key: full(key)) } }
 
-    mutating func nonEmpty(_ key: String) -> Placed<String>? {
+    mutating func nonEmpty(_ key: String) -> Located<String>? {
         guard let text = text(key) else { return nil }
         if text.value.isEmpty {
             problems.add(text.place, full(key), "must not be empty")
@@ -148,7 +148,8 @@ struct Section {
     }
 
     /// As `nonEmpty`, and told at `place` if the key is not there.
-    mutating func required(_ key: String, at place: Place, _ message: String = "is required") -> Placed<String>? {
+    mutating func required(_ key: String, at place: FileLocation, _ message: String = "is required") -> Located<String>?
+    {
         if node(key) != nil { return nonEmpty(key) }
         problems.add(place, full(key), message)
         return nil
@@ -199,7 +200,7 @@ struct Section {
     }
 
     /// As `text`, and told if `problem` finds something wrong with it.
-    mutating func checked(_ key: String, _ problem: (String) -> String?) -> Placed<String>? {
+    mutating func checked(_ key: String, _ problem: (String) -> String?) -> Located<String>? {
         guard let text = nonEmpty(key) else { return nil }
         if let problem = problem(text.value) { problems.add(text.place, full(key), problem) }
         return text
@@ -210,7 +211,7 @@ struct Section {
         text(key).flatMap { duration($0, key: full(key), in: range) }
     }
 
-    func duration(_ text: Placed<String>, key: String, in range: ClosedRange<Int64>) -> Int64? {
+    func duration(_ text: Located<String>, key: String, in range: ClosedRange<Int64>) -> Int64? {
         guard let value = Duration.parse(text.value) else {
             problems.add(text.place, key, "expected a duration such as 90s, 10m, 36h or 7d, found '\(text.value)'")
             return nil

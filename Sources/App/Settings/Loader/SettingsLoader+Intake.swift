@@ -33,7 +33,7 @@ extension SettingsLoader {
                 "is for inputs that are read directly, and this one is not"
                     + (key == "same_order" ? ": here a purchase of 'events' may have it" : ""))
         }
-        let formatName = format ?? Placed(InputSettings.Format.native.rawValue, place: section.place)
+        let formatName = format ?? Located(InputSettings.Format.native.rawValue, place: section.place)
         let ready = file(formatName, section)
         return IntakeSettings(
             own: own, format: ready, formatName: formatName.value, isWhole: section.problems.list.count == before)
@@ -47,7 +47,7 @@ extension SettingsLoader {
         return .native
     }
 
-    private static func addUnknown(_ format: Placed<String>, _ problems: Problems) {
+    private static func addUnknown(_ format: Located<String>, _ problems: Problems) {
         let direct = InputSettings.Format.allCases.map(\.rawValue)
         let names = direct + ReadyFormats.names.filter { !direct.contains($0) }
         let hint = Spelling.hint(format.value, among: names)
@@ -109,7 +109,7 @@ extension SettingsLoader {
     // MARK: Files
 
     /// What the format of an input says; nil for none, and if it cannot be read, which is told.
-    private static func file(_ format: Placed<String>, _ section: Section) -> MappingSettings? {
+    private static func file(_ format: Located<String>, _ section: Section) -> MappingSettings? {
         let problems = section.problems
         if format.value == InputSettings.Format.mapped.rawValue { return nil }
         if let bytes = ReadyFormats.file(format.value) { return read(bytes, "format \(format.value)", problems) }
@@ -132,13 +132,13 @@ extension SettingsLoader {
         let text = String(decoding: bytes.prefix(Limits.configurationBytes), as: UTF8.self)
         let source = SourceText(text)
         let number = problems.open(name, source)
-        func add(_ place: Place, _ message: String) {
+        func add(_ place: FileLocation, _ message: String) {
             var place = place
             place.file = number
             problems.add(place, "", message)
         }
         if bytes.count > Limits.configurationBytes {
-            add(Place(line: 1, column: 1), "the file is larger than \(Limits.configurationBytes) bytes")
+            add(FileLocation(line: 1, column: 1), "the file is larger than \(Limits.configurationBytes) bytes")
         } else if let offset = firstDifference(text.utf8, bytes) {
             add(SourceText.place(ofByte: offset, in: bytes), SavedText.notUTF8)
         } else {
@@ -148,7 +148,7 @@ extension SettingsLoader {
                 section.finish()
                 return mapping
             } catch {
-                add(error.place ?? Place(line: 1, column: 1), error.message)
+                add(error.place ?? FileLocation(line: 1, column: 1), error.message)
             }
         }
         return nil

@@ -130,7 +130,7 @@ extension SettingsLoader {
         return nil
     }
 
-    private static func pointer(_ text: Placed<String>?, _ problems: Problems) -> InputSettings.FieldSource? {
+    private static func pointer(_ text: Located<String>?, _ problems: Problems) -> InputSettings.FieldSource? {
         guard let text else { return nil }
         var bytes = Substring(text.value)
         var isValid = bytes.hasPrefix("/")
@@ -196,7 +196,7 @@ extension SettingsLoader {
     }
 
     /// Names stand in topics, rules and events.
-    private static func checkName(_ name: Placed<String>, _ problems: Problems) {
+    private static func checkName(_ name: Located<String>, _ problems: Problems) {
         let good = name.value.utf8.allSatisfy {
             ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x41 && $0 <= 0x5A) || ($0 >= 0x30 && $0 <= 0x39) || $0 == 0x5F
                 || $0 == 0x2D

@@ -105,7 +105,7 @@ package enum SettingsLoader {
         var kafka = KafkaSettings()
         guard var section = root.section("kafka") else {
             root.problems.add(
-                Place(line: 1, column: 1), "kafka.bootstrap",
+                FileLocation(line: 1, column: 1), "kafka.bootstrap",
                 "is required: where the brokers are, such as \"localhost:9092\"")
             return kafka
         }
@@ -123,7 +123,7 @@ package enum SettingsLoader {
                 guard let node = properties.node(name) else { continue }
                 guard let value = property(node, properties, name, secrets, &kafka.unread) else { continue }
                 kafka.properties.append(
-                    (name, Placed(value, place: properties.placeOfKey(name), key: properties.full(name))))
+                    (name, Located(value, place: properties.placeOfKey(name), key: properties.full(name))))
             }
         }
         section.finish()
@@ -132,7 +132,7 @@ package enum SettingsLoader {
 
     /// A text, or `{file: path}`, or `{credential: name}`.
     static func property(
-        _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading, _ unread: inout [Placed<String>]
+        _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading, _ unread: inout [Located<String>]
     ) -> String? {
         guard case .mapping = node.content else { return parent.text(of: node, key: parent.full(name))?.value }
         var section = Section(node, path: parent.full(name), problems: parent.problems)
@@ -145,7 +145,7 @@ package enum SettingsLoader {
         }
         if secrets == .none && (file ?? credential) != nil { return nil }
         if secrets == .reachable, let credential, !SecretFile.hasCredentials {
-            unread.append(Placed(credential.value, place: node.place, key: section.path))
+            unread.append(Located(credential.value, place: node.place, key: section.path))
             return nil
         }
         do throws(SecretFile.Failure) {
@@ -176,14 +176,14 @@ package enum SettingsLoader {
         if var rates = section.section("rates") {
             for name in rates.namesWithValue {
                 guard let rate = rates.nonEmpty(name) else { continue }
-                money.rates.append((Placed(name, place: rates.placeOfKey(name), key: rates.full(name)), rate))
+                money.rates.append((Located(name, place: rates.placeOfKey(name), key: rates.full(name)), rate))
             }
         }
         section.finish()
         return money
     }
 
-    private static func preset(_ root: inout Section) -> Placed<String>? {
+    private static func preset(_ root: inout Section) -> Located<String>? {
         guard let preset = root.nonEmpty("preset") else { return nil }
         if ["four-tier", "none"].contains(preset.value) { return preset }
         let planned = ["cn8", "shopify11", "metal"].contains(preset.value)

@@ -1,7 +1,7 @@
 // What is wrong with a configuration, where, and what to do.
 
 /// A place in a file; line and column count from 1.
-package struct Place: Equatable, Sendable {
+package struct FileLocation: Equatable, Sendable {
     package var line: Int
     package var column: Int
     /// 0: the configuration. Others are the files that it names, as they were read.
@@ -14,14 +14,14 @@ package struct Place: Equatable, Sendable {
 }
 
 /// A value and where it stands.
-package struct Placed<Value: Sendable>: Sendable {
+package struct Located<Value: Sendable>: Sendable {
     package var value: Value
-    package var place: Place
+    package var place: FileLocation
     /// Where each Unicode scalar of the text stands, and its end; empty if the text is not in the file as it is.
-    package var places: [Place]
+    package var places: [FileLocation]
     package var key: String
 
-    package init(_ value: Value, place: Place, places: [Place] = [], key: String = "") {
+    package init(_ value: Value, place: FileLocation, places: [FileLocation] = [], key: String = "") {
         self.value = value
         self.place = place
         self.places = places
@@ -29,7 +29,7 @@ package struct Placed<Value: Sendable>: Sendable {
     }
 
     /// The place of byte `offset` of a text.
-    package func place(atByte offset: Int, of text: String) -> Place {
+    package func place(atByte offset: Int, of text: String) -> FileLocation {
         if places.isEmpty { return place }
         let scalars = String(decoding: Array(text.utf8.prefix(offset)), as: UTF8.self).unicodeScalars.count
         return places[min(scalars, places.count - 1)]
@@ -39,13 +39,13 @@ package struct Placed<Value: Sendable>: Sendable {
 package struct SettingsProblem: Error, Equatable, Sendable {
     package var file: String
     /// nil if it is about the file as a whole.
-    package var place: Place?
+    package var place: FileLocation?
     package var key: String
     package var message: String
     /// The line of the file and a caret below.
     package var snippet: String?
 
-    package init(file: String, place: Place?, key: String, message: String, snippet: String? = nil) {
+    package init(file: String, place: FileLocation?, key: String, message: String, snippet: String? = nil) {
         self.file = file
         self.place = place
         self.key = key

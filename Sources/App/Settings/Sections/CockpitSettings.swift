@@ -1,18 +1,19 @@
 // `cockpit`: the page for people, and who may ask about customers.
 
 package struct CockpitSettings: Sendable {
-    package var listen = Placed("127.0.0.1:9470", place: Place(line: 1, column: 1), key: "cockpit.listen")
+    package var listen = Located("127.0.0.1:9470", place: FileLocation(line: 1, column: 1), key: "cockpit.listen")
     /// By which other names than this machine's own browsers come to it.
-    package var names: [Placed<String>] = []
+    package var names: [Located<String>] = []
     /// Where commands on this machine ask.
-    package var socket = Placed("/run/rfmd-cockpit/socket", place: Place(line: 1, column: 1), key: "cockpit.socket")
+    package var socket = Located(
+        "/run/rfmd-cockpit/socket", place: FileLocation(line: 1, column: 1), key: "cockpit.socket")
     /// Leads to a customer in another system.
-    package var customerLink: Placed<String>?
+    package var customerLink: Located<String>?
     /// A rule: who may be on the list of those to follow up.
-    package var followUp: Placed<String>?
+    package var followUp: Located<String>?
     /// Where history, ticks and people lie.
-    package var folder = Placed(
-        "/var/lib/rfmd-cockpit", place: Place(line: 1, column: 1), key: "cockpit.folder")
+    package var folder = Located(
+        "/var/lib/rfmd-cockpit", place: FileLocation(line: 1, column: 1), key: "cockpit.folder")
     /// How many days of changes are kept, and how much room all of the history may take.
     package var historyDays = 200
     package var historyBytes = 2 << 30
@@ -26,11 +27,11 @@ package struct CockpitSettings: Sendable {
 /// `cockpit.lists[]`: a question with a name, and where its answer goes when it is delivered.
 package struct ListSettings: Sendable {
     package var name = ""
-    package var condition: Placed<String>?
-    package var order: Placed<String>?
+    package var condition: Located<String>?
+    package var order: Located<String>?
     package var limit: Int?
-    package var folder: Placed<String>?
-    package var mail: [Placed<String>] = []
+    package var folder: Located<String>?
+    package var mail: [Located<String>] = []
 }
 
 extension SettingsLoader {

@@ -1,7 +1,7 @@
 // `http`: where the daemon tells how it is.
 
 extension SettingsLoader {
-    static func listen(_ root: inout Section) -> Placed<String>? {
+    static func listen(_ root: inout Section) -> Located<String>? {
         guard var section = root.section("http") else { return nil }
         let listen = section.required(
             "listen", at: section.place, "is required: an address and port such as 127.0.0.1:9469")

@@ -5,10 +5,10 @@ package struct MappingSettings: Sendable {
     package struct Source: Sendable {
         package enum Origin: Sendable {
             /// The first place that holds something.
-            case at([Placed<String>])
-            case constant(Placed<String>)
-            case sum([Placed<String>], times: Placed<String>?)
-            case join([Placed<String>])
+            case at([Located<String>])
+            case constant(Located<String>)
+            case sum([Located<String>], times: Located<String>?)
+            case join([Located<String>])
             /// Whoever ordered what the event names.
             case owner
             /// Nobody is known, and that is no mistake.
@@ -18,7 +18,7 @@ package struct MappingSettings: Sendable {
         package var origin: Origin
         /// rfc3339, utc, any, s, ms, us, ns, d; of amounts major, minor.
         package var unit: String?
-        package var zone: Placed<String>?
+        package var zone: Located<String>?
         /// ms that are taken off a time.
         package var earlier: Int64?
         /// Digits behind the point of binary decimals.
@@ -29,7 +29,7 @@ package struct MappingSettings: Sendable {
         /// What stands before an id.
         package var after: String?
         /// Of ids.
-        package var prefix: Placed<String>?
+        package var prefix: Located<String>?
         /// By currency.
         package var digits: [String: Int] = [:]
         /// counts, gone, pending: the values that mean each.
@@ -41,13 +41,13 @@ package struct MappingSettings: Sendable {
     }
 
     /// What a value is compared with; nil: nothing stands there.
-    package typealias Value = Placed<String?>
+    package typealias Value = Located<String?>
 
     package struct Condition: Sendable {
-        package var places: [Placed<String>]
+        package var places: [Located<String>]
         package var values: [Value]
         /// In place of values: where something else must stand.
-        package var unlike: [Placed<String>] = []
+        package var unlike: [Located<String>] = []
     }
 
     package struct Event: Sendable {
@@ -57,27 +57,27 @@ package struct MappingSettings: Sendable {
         /// All conditions of one of them; empty: always.
         package var when: [[Condition]]
         package var fields: [String: [Source]]
-        package var place: Place
+        package var place: FileLocation
         package var key: String
     }
 
-    package var each: [Placed<String>] = []
+    package var each: [Located<String>] = []
     package var namesAreLoose: Bool?
-    package var zone: Placed<String>?
-    package var shop: Placed<String>?
+    package var zone: Located<String>?
+    package var shop: Located<String>?
     /// Before the numbers of orders and customers, wherever they are found.
-    package var prefix: Placed<String>?
+    package var prefix: Located<String>?
     /// All conditions of one of them.
     package var tests: [[Condition]]?
     package var backfills: [[Condition]]?
     package var events: [Event] = []
     /// The short form of events: the place that tells the kinds apart, and the names of each.
-    package var kindAt: [Placed<String>] = []
+    package var kindAt: [Located<String>] = []
     /// All records are of this kind.
-    package var constantKind: Placed<String>?
+    package var constantKind: Located<String>?
     package var kinds: [String: [Value]] = [:]
     package var fields: [String: [Source]] = [:]
-    package var place = Place(line: 1, column: 1)
+    package var place = FileLocation(line: 1, column: 1)
 
     package static let eventKinds = ["purchase", "refund", "order", "click", "skip"]
     package static let fieldNames = [

@@ -1,12 +1,12 @@
 // `schema_registry`: where the schemas of Avro records are, and as whom they are asked for.
 
 package struct RegistrySettings: Sendable {
-    package var url: Placed<String>
-    package var username: Placed<String>?
-    package var password: Placed<String>?
-    package var certificates: Placed<String>?
+    package var url: Located<String>
+    package var username: Located<String>?
+    package var password: Located<String>?
+    package var certificates: Located<String>?
     /// Credentials that were out of reach.
-    package var unread: [Placed<String>] = []
+    package var unread: [Located<String>] = []
 }
 
 extension SettingsLoader {
@@ -14,12 +14,12 @@ extension SettingsLoader {
         guard var section = root.section("schema_registry") else { return nil }
         let url = section.required(
             "url", at: section.place, "is required: where the registry is, such as https://registry.example:8081")
-        var registry = RegistrySettings(url: url ?? Placed("", place: section.place))
-        func secret(_ key: String) -> Placed<String>? {
+        var registry = RegistrySettings(url: url ?? Located("", place: section.place))
+        func secret(_ key: String) -> Located<String>? {
             guard let node = section.node(key),
                 let text = property(node, section, key, secrets, &registry.unread)
             else { return nil }
-            return Placed(text, place: node.place, key: section.full(key))
+            return Located(text, place: node.place, key: section.full(key))
         }
         registry.username = secret("username")
         registry.password = secret("password")

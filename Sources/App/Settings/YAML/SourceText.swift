@@ -26,16 +26,16 @@ struct SourceText {
     }
 
     /// `place`, or the end of the text if that comes before.
-    func inside(_ place: Place) -> Place {
-        var end = Place(line: lines.count, column: (lines.last?.count ?? 0) + 1)
+    func inside(_ place: FileLocation) -> FileLocation {
+        var end = FileLocation(line: lines.count, column: (lines.last?.count ?? 0) + 1)
         end.file = place.file
         return (place.line, place.column) > (end.line, end.column) ? end : place
     }
 
     /// Where byte `offset` of a file stands.
-    static func place(ofByte offset: Int, in bytes: [UInt8]) -> Place {
+    static func place(ofByte offset: Int, in bytes: [UInt8]) -> FileLocation {
         let before = SourceText(String(decoding: bytes[..<min(offset, bytes.count)], as: UTF8.self))
-        return Place(line: before.lines.count, column: (before.lines.last?.count ?? 0) + 1)
+        return FileLocation(line: before.lines.count, column: (before.lines.last?.count ?? 0) + 1)
     }
 
     // MARK: Snippets
@@ -46,7 +46,7 @@ struct SourceText {
 
     /// The line of `place` as far as a terminal shows it well, and a caret below; nil for a place outside, and for a line that may
     /// hold a secret: what is printed ends in a log.
-    func snippet(_ place: Place) -> String? {
+    func snippet(_ place: FileLocation) -> String? {
         guard place.line >= 1, place.line <= lines.count, !isSecret(place.line - 1) else { return nil }
         let line = lines[place.line - 1]
         if line.isEmpty { return nil }

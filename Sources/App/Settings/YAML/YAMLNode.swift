@@ -10,9 +10,9 @@ package struct YAMLNode: Sendable {
     }
 
     package var content: Content
-    package var place: Place
+    package var place: FileLocation
     /// Of a scalar: where each Unicode scalar of its text stands, and its end; empty if the file writes it in another way (escapes).
-    package var places: [Place] = []
+    package var places: [FileLocation] = []
 
     /// The same, in another file than the configuration.
     func inFile(_ number: Int) -> YAMLNode {
@@ -41,7 +41,7 @@ package struct YAMLNode: Sendable {
 struct YAMLReader {
     struct Failure: Error {
         /// nil if it is about the file as a whole.
-        var place: Place?
+        var place: FileLocation?
         var message: String
     }
 
@@ -87,7 +87,9 @@ struct YAMLReader {
         return root
     }
 
-    private static func place(_ mark: yaml_mark_t) -> Place { Place(line: mark.line + 1, column: mark.column + 1) }
+    private static func place(_ mark: yaml_mark_t) -> FileLocation {
+        FileLocation(line: mark.line + 1, column: mark.column + 1)
+    }
 
     private mutating func next() throws(Failure) -> yaml_event_t {
         var event = yaml_event_t()
@@ -152,7 +154,7 @@ struct YAMLReader {
         return try node(event, depth: depth)
     }
 
-    private func scalar(_ event: yaml_event_t, _ place: Place) -> YAMLNode {
+    private func scalar(_ event: yaml_event_t, _ place: FileLocation) -> YAMLNode {
         let scalar = event.data.scalar
         let text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
         var begin = place
@@ -161,7 +163,7 @@ struct YAMLReader {
         case YAML_DOUBLE_QUOTED_SCALAR_STYLE, YAML_SINGLE_QUOTED_SCALAR_STYLE: begin.column += 1
         case YAML_LITERAL_SCALAR_STYLE, YAML_FOLDED_SCALAR_STYLE:
             // The text begins below its `|` or `>`.
-            begin = Place(line: place.line + 1, column: 1)
+            begin = FileLocation(line: place.line + 1, column: 1)
             isBlock = true
         default: break
         }
@@ -172,9 +174,9 @@ struct YAMLReader {
     }
 
     /// Follows a text through the file, which may fold and indent it: only blanks and line ends may differ. Empty if more does.
-    private func places(of text: String, from begin: Place) -> [Place] {
+    private func places(of text: String, from begin: FileLocation) -> [FileLocation] {
         var cursor = begin
-        var places: [Place] = []
+        var places: [FileLocation] = []
         places.reserveCapacity(text.unicodeScalars.count + 1)
         for scalar in text.unicodeScalars {
             if YAMLReader.isBlank(scalar) {
@@ -193,18 +195,18 @@ struct YAMLReader {
     private static func isBlank(_ scalar: Unicode.Scalar) -> Bool { scalar == " " || scalar == "\t" || scalar == "\n" }
 
     /// A line feed for the end of any line but the last; nil behind that.
-    private func at(_ place: Place) -> Unicode.Scalar? {
+    private func at(_ place: FileLocation) -> Unicode.Scalar? {
         guard place.line <= source.lines.count else { return nil }
         let line = source.lines[place.line - 1]
         if place.column <= line.count { return line[place.column - 1] }
         return place.line < source.lines.count ? "\n" : nil
     }
 
-    private func advance(_ place: inout Place) {
+    private func advance(_ place: inout FileLocation) {
         if place.column <= source.lines[place.line - 1].count {
             place.column += 1
         } else {
-            place = Place(line: place.line + 1, column: 1)
+            place = FileLocation(line: place.line + 1, column: 1)
         }
     }
 }

@@ -35,8 +35,8 @@ package final class RecordDecoder {
     package let paid: UnsafePointer<Paid>
     let writablePaid: UnsafeMutablePointer<Paid>
     /// How the order stands if `event` is one.
-    package let standing: UnsafePointer<Standing>
-    private let writableStanding: UnsafeMutablePointer<Standing>
+    package let standing: UnsafePointer<OrderState>
+    private let writableStanding: UnsafeMutablePointer<OrderState>
     let money: MoneyRules
     private let plan: OpaquePointer
     private let parser: OpaquePointer
@@ -147,7 +147,7 @@ package final class RecordDecoder {
                 kind: .click, customer: nothing, event: nothing, order: nothing, occurredAt: 0, amount: nil,
                 isForeign: false, isBackfill: false))
         writablePaid.initialize(to: Paid(units: 0))
-        writableStanding.initialize(to: Standing(isGone: false))
+        writableStanding.initialize(to: OrderState(isGone: false))
     }
 
     deinit {

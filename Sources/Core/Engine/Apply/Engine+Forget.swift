@@ -52,7 +52,7 @@ extension Engine {
         let aged = table.agedOrders(ordinal)
         if !row.pointee.contents.contains(.aged) {
             row.pointee.contents.insert(.aged)
-            aged.pointee = AgedOrders(net: 0, first: time, last: time, count: 0)
+            aged.pointee = RolledUpOrders(net: 0, first: time, last: time, count: 0)
         }
         aged.pointee.first = min(aged.pointee.first, time)
         aged.pointee.last = max(aged.pointee.last, time)

@@ -23,7 +23,7 @@ public struct EngineInput {
     /// What `amount` was in another currency, or of a refund perhaps was: in that of its order. nil: it is in the base currency.
     public var paid: UnsafePointer<Paid>?
     /// Of orders as they now stand.
-    public var standing: UnsafePointer<Standing>?
+    public var standing: UnsafePointer<OrderState>?
     /// It is told to be history (header `rfm-backfill`): an order that is not known is new, however old it is.
     public var isHistory: Bool
     /// An import found it told before, or may have: one that is not known lies among those that were forgotten, though perhaps on their day alone.
@@ -33,7 +33,7 @@ public struct EngineInput {
     public init(
         kind: Kind, customer: UnsafeRawBufferPointer, event: UnsafeRawBufferPointer, order: UnsafeRawBufferPointer,
         occurredAt: Int64, amount: Int64?, addsToOrder: Bool = false, clickDeduplication: Int64 = 0,
-        mute: Mute = .none, paid: UnsafePointer<Paid>? = nil, standing: UnsafePointer<Standing>? = nil,
+        mute: Mute = .none, paid: UnsafePointer<Paid>? = nil, standing: UnsafePointer<OrderState>? = nil,
         isHistory: Bool = false, isToldAgain: Bool = false
     ) {
         self.kind = kind

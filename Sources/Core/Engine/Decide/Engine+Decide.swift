@@ -150,7 +150,7 @@ extension Engine {
         }
     }
 
-    private func add(_ aged: AgedOrders, to features: inout Features) {
+    private func add(_ aged: RolledUpOrders, to features: inout Features) {
         let hasOthers = features.ordersTotal > 0
         features.ordersTotal += Int64(aged.count)
         features.spendTotal += aged.net

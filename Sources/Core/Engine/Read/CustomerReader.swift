@@ -6,7 +6,7 @@ import Rules
 /// Of one engine, and used between its slices by the thread that applies them.
 package final class CustomerReader {
     let engine: Engine
-    package let question: Question
+    package let question: Query
     /// At which he asks, ms.
     package private(set) var instant: Int64 = 0
     private let constants: RuleConstants
@@ -22,10 +22,10 @@ package final class CustomerReader {
     private let rungsBefore: RungNames?
 
     /// At the shard's clock, about everybody.
-    package convenience init(_ engine: Engine) { self.init(engine, Question(to: engine.rules), at: engine.clock ?? 0) }
+    package convenience init(_ engine: Engine) { self.init(engine, Query(to: engine.rules), at: engine.clock ?? 0) }
 
     /// `question` may be to other rules than the engine's.
-    package init(_ engine: Engine, _ question: Question, at instant: Int64) {
+    package init(_ engine: Engine, _ question: Query, at instant: Int64) {
         (self.engine, self.question) = (engine, question)
         constants = question.constants
         hasOtherZone = question.rules !== engine.rules && question.rules.zone != engine.rules.zone

@@ -21,7 +21,7 @@ struct CustomerImage: BitwiseCopyable {
         var rawValue: UInt8
 
         static let ignoresClicks = Parts(rawValue: 1 << 0)
-        /// `AgedOrders` lie behind the id.
+        /// `RolledUpOrders` lie behind the id.
         static let aged = Parts(rawValue: 1 << 1)
         /// `Activity` lies behind them.
         static let activity = Parts(rawValue: 1 << 2)
@@ -59,7 +59,7 @@ struct CustomerImage: BitwiseCopyable {
         row.pointee.ignoresClicks = parts.contains(.ignoresClicks)
     }
 
-    @inline(__always) var agedBytes: Int { parts.contains(.aged) ? MemoryLayout<AgedOrders>.size : 0 }
+    @inline(__always) var agedBytes: Int { parts.contains(.aged) ? MemoryLayout<RolledUpOrders>.size : 0 }
     @inline(__always) var activityBytes: Int { parts.contains(.activity) ? MemoryLayout<Activity>.size : 0 }
     @inline(__always) var entryBytes: Int {
         Int(entryCount)
@@ -87,8 +87,8 @@ struct EncodedCustomer {
     /// The epoch of his entries; nil if they are whole.
     var epoch: UInt8? { image.parts.contains(.packed) ? image.epoch : nil }
 
-    var aged: AgedOrders? {
-        image.parts.contains(.aged) ? bytes.loadUnaligned(fromByteOffset: agedAt, as: AgedOrders.self) : nil
+    var aged: RolledUpOrders? {
+        image.parts.contains(.aged) ? bytes.loadUnaligned(fromByteOffset: agedAt, as: RolledUpOrders.self) : nil
     }
 
     var activity: Activity? {

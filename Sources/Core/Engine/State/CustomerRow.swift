@@ -46,7 +46,7 @@ struct CustomerRow: BitwiseCopyable {
         static let warnings = Contents(rawValue: 1 << 4)
         /// He clicked once (Activity).
         static let activity = Contents(rawValue: 1 << 5)
-        /// Orders of his left the longest window (AgedOrders).
+        /// Orders of his left the longest window (RolledUpOrders).
         static let aged = Contents(rawValue: 1 << 6)
 
         /// His entries lie packed (PackedEntry).
@@ -111,7 +111,7 @@ struct Activity: BitwiseCopyable {
 }
 
 /// A customer's orders that left the longest window.
-struct AgedOrders: BitwiseCopyable {
+struct RolledUpOrders: BitwiseCopyable {
     /// Minor units.
     var net: Int64
     /// Times of the first and the last of them, ms.

@@ -8,7 +8,7 @@ struct CustomerTable {
     private(set) var rows: SegmentedArray<CustomerRow>
     // By ordinal too; they take no memory where nobody has any, but clicks in a large shard (`takePages`).
     private var activities: SegmentedArray<Activity>
-    private var aged: SegmentedArray<AgedOrders>
+    private var aged: SegmentedArray<RolledUpOrders>
     /// Somebody has clicked. From then on the memory for clicks is prefetched for everybody, for soon many will have clicked.
     private(set) var hasActivities = false
     private var index: HashIndex
@@ -45,7 +45,7 @@ struct CustomerTable {
     func activity(_ ordinal: Int) -> UnsafeMutablePointer<Activity> { activities.pointer(ordinal) }
 
     @inline(__always)
-    func agedOrders(_ ordinal: Int) -> UnsafeMutablePointer<AgedOrders> { aged.pointer(ordinal) }
+    func agedOrders(_ ordinal: Int) -> UnsafeMutablePointer<RolledUpOrders> { aged.pointer(ordinal) }
 
     /// Of a customer who has clicked for the first time.
     mutating func startActivity(_ ordinal: Int, _ activity: Activity) {

@@ -16,7 +16,7 @@ package struct RuleScope {
     /// Texts that rules and rungs name, by number.
     package var texts: [String]
     /// nil: it is a rule of the configuration.
-    var question: QuestionScope?
+    var question: QueryScope?
 
     package init(
         windows: [Int] = [], halfLives: [Int64], currencyExponent: Int, ladders: [(name: String, rungs: [String])] = [],
@@ -38,7 +38,7 @@ package struct RuleScope {
 }
 
 /// What only questions may do. They are asked once: nobody needs to know when their answer changes.
-struct QuestionScope {
+struct QueryScope {
     /// Names that `warned` knows.
     var warnings: [String]
     /// Days for which orders are kept.

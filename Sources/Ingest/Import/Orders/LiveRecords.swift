@@ -15,7 +15,7 @@ package final class LiveRecords {
     package var isCutOff = false
 
     private let importer: Importer
-    private let book: OrderBook
+    private let book: OrderLedger
     /// Places in the book by the orders' numbers; -1 where two orders have one, as those of a till that begins anew every day.
     private var orders: [String: Int32] = [:]
     private var tellers: [Int32: Teller] = [:]
@@ -62,7 +62,7 @@ package final class LiveRecords {
         guard let place = known, place >= 0, isSame(order, as: book.orders[Int(place)]) else {
             // Two systems may tell different days of one order, but not of different seasons.
             if let known, known >= 0, let time = book.orders[Int(known)].time,
-                abs(time - order.time) > OrderBook.longestChange
+                abs(time - order.time) > OrderLedger.longestChange
             {
                 taken[known] = book.customer(customer)
             }
@@ -107,7 +107,7 @@ package final class LiveRecords {
     /// Short numbers begin anew, with a year or with a day.
     private func isSame(_ live: (id: String, time: Int64), as order: Order) -> Bool {
         guard let time = order.time else { return false }
-        let most = live.id.utf8.count >= 8 ? OrderBook.longestChange : CivilTime.millisecondsPerDay
+        let most = live.id.utf8.count >= 8 ? OrderLedger.longestChange : CivilTime.millisecondsPerDay
         return abs(live.time - time) <= most
     }
 

@@ -20,7 +20,7 @@ final class OrderReader {
     let table: Table
     private let number: Int32
     let columns: Columns
-    let book: OrderBook
+    let book: OrderLedger
     let signs: [Int: UInt8]
     let clock: TimeReading
     let money: MoneyReading
@@ -63,7 +63,7 @@ final class OrderReader {
     let known: KnownCustomers
 
     init(
-        _ table: Table, number: Int, _ columns: Columns, _ book: OrderBook, _ proof: TableProof, _ clock: TimeReading,
+        _ table: Table, number: Int, _ columns: Columns, _ book: OrderLedger, _ proof: TableProof, _ clock: TimeReading,
         _ money: MoneyReading, signs: [Int: UInt8], _ choices: ImportChoices, known: KnownCustomers
     ) {
         self.known = known
@@ -329,7 +329,7 @@ final class OrderReader {
 
     private func isOf(_ time: Int64?, _ place: Int) -> Bool {
         guard let time, let known = book.orders[place].time else { return true }
-        return abs(time - known) <= OrderBook.longestChange
+        return abs(time - known) <= OrderLedger.longestChange
     }
 
     private func isTotal(_ row: Row, _ key: String, _ time: Int64?) -> Bool {

@@ -44,7 +44,7 @@ extension Importer {
             let (sale, kind) = (Sale(customer: known.customer, amount: order.amount), kinds[Int(known.table)])
             // A subscription costs the same in the shop that came after: only a time that both tables have counts.
             guard let before = unmatched.updateValue((kind, order.time), forKey: sale), before.kind != kind,
-                order.time - before.time <= OrderBook.longestChange,
+                order.time - before.time <= OrderLedger.longestChange,
                 order.time <= spans[before.kind]?.last ?? .min || before.time >= spans[kind]?.first ?? .max
             else { continue }
             unmatched[sale] = nil

@@ -1,6 +1,6 @@
 // A table of returns that has nothing but the numbers of orders: each went back whole.
 
-extension OrderBook {
+extension OrderLedger {
     /// How many orders it names. `key` is the column of their numbers.
     func giveBack(namedIn table: Table, key: Int) throws(Refusal) -> Int {
         let telling = table.columns.indices.filter {
@@ -9,7 +9,7 @@ extension OrderBook {
         var numbers: Set<String> = []
         try table.rewind()
         while let row = try table.rows.next() {
-            if telling.allSatisfy({ OrderBook.isGranted(row.text($0)) }) {
+            if telling.allSatisfy({ OrderLedger.isGranted(row.text($0)) }) {
                 numbers.insert(CustomerText.number(row.text(key)))
             }
         }

@@ -34,12 +34,12 @@ struct Settlement {
     private var returnPlaces: [Int64: Int] = [:]
     /// By table: why rows are no events, and which.
     private(set) var leftOut: [[(reason: LeftOut, row: Int)]]
-    private let book: OrderBook
+    private let book: OrderLedger
     private let now: Int64
     /// Place in `orders`, by place in the book; -1: it is none of them.
     private var settled: [Int32] = []
 
-    init(_ book: OrderBook, _ tables: [ReadTable], now: Int64) {
+    init(_ book: OrderLedger, _ tables: [ReadTable], now: Int64) {
         (self.book, self.now) = (book, now)
         leftOut = tables.map(\.leftOut)
         settled = Array(repeating: -1, count: book.orders.count)
@@ -84,7 +84,7 @@ struct Settlement {
     private struct Left: Error { var reason: LeftOut }
 
     /// Whether a table's rows have amounts of their own. One that repeats the order's sum on each row has the same on all of them.
-    static func sumsRows(_ book: OrderBook, _ tables: [ReadTable]) -> [Bool] {
+    static func sumsRows(_ book: OrderLedger, _ tables: [ReadTable]) -> [Bool] {
         var even = Array(repeating: 0, count: tables.count)
         var uneven = even
         for order in book.orders where order.amount.rows > 1 {
@@ -115,7 +115,7 @@ struct Settlement {
     }
 
     /// Ledgers of tills have a row for each sale, and below it one for each item.
-    static func ledBySum(_ book: OrderBook, _ tables: [ReadTable]) -> [Bool] {
+    static func ledBySum(_ book: OrderLedger, _ tables: [ReadTable]) -> [Bool] {
         var led = Array(repeating: 0, count: tables.count)
         var others = led
         for order in book.orders where order.amount.rows > 2 {
@@ -255,7 +255,7 @@ struct Settlement {
 
 /// Finds the sale that something was bought with: by its number, by the product, or by the sum.
 private struct Sales {
-    private let book: OrderBook
+    private let book: OrderLedger
     /// Place in the settled orders, by place in the book.
     private let settled: [Int32]
     /// Sorted by customer, product and time.
@@ -263,7 +263,7 @@ private struct Sales {
     /// Places in the settled orders, sorted by customer and time.
     private var orders: [Int32]
 
-    init(_ book: OrderBook, _ settledOrders: [SettledOrder], _ settled: [Int32]) {
+    init(_ book: OrderLedger, _ settledOrders: [SettledOrder], _ settled: [Int32]) {
         (self.book, self.settled) = (book, settled)
         lines = book.lines.filter { settled[Int($0.order)] >= 0 }
         // Settled orders are sorted by time.
@@ -274,7 +274,7 @@ private struct Sales {
         orders.sort { (Sales.customer(book, settledOrders, $0), $0) < (Sales.customer(book, settledOrders, $1), $1) }
     }
 
-    private static func customer(_ book: OrderBook, _ orders: [SettledOrder], _ place: Int32) -> Int32 {
+    private static func customer(_ book: OrderLedger, _ orders: [SettledOrder], _ place: Int32) -> Int32 {
         book.orders[Int(orders[Int(place)].place)].customer
     }
 

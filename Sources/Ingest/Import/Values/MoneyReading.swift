@@ -4,7 +4,7 @@ import Model
 
 /// Not for two threads at once.
 final class MoneyReading {
-    private let book: OrderBook
+    private let book: OrderLedger
     private let table: Table
     private let column: Int?
     /// For amounts whose row names none; -1 if nobody said so.
@@ -19,7 +19,7 @@ final class MoneyReading {
     private var signs: [[String]: Int16] = [:]
 
     /// `preferred`: of the currencies that a sign may stand for.
-    init(_ book: OrderBook, _ table: Table, column: Int?, fallback: String?, preferred: [String]) {
+    init(_ book: OrderLedger, _ table: Table, column: Int?, fallback: String?, preferred: [String]) {
         (self.book, self.table, self.column, self.preferred) = (book, table, column, preferred)
         let cents = ["cents", "cent", "minor", "pence", "centimes", "分"]
         minor = Set(

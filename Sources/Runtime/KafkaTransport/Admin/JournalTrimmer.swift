@@ -20,16 +20,16 @@ package final class JournalTrimmer: Housekeeper {
     }
 
     private let options: ClientOptions
-    private let vault: any SnapshotVault
+    private let vault: any SnapshotStorage
     private let isCurrent: @Sendable (SnapshotIdentity, Digest) -> Bool
     private let onFailure: @Sendable (String) -> Void
     private let state = Mutex(State())
-    private let bell = Bell()
+    private let bell = Wakeup()
 
     /// `isCurrent` says whether a snapshot is of the genesis with this id. `onFailure` is told when the journal could not be trimmed:
     /// that is tried again after the next snapshot.
     package init(
-        _ options: ClientOptions, vault: any SnapshotVault,
+        _ options: ClientOptions, vault: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
         onFailure: @escaping @Sendable (String) -> Void
     ) {

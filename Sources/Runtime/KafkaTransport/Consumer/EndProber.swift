@@ -98,7 +98,7 @@ final class EndProber: Sendable {
     /// to tell.
     private func askOneByOne(_ partitions: [TopicPartition], _ assignment: Int) {
         if partitions.isEmpty { return }
-        for group in PartitionEdge.byLeader(client, partitions, timeout: EndProber.patience) {
+        for group in PartitionWatermarks.byLeader(client, partitions, timeout: EndProber.patience) {
             guard let error = ask(group, assignment), error.isAnswer else { continue }
             for partition in group { _ = ask([partition], assignment) }
         }
@@ -113,7 +113,7 @@ final class EndProber: Sendable {
         let readUntil = follower?.readUntil
         let result =
             follower?.ends(of: partitions, timeout: EndProber.patience)
-            ?? PartitionEdge.end.ask(client, partitions, timeout: EndProber.patience)
+            ?? PartitionWatermarks.end.ask(client, partitions, timeout: EndProber.patience)
         return state.withLock { state in
             switch result {
             case .success(let ends):

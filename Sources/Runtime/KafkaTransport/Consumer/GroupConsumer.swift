@@ -20,7 +20,7 @@ package final class GroupConsumer: RecordSource {
     let returned: ReturnedRecords
     private let prober: EndProber
     /// librdkafka writes to it when a queue that was empty gets something.
-    private let bell: Bell
+    private let bell: Wakeup
     private let groupQueue: OpaquePointer
     private var events: [GroupEvent] = []
     private var queues: [TopicPartition: Queue] = [:]
@@ -57,7 +57,7 @@ package final class GroupConsumer: RecordSource {
             options, .consumer(ahead), clientID: "rfmd-\(name)",
             extra: topics.map { [("group.instance.id", GroupConsumer.member(name, $0))] } ?? [])
         returned = client.callbacks.returned
-        bell = Bell()
+        bell = Wakeup()
         groupQueue = rd_kafka_queue_get_consumer(client.pointer)
         prober = EndProber(client.pointer, intake: intake, now: now)
         var one: UInt8 = 1

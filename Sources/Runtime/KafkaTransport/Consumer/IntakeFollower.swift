@@ -61,7 +61,7 @@ package final class IntakeFollower: Sendable {
         of partitions: [TopicPartition], timeout: Int32
     ) -> Result<[TopicPartition: Int64], KafkaCode> {
         guard let asked = state.withLock(\.asked) else { return .failure(KafkaCode(RD_KAFKA_RESP_ERR__TRANSPORT)) }
-        let result = PartitionEdge.end.ask(asked.client.pointer, partitions, timeout: timeout)
+        let result = PartitionWatermarks.end.ask(asked.client.pointer, partitions, timeout: timeout)
         if case .failure = result { for topic in Set(partitions.map(\.topic)) { asked.client.refresh(topic) } }
         return result
     }

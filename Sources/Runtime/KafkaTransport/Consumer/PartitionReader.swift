@@ -63,13 +63,13 @@ package final class PartitionReader: LogReader {
     private func ends(of partitions: [TopicPartition], _ client: Client) throws(TransportFailure) -> [TopicPartition:
         Int64]
     {
-        switch PartitionEdge.end.ask(client.pointer, partitions, timeout: PartitionReader.questionTimeout) {
+        switch PartitionWatermarks.end.ask(client.pointer, partitions, timeout: PartitionReader.questionTimeout) {
         case .success(let offsets): return offsets
         case .failure(let error): throw TransportFailure(error.code, "ends of \(partitions.count) partitions")
         }
     }
 
-    private func ask(_ edge: PartitionEdge, _ partition: TopicPartition) throws(TransportFailure) -> Int64 {
+    private func ask(_ edge: PartitionWatermarks, _ partition: TopicPartition) throws(TransportFailure) -> Int64 {
         switch edge.ask(uncommitted.pointer, partition, timeout: PartitionReader.questionTimeout) {
         case .success(let offset): return offset
         case .failure(let error):

@@ -6,7 +6,7 @@ final class BatchWriter: TransactionWriter {
     private let topics: OutputTopics
     private let format: EventEncoder.Format
     private let run: RunWriter
-    private let letterWriter: LetterWriter
+    private let letterWriter: DeadLetterWriter
     private(set) var events = 0
     private var sent = SentCounts()
     var letters: Int { letterWriter.count }
@@ -22,7 +22,7 @@ final class BatchWriter: TransactionWriter {
         self.topics = topics
         self.format = format
         run = RunWriter(sink, shared: [BatchWriter.structured])
-        letterWriter = LetterWriter(run, topic: topics.deadLetters)
+        letterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
     }
 
     func send(_ batch: SealedBatch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport {

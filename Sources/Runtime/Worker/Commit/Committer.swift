@@ -32,7 +32,7 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
     }
 
     private let state = Mutex(State())
-    private let lane: any Lane
+    private let lane: any BackgroundExecutor
     private let sink: any TransactionSink
     private let writer: Writer
     private let wake: @Sendable () -> Void
@@ -46,7 +46,7 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
 
     /// `wake` is called from the lane when a result is there, and when the next batch may come.
     init(
-        sink: any TransactionSink, writer: Writer, lane: any Lane, clock: TrustedClock,
+        sink: any TransactionSink, writer: Writer, lane: any BackgroundExecutor, clock: TrustedClock,
         limit: Int64 = Limits.commitMilliseconds, wake: @escaping @Sendable () -> Void
     ) {
         self.sink = sink

@@ -68,7 +68,7 @@ final class FollowedShard {
             throw FollowedShard.waitsBehind(differedAt.batch)
         }
         let (made, point): (Shard, RecoveryPoint)
-        do throws(Obstacle) { (made, point) = try restore.restore(upTo: last) } catch {
+        do throws(RecoveryError) { (made, point) = try restore.restore(upTo: last) } catch {
             throw FollowedShard.doubt(error)
         }
         // That snapshot may have turned out to be of no use.
@@ -95,7 +95,7 @@ final class FollowedShard {
         }
     }
 
-    private static func doubt(_ obstacle: Obstacle) -> Doubt {
+    private static func doubt(_ obstacle: RecoveryError) -> Doubt {
         switch obstacle {
         case .lost(let reason): Doubt(reason: reason)
         case .otherEngine(let reason, _):
@@ -200,7 +200,7 @@ final class FollowedShard {
                 try readVersions()
             }
         } catch { throw Doubt(reason: error.text) }
-        do throws(Obstacle) { _ = try context.planRedo(shard, heard[...], upTo: last) } catch {
+        do throws(RecoveryError) { _ = try context.planRedo(shard, heard[...], upTo: last) } catch {
             throw FollowedShard.doubt(error)
         }
         // Which inputs are read may change with it.
@@ -217,7 +217,7 @@ final class FollowedShard {
                 let first: Int64
                 // A topic that was made anew in between ends before what the daemon had read.
                 let readUpTo = last?.positions[mapping.topic] ?? range.upperBound
-                do throws(Obstacle) { first = try context.range(of: partition, readUpTo: readUpTo).first } catch {
+                do throws(RecoveryError) { first = try context.range(of: partition, readUpTo: readUpTo).first } catch {
                     throw FollowedShard.doubt(error)
                 }
                 if first > range.lowerBound {
@@ -228,7 +228,7 @@ final class FollowedShard {
                 }
             }
         }
-        let text = Evidence.keep(expected: committed, made: made, shard, context.vault, group: context.group)
+        let text = MismatchReport.keep(expected: committed, made: made, shard, context.vault, group: context.group)
         return Doubt(reason: text, isDifference: true)
     }
 

@@ -131,7 +131,7 @@ package final class Follower: Sendable {
     package func live() {
         while !stopRequested {
             do throws(TransportFailure) {
-                let life = try FollowerLife(self, options, ports)
+                let life = try FollowerSession(self, options, ports)
                 state.withLock { $0.wake = life.wake }
                 defer {
                     state.withLock { $0.wake = nil }

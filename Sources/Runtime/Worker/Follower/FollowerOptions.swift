@@ -21,16 +21,16 @@ package struct FollowerPorts: Sendable {
     /// Joins no group, and commits nothing.
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-    package var lanes: any Lanes
+    package var lanes: any ExecutorFactory
     /// Only read; evidence of a difference is kept elsewhere.
-    package var vault: any SnapshotVault
+    package var vault: any SnapshotStorage
     package var clock: TrustedClock
     package var observe: @Sendable (FollowerEvent) -> Void
 
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
-        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, lanes: any Lanes,
-        vault: any SnapshotVault, clock: TrustedClock, observe: @escaping @Sendable (FollowerEvent) -> Void
+        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, lanes: any ExecutorFactory,
+        vault: any SnapshotStorage, clock: TrustedClock, observe: @escaping @Sendable (FollowerEvent) -> Void
     ) {
         (self.source, self.reader, self.lanes, self.vault) = (source, reader, lanes, vault)
         (self.clock, self.observe) = (clock, observe)

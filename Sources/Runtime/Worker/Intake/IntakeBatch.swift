@@ -28,7 +28,7 @@ struct IntakeBatch: @unchecked Sendable {
 
 final class IntakeWriter: TransactionWriter {
     private let run: RunWriter
-    private let letters: LetterWriter
+    private let letters: DeadLetterWriter
     private let topics: OutputTopics
     private let partitions: Int32
 
@@ -40,7 +40,7 @@ final class IntakeWriter: TransactionWriter {
     /// `partitions`: how many the topics of events and dead letters have.
     init(_ sink: any TransactionSink, topics: OutputTopics, partitions: Int32) {
         run = RunWriter(sink, shared: IntakeWriter.headers)
-        letters = LetterWriter(run, topic: topics.deadLetters)
+        letters = DeadLetterWriter(run, topic: topics.deadLetters)
         (self.topics, self.partitions) = (topics, partitions)
     }
 

@@ -94,7 +94,7 @@ struct IntakeMemory {
     var readUntil: Int64?
     var placement: KeyPlacement?
     var group: String?
-    let owners = OwnerBook()
+    let owners = OrderOwnerIndex()
     /// Whether anything was ever written.
     private(set) var isNew = true
 

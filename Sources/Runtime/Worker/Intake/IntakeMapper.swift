@@ -24,9 +24,10 @@ final class IntakeMapper {
     /// Records that became events, and by topic those that were skipped or rejected.
     private(set) var used: UInt64 = 0
     private(set) var unused: [String: TopicRecordCounts] = [:]
-    var telling = IntakeTelling()
+    var telling = IntakeReporter()
 
-    init(_ options: IntakeOptions, _ owners: OwnerBook, _ schemas: (any SchemaSource)?, _ placement: KeyPlacement) {
+    init(_ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?, _ placement: KeyPlacement)
+    {
         let mappers = options.sources.map { ($0.topic, RecordMapper($0, owners: owners, schemas: schemas)) }
         self.mappers = Dictionary(uniqueKeysWithValues: mappers)
         (partitions, maxFuture, self.placement) = (options.partitions, options.maxFuture, placement)

@@ -44,7 +44,7 @@ package struct IntakePorts: Sendable {
     /// Where the group of the shards goes on in these partitions, as far as it ever read them and Kafka has not forgotten it.
     package var directPositions: @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
     package var schemas: (@Sendable () -> any SchemaSource)?
-    package var lanes: any Lanes
+    package var lanes: any ExecutorFactory
     package var clock: TrustedClock
     package var observer: any WorkerObserver
 
@@ -54,7 +54,7 @@ package struct IntakePorts: Sendable {
         reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader,
         partitionCounts: @escaping @Sendable () throws(TransportFailure) -> [String: Int32],
         directPositions: @escaping @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64],
-        schemas: (@Sendable () -> any SchemaSource)? = nil, lanes: any Lanes, clock: TrustedClock,
+        schemas: (@Sendable () -> any SchemaSource)? = nil, lanes: any ExecutorFactory, clock: TrustedClock,
         observer: any WorkerObserver
     ) {
         (self.source, self.sink, self.reader) = (source, sink, reader)

@@ -32,7 +32,7 @@ package final class IntakeStage: Sendable {
 
     /// One life after the other, each like a start of the process, until it is stopped.
     package func live() {
-        var delay = LifeDelay()
+        var delay = RestartBackoff()
         while true {
             let began = ports.clock.elapsed()
             var failure: WorkerFailure?
@@ -48,7 +48,7 @@ package final class IntakeStage: Sendable {
                 $0.phase = .starting
             }
             if case .transport(let reason)? = failure {
-                ports.observer.observe(.reset(reason: reason.text, delay: wait), worker: IntakeTurn.workerNumber)
+                ports.observer.observe(.reset(reason: reason.text, delay: wait), worker: IntakeAssignment.workerNumber)
             }
             control.pause(wait, ports.clock)
         }
@@ -67,8 +67,8 @@ package final class IntakeStage: Sendable {
     }
 
     private func oneLife() throws(WorkerFailure) {
-        let life: IntakeLife
-        do throws(TransportFailure) { life = try IntakeLife(options.withLock { $0 }, ports, control) } catch {
+        let life: IntakeSession
+        do throws(TransportFailure) { life = try IntakeSession(options.withLock { $0 }, ports, control) } catch {
             throw .transport(error)
         }
         defer { life.close() }
@@ -77,20 +77,20 @@ package final class IntakeStage: Sendable {
 }
 
 /// One life: from new clients to the failure or the stop that ends it.
-private final class IntakeLife {
+private final class IntakeSession {
     private var options: IntakeOptions
     private let ports: IntakePorts
     private let control: WorkerControl
     private let member: GroupMember
     private let reader: any LogReader
     /// While this process has the intake.
-    private var turn: IntakeTurn?
+    private var turn: IntakeAssignment?
 
     init(_ options: IntakeOptions, _ ports: IntakePorts, _ control: WorkerControl) throws(TransportFailure) {
         (self.options, self.ports, self.control) = (options, ports, control)
         let source = try ports.source()
         member = GroupMember(source, control, ports.clock) { event in
-            ports.observer.observe(event, worker: IntakeTurn.workerNumber)
+            ports.observer.observe(event, worker: IntakeAssignment.workerNumber)
         }
         do throws(TransportFailure) { reader = try ports.reader() } catch {
             source.close()
@@ -132,9 +132,9 @@ private final class IntakeLife {
                 do throws(TransportFailure) { try member.source.assign([:]) } catch { throw .transport(error) }
             } else {
                 control.board.update { $0.phase = .recovering }
-                turn = try IntakeTurn(options, ports, member, control, reader, assignment.membership)
+                turn = try IntakeAssignment(options, ports, member, control, reader, assignment.membership)
                 control.hasRecovered = true
-                ports.observer.observe(.intakeBegun, worker: IntakeTurn.workerNumber)
+                ports.observer.observe(.intakeBegun, worker: IntakeAssignment.workerNumber)
             }
             control.board.update { $0.phase = .running }
         }

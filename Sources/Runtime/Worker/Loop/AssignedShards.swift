@@ -5,7 +5,7 @@ import Engine
 import Model
 
 final class AssignedShards {
-    let life: LifeContext
+    let life: SessionContext
     let options: WorkerOptions
     let ports: WorkerPorts
     let source: any RecordSource
@@ -24,7 +24,7 @@ final class AssignedShards {
     private let memory: MemoryToucher
     private var clockWait = Reminder()
 
-    init(_ life: LifeContext, _ membership: any Membership, _ recovered: [RecoveredShard]) {
+    init(_ life: SessionContext, _ membership: any Membership, _ recovered: [RecoveredShard]) {
         self.life = life
         (options, ports, source) = (life.options, life.ports, life.member.source)
         self.membership = membership
@@ -121,7 +121,7 @@ final class AssignedShards {
         case .applied: return true
         case .differs(let committed, let made):
             throw .defect(
-                Evidence.keep(expected: committed, made: made, shard, ports.vault, group: options.group))
+                MismatchReport.keep(expected: committed, made: made, shard, ports.vault, group: options.group))
         case .done:
             life.observe(.live(shard: shard.index, batch: shard.sealed.batch))
             return true

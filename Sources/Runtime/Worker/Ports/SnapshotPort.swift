@@ -72,7 +72,7 @@ package protocol SnapshotSink: AnyObject, Sendable {
     func drop()
 }
 
-package protocol SnapshotVault: AnyObject, Sendable {
+package protocol SnapshotStorage: AnyObject, Sendable {
     func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink
     /// Identities of the complete snapshots of a shard, newest batch first; files that cannot be read are reported, not hidden.
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure])

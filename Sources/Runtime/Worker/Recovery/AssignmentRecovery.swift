@@ -3,7 +3,7 @@ import Codec
 import Model
 
 struct AssignmentRecovery {
-    let life: LifeContext
+    let life: SessionContext
     let membership: any Membership
     let shards: [Int32]
     let inputs: [TopicPartition]
@@ -13,7 +13,7 @@ struct AssignmentRecovery {
     /// How long the journal's topic may be unknown, ms.
     private static let missingMilliseconds: Int64 = 10_000
 
-    init(_ life: LifeContext, _ assignment: Assignment) {
+    init(_ life: SessionContext, _ assignment: Assignment) {
         self.life = life
         membership = assignment.membership
         let shards = assignment.shards

@@ -8,7 +8,7 @@ extension RecoveryContext {
     /// its journal.
     func planRedo(
         _ shard: Shard, _ records: ArraySlice<JournalRecord>, upTo last: JournalRecord
-    ) throws(Obstacle) -> [String: Int64] {
+    ) throws(RecoveryError) -> [String: Int64] {
         try checkMaker(of: records, upTo: last)
         // Inputs of versions that come into force on the way: what is to be read again of them.
         var added: [String: Int64] = [:]
@@ -26,7 +26,7 @@ extension RecoveryContext {
     }
 
     /// Throws unless this program decides as the one did that made these batches. `last` is the last that is known of their journal.
-    func checkMaker(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(Obstacle) {
+    func checkMaker(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(RecoveryError) {
         for record in records {
             for slice in record.slices {
                 let version = try version(slice.version).version
@@ -37,8 +37,9 @@ extension RecoveryContext {
 
     /// Another rfmd can redo its batches, and leave a snapshot. It cannot if this one has gone on since: then the state is lost with the snapshot that
     /// this one began from.
-    private func madeByAnother(_ record: JournalRecord, _ version: Version, upTo last: JournalRecord) throws(Obstacle)
-        -> Obstacle
+    private func madeByAnother(_ record: JournalRecord, _ version: Version, upTo last: JournalRecord)
+        throws(RecoveryError)
+        -> RecoveryError
     {
         let reason =
             "batch \(record.batch) was made by an rfmd with \(version.engine), and this one has engine \(Engine.number)"

@@ -5,7 +5,7 @@ import Model
 import Rules
 
 /// What stands between a shard and its state.
-enum Obstacle: Error {
+enum RecoveryError: Error {
     /// The state is lost; `--rebuild` accepts that.
     case lost(String)
     /// An rfmd with another engine must do what is left to do. `wayOut` is for whoever wants to go on here.
@@ -20,11 +20,11 @@ struct RecoveryContext {
     /// Inputs of the version that is to be in force. Whoever only follows has none.
     let inputs: Set<String>
     let clock: TrustedClock
-    let vault: any SnapshotVault
-    let lanes: any Lanes
+    let vault: any SnapshotStorage
+    let lanes: any ExecutorFactory
     let observe: (WorkerEvent) -> Void
     let reader: any LogReader
-    let versions: VersionBook
+    let versions: VersionCache
     /// Called between steps; throws if the recovery is to be given up, as when its assignment is gone.
     let progress: () throws(TransportFailure) -> Void
     /// The same, after a little wait: between two tries.
@@ -36,7 +36,7 @@ struct RecoveryContext {
     private static let endMilliseconds: Int64 = 10_000
 
     /// First offset kept and high watermark.
-    func range(of partition: TopicPartition) throws(Obstacle) -> (first: Int64, end: Int64) {
+    func range(of partition: TopicPartition) throws(RecoveryError) -> (first: Int64, end: Int64) {
         let until = clock.elapsed() + RecoveryContext.endMilliseconds
         while true {
             do throws(TransportFailure) {
@@ -57,7 +57,7 @@ struct RecoveryContext {
     }
 
     /// The latest instant of the events that were sent of a shard, with these ladders.
-    func sentUpTo(_ shard: Int32, ladders: [String]) throws(Obstacle) -> Int64? {
+    func sentUpTo(_ shard: Int32, ladders: [String]) throws(RecoveryError) -> Int64? {
         let topics = topics.eventTopics(ladders: ladders)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }
         do throws(TransportFailure) { return try SentEvents.latest(in: partitions, reader, progress: progress) } catch {
@@ -68,7 +68,9 @@ struct RecoveryContext {
     /// First offset kept and high watermark of an input that was read up to `position`, which must be the same topic still. A new leader of a
     /// partition does not know at once how far its followers have come, and names an earlier end for a while: so an end before `position` is asked
     /// for again.
-    func range(of partition: TopicPartition, readUpTo position: Int64) throws(Obstacle) -> (first: Int64, end: Int64) {
+    func range(of partition: TopicPartition, readUpTo position: Int64) throws(RecoveryError) -> (
+        first: Int64, end: Int64
+    ) {
         let until = clock.elapsed() + RecoveryContext.endMilliseconds
         while true {
             let range = try range(of: partition)
@@ -85,7 +87,7 @@ struct RecoveryContext {
     }
 
     /// A version that a journal names, from the book or from rfm.versions as it was read.
-    func version(_ digest: Digest) throws(Obstacle) -> KnownVersion {
+    func version(_ digest: Digest) throws(RecoveryError) -> KnownVersion {
         if let known = versions[digest] { return known }
         guard let bytes = versions.stored[digest] else {
             throw .lost(
@@ -107,7 +109,7 @@ struct RecoveryContext {
     }
 
     /// A shard without customers, at the point of this journal record.
-    func shard(_ record: JournalRecord, _ version: KnownVersion, sealed: JournalPlace, versionBefore: Digest? = nil)
+    func shard(_ record: JournalRecord, _ version: KnownVersion, sealed: JournalPosition, versionBefore: Digest? = nil)
         -> Shard
     {
         let genesis = record.genesis

@@ -52,7 +52,7 @@ struct ShardRecovery {
 
     mutating func recover() throws(WorkerFailure) -> RecoveredShard {
         let journal = facts.journal
-        do throws(Obstacle) {
+        do throws(RecoveryError) {
             if journal.wasNeverCommitted && restore.snapshots.isEmpty && facts.committed.isEmpty {
                 return RecoveredShard(shard: try newShard(after: nil), point: .newGenesis)
             }
@@ -69,7 +69,7 @@ struct ShardRecovery {
 
     // MARK: From what was committed
 
-    private mutating func fromWhatWasCommitted() throws(Obstacle) -> (Shard, RecoveryPoint) {
+    private mutating func fromWhatWasCommitted() throws(RecoveryError) -> (Shard, RecoveryPoint) {
         guard let last = facts.journal.last?.record else {
             throw .lost(
                 facts.journal.wasNeverCommitted
@@ -96,7 +96,7 @@ struct ShardRecovery {
     private func input(_ topic: String) -> TopicPartition { TopicPartition(topic: topic, partition: facts.index) }
 
     /// The last journal record is the truth. A position that differs was set by somebody else.
-    private func comparePositions(_ last: JournalRecord) throws(Obstacle) {
+    private func comparePositions(_ last: JournalRecord) throws(RecoveryError) {
         for (topic, position) in last.positions.sorted(by: { $0.key < $1.key }) {
             let partition = input(topic)
             guard let other = facts.committed[partition], other != position else { continue }
@@ -111,7 +111,7 @@ struct ShardRecovery {
     }
 
     /// Every input is still the topic that was read, and the records that were not read yet are there.
-    private func checkUnread(_ last: JournalRecord) throws(Obstacle) {
+    private func checkUnread(_ last: JournalRecord) throws(RecoveryError) {
         var lost: String?
         for topic in context.versions.current.version.mappings.map(\.topic) {
             guard let position = last.positions[topic] else { continue }
@@ -141,7 +141,7 @@ struct ShardRecovery {
             facts.journal.last?.record
             ?? restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
             .max { ($0.genesis.at, $0.batch) < ($1.genesis.at, $1.batch) }
-        do throws(Obstacle) {
+        do throws(RecoveryError) {
             // A journal that is lost does not tell how far the clock had come, and the newest snapshot is older than the last events.
             let sentUpTo =
                 try facts.journal.last == nil
@@ -156,7 +156,7 @@ struct ShardRecovery {
 
     /// `before` is the last that is known of a state that was given up, and `sentUpTo` the latest instant that its events tell, where it is not known
     /// otherwise.
-    private func newShard(after before: JournalRecord?, sentUpTo: Int64? = nil) throws(Obstacle) -> Shard {
+    private func newShard(after before: JournalRecord?, sentUpTo: Int64? = nil) throws(RecoveryError) -> Shard {
         let version = context.versions.current
         var starts: [String: Int64] = [:]
         for mapping in version.version.mappings {
@@ -181,6 +181,6 @@ struct ShardRecovery {
             genesis: genesis, shard: facts.index, batch: 0, slices: [], positions: starts, version: version.digest,
             clock: nil, effects: ShardBatch().digest)
         let bytes = record.seal(after: .zero)
-        return context.shard(record, version, sealed: JournalPlace(batch: 0, chain: record.chain, record: bytes))
+        return context.shard(record, version, sealed: JournalPosition(batch: 0, chain: record.chain, record: bytes))
     }
 }

@@ -28,7 +28,7 @@ struct ShardRestore {
     private func tellUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
 
     /// The shard as of its newest usable snapshot, or of its genesis, with all that is to be redone up to `last`, the journal's last record.
-    mutating func restore(upTo last: JournalRecord) throws(Obstacle) -> (Shard, RecoveryPoint) {
+    mutating func restore(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
         for identity in snapshots {
             guard let place = journal.index(of: identity) else {
                 tellUnusable("batch \(identity.batch): the committed journal does not hold this batch")
@@ -48,7 +48,7 @@ struct ShardRestore {
         try checkRetained(first.record.positions, after: 0, to: last)
         let version = try context.version(first.record.version)
         let shard = context.shard(
-            first.record, version, sealed: JournalPlace(batch: 0, chain: first.record.chain, record: first.bytes))
+            first.record, version, sealed: JournalPosition(batch: 0, chain: first.record.chain, record: first.bytes))
         try planRedo(shard, journal.entries.dropFirst(), upTo: last)
         return (shard, .genesis)
     }
@@ -58,14 +58,14 @@ struct ShardRestore {
     /// Gives the shard the batches of the journal that it is to redo.
     func planRedo(
         _ shard: Shard, _ entries: ArraySlice<JournalHistory.Entry>, upTo last: JournalRecord
-    ) throws(Obstacle) {
+    ) throws(RecoveryError) {
         let added = try context.planRedo(shard, ArraySlice(entries.map(\.record)), upTo: last)
         try checkSettled(shard)
         try checkRetained(added, after: shard.sealed.batch, to: last)
     }
 
     /// What another engine left undone comes before any new version, and would be done by this one in the name of the other's.
-    private func checkSettled(_ shard: Shard) throws(Obstacle) {
+    private func checkSettled(_ shard: Shard) throws(RecoveryError) {
         guard let other = context.versions[shard.versionDigest]?.version, !other.isDecidedAlike,
             !shard.engine.isSettled
         else { return }
@@ -78,7 +78,7 @@ struct ShardRestore {
     /// Records that must be read again, from `positions` to those of `last`, are there.
     private func checkRetained(
         _ positions: [String: Int64], after batch: UInt64, to last: JournalRecord
-    ) throws(Obstacle) {
+    ) throws(RecoveryError) {
         for (topic, position) in positions.sorted(by: { $0.key < $1.key }) where last.positions[topic] != position {
             let partition = TopicPartition(topic: topic, partition: index)
             // Also of an input that the rules of today do not name.
@@ -94,15 +94,15 @@ struct ShardRestore {
     // MARK: From a snapshot
 
     /// nil if the file turns out to be of no use: then the next one is tried.
-    private mutating func load(_ identity: SnapshotIdentity, _ record: JournalRecord) throws(Obstacle) -> Shard? {
+    private mutating func load(_ identity: SnapshotIdentity, _ record: JournalRecord) throws(RecoveryError) -> Shard? {
         let context = context
         let version = try context.version(record.version)
         var shard: Shard?
-        var obstacle: Obstacle?
-        let place = JournalPlace(batch: identity.batch, chain: identity.chain, record: identity.journalRecord)
+        var obstacle: RecoveryError?
+        let place = JournalPosition(batch: identity.batch, chain: identity.chain, record: identity.journalRecord)
         let file = "batch \(identity.batch)"
         let memory = MemoryToucher(context.lanes, .normal)
-        let index = IndexLane(context.lanes)
+        let index = BackgroundIndexer(context.lanes)
         do throws(SnapshotFailure) {
             try context.vault.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 context.tick()
@@ -115,7 +115,7 @@ struct ShardRestore {
                     let (digest, header) = try SnapshotProgress.split(header: chunk)
                     var before: KnownVersion?
                     if let digest {
-                        do throws(Obstacle) { before = try context.version(digest) } catch {
+                        do throws(RecoveryError) { before = try context.version(digest) } catch {
                             obstacle = error
                             throw Engine.DamagedState(reason: "the version before is not known")
                         }

@@ -15,7 +15,7 @@ extension Shard {
 
     /// Applies the next slice of the journal.
     func redo(
-        _ versions: VersionBook, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void
+        _ versions: VersionCache, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void
     ) -> Redone {
         guard let record = toRedo.first else { return .done }
         let slice = record.slices[pending.slices.count]
@@ -42,7 +42,7 @@ extension Shard {
 
     /// Where reading begins, of each of the inputs `today` and of those that are read no more but have records to redo. Of the latter nothing else is
     /// read: their other records may be gone.
-    func readPositions(_ today: Set<String>, _ versions: VersionBook) -> [TopicPartition: Int64] {
+    func readPositions(_ today: Set<String>, _ versions: VersionCache) -> [TopicPartition: Int64] {
         var (named, needed) = (today, today)
         for slice in toRedo.flatMap(\.slices) {
             let mappings = versions[slice.version]?.version.mappings ?? []

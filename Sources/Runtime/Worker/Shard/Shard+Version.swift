@@ -8,7 +8,7 @@ extension Shard {
     var versionToFollow: Digest { toRedo.last?.version ?? versionDigest }
 
     /// Refuses a version that cannot follow, and says the way out.
-    func check(_ next: KnownVersion, _ versions: VersionBook) throws(WorkerFailure) {
+    func check(_ next: KnownVersion, _ versions: VersionCache) throws(WorkerFailure) {
         // A clock begins with the first customer.
         let hasCustomers = engine.customerCount > 0 || toRedo.last?.clock != nil
         guard hasCustomers, let before = versions[versionToFollow] else { return }

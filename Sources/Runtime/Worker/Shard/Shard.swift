@@ -5,7 +5,7 @@ import Model
 import Rules
 
 /// Where a shard stands in its journal: a batch, the chain up to it and its record.
-struct JournalPlace {
+struct JournalPosition {
     var batch: UInt64
     var chain: Digest
     var record: [UInt8]
@@ -29,7 +29,7 @@ final class Shard {
     /// Where inputs begin that a later version adds.
     var starts: [String: Int64] = [:]
     /// The last batch that was sealed; committed unless one is in flight.
-    private(set) var sealed: JournalPlace
+    private(set) var sealed: JournalPosition
     /// The newest batch that has a snapshot, as far as this process knows.
     var lastSnapshot: UInt64?
     /// Batches of the journal that are still to be redone: committed, and not in this state yet.
@@ -37,7 +37,7 @@ final class Shard {
     var pending = ShardBatch()
     /// Since they were last published, by topic.
     var counts: [String: TopicRecordCounts] = [:]
-    var lateness = Durations(bounds: Durations.long)
+    var lateness = DurationHistogram(bounds: DurationHistogram.long)
     /// Deadlines of the engine that are counted already.
     var toldDeadlines: UInt64 = 0
 
@@ -47,7 +47,7 @@ final class Shard {
     init(
         index: Int32, genesis: Genesis, applier: RecordApplier, bounds: BatchBounds, versionDigest: Digest,
         versionBefore: Digest?,
-        positions: [String: Int64], sealed: JournalPlace
+        positions: [String: Int64], sealed: JournalPosition
     ) {
         self.index = index
         self.genesis = genesis
@@ -113,7 +113,7 @@ final class Shard {
     /// Ends the pending batch: what is to be committed of it.
     func seal() -> SealedBatch.Part {
         let (record, bytes) = journalRecord()
-        sealed = JournalPlace(batch: record.batch, chain: record.chain, record: bytes)
+        sealed = JournalPosition(batch: record.batch, chain: record.chain, record: bytes)
         defer { pending = ShardBatch() }
         return SealedBatch.Part(
             shard: index, genesis: genesis.id, batch: record.batch, effects: pending.effects,
@@ -144,7 +144,7 @@ final class Shard {
         guard let expected = toRedo.first else { preconditionFailure("no batch is redone") }
         let (record, bytes) = journalRecord()
         guard record.chain == expected.chain else { return record }
-        sealed = JournalPlace(batch: record.batch, chain: record.chain, record: bytes)
+        sealed = JournalPosition(batch: record.batch, chain: record.chain, record: bytes)
         pending = ShardBatch()
         toRedo.removeFirst()
         return nil

@@ -28,7 +28,7 @@ final class SnapshotProgress {
     }
 
     /// Begins at the state as it is: `shard` was just sealed, and nothing was applied since.
-    init(_ shard: Shard, group: String, vault: any SnapshotVault, clock: TrustedClock) throws(SnapshotFailure) {
+    init(_ shard: Shard, group: String, vault: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
         precondition(shard.pending.isEmpty, "a snapshot's point is the end of a batch")
         batch = shard.sealed.batch
         bounds = shard.bounds

@@ -70,13 +70,13 @@ package struct WorkerStatus: Sendable, Equatable {
         /// Customers who were judged anew because time alone had passed.
         package var deadlines: UInt64 = 0
         /// From the end of a batch to the certainty that it is committed.
-        package var commits = Durations()
+        package var commits = DurationHistogram()
         /// From the Kafka timestamp of a batch's oldest record to the certainty that its events are sent.
-        package var emissions = Durations()
+        package var emissions = DurationHistogram()
         /// From when a batch's first slice was fixed to the certainty that its records are committed.
-        package var processing = Durations()
+        package var processing = DurationHistogram()
         /// From when an event happened to the Kafka timestamp of its record.
-        package var lateness = Durations(bounds: Durations.long)
+        package var lateness = DurationHistogram(bounds: DurationHistogram.long)
         package var sent = SentCounts()
         /// Transactions that failed, by `TransportFailure.kind`.
         package var failures: [String: UInt64] = [:]

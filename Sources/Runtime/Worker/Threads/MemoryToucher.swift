@@ -3,11 +3,11 @@ import Engine
 
 /// Used by one thread. The lane is begun when there is something for it the first time: small states never need one.
 final class MemoryToucher {
-    private let lanes: any Lanes
-    private let priority: LanePriority
-    private var lane: (any Lane)?
+    private let lanes: any ExecutorFactory
+    private let priority: ExecutorPriority
+    private var lane: (any BackgroundExecutor)?
 
-    init(_ lanes: any Lanes, _ priority: LanePriority) {
+    init(_ lanes: any ExecutorFactory, _ priority: ExecutorPriority) {
         self.lanes = lanes
         self.priority = priority
     }

@@ -15,7 +15,7 @@ extension Cockpit {
         do throws(DatabaseFailure) { return try body() } catch { throw .history(error) }
     }
 
-    func session(_ visitor: Visitor, hasPeople: Bool) -> HTTPAnswer {
+    func session(_ visitor: Principal, hasPeople: Bool) -> HTTPResponse {
         json { json in
             json.text("name", visitor.name)
             json.array("may") {
@@ -27,7 +27,7 @@ extension Cockpit {
         }
     }
 
-    func overview(_ question: HTTPQuestion) throws(Problem) -> HTTPAnswer {
+    func overview(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         let period = try Period(question.parameters)
         let overview = Overview(census: try figures.current(), period: period, past: past)
         return try history { () throws(DatabaseFailure) in
@@ -39,7 +39,7 @@ extension Cockpit {
     }
 
     /// Place of the ladder that `name` names; nil is the first.
-    private func ladder(_ name: String?, _ census: Census) throws(Problem) -> Int {
+    private func ladder(_ name: String?, _ census: CustomerAggregates) throws(Problem) -> Int {
         let names = census.rules.ladders.map(\.source.name)
         guard let name, !name.isEmpty else {
             if names.isEmpty { throw Problem(404, "there is no ladder") }
@@ -51,7 +51,7 @@ extension Cockpit {
         return place
     }
 
-    func tiers(_ question: HTTPQuestion) throws(Problem) -> HTTPAnswer {
+    func tiers(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         let census = try figures.current()
         let tiers = TierFigures(
             census: census, period: try Period(question.parameters),
@@ -69,7 +69,7 @@ extension Cockpit {
     private static let mostDays: Int64 = 1_100
 
     /// How many stood on each rung, a week at a time.
-    func trend(_ question: HTTPQuestion) throws(Problem) -> HTTPAnswer {
+    func trend(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         let census = try figures.current()
         let place = try ladder(question.parameters["ladder"], census)
         var length: Int64 = 182
@@ -114,7 +114,7 @@ extension Cockpit {
         }
     }
 
-    func changes(_ question: HTTPQuestion) throws(Problem) -> HTTPAnswer {
+    func changes(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         guard let past else { throw Cockpit.noHistory }
         func given(_ name: String) -> String? { question.parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
         var limit = 12
@@ -169,7 +169,7 @@ extension Cockpit {
         return version
     }
 
-    func rules() throws(Problem) -> HTTPAnswer {
+    func rules() throws(Problem) -> HTTPResponse {
         let census = try figures.current()
         let figures = RuleFigures(census: census, version: try version())
         let past = past
@@ -180,7 +180,7 @@ extension Cockpit {
         }
     }
 
-    func preview(_ question: HTTPQuestion) throws(Problem) -> HTTPAnswer {
+    func preview(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         guard question.method == "POST" else {
             throw Problem(405, "a draft is wanted", "send the changed rules by POST")
         }
@@ -196,7 +196,7 @@ extension Cockpit {
 
     // MARK: Operations
 
-    func operations() throws(Problem) -> HTTPAnswer {
+    func operations() throws(Problem) -> HTTPResponse {
         let followers = shards.status
         var report = DaemonReport()
         if let daemon = options.daemon { report = daemon() } else { report.problem = "nobody can say" }

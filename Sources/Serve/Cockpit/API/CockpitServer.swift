@@ -4,15 +4,15 @@ import Intake
 
 package struct CockpitServer: Sendable {
     private let cockpit: Cockpit
-    private let gate: Gate
-    private let people: People
+    private let gate: Authenticator
+    private let people: UserStore
 
-    package init(_ cockpit: Cockpit, _ gate: Gate, _ people: People) {
+    package init(_ cockpit: Cockpit, _ gate: Authenticator, _ people: UserStore) {
         (self.cockpit, self.gate, self.people) = (cockpit, gate, people)
     }
 
     /// Of whoever comes by TCP.
-    package func answer(_ question: HTTPQuestion) -> HTTPAnswer {
+    package func answer(_ question: HTTPRequest) -> HTTPResponse {
         if let refusal = gate.refusal(question) { return refusal.answer }
         switch question.path {
         case "/enter": return gate.enter(question)
@@ -29,18 +29,18 @@ package struct CockpitServer: Sendable {
         }
         if question.path == "/v1/session/end" {
             gate.end(question)
-            return HTTPAnswer(204, "")
+            return HTTPResponse(204, "")
         }
         return cockpit.answer(question, visitor, hasPeople: !people.isEmpty)
     }
 
-    private func signIn(_ question: HTTPQuestion) -> HTTPAnswer {
+    private func signIn(_ question: HTTPRequest) -> HTTPResponse {
         guard let (name, password) = CockpitServer.credentials(question), let password else {
             return Problem(400, "name and password are wanted", "{\"name\": \"…\", \"password\": \"…\"}").answer
         }
         switch people.signIn(name, password: password) {
         case .welcome(let visitor):
-            return HTTPAnswer(204, "", headers: [("Set-Cookie", gate.begin(visitor, question))])
+            return HTTPResponse(204, "", headers: [("Set-Cookie", gate.begin(visitor, question))])
         case .wrong: return Problem(401, "name or password is wrong") { $0.flag("people", true) }.answer
         case .wait(let seconds):
             return Problem(429, "too many wrong passwords", "try again in \(seconds) s") {
@@ -49,7 +49,7 @@ package struct CockpitServer: Sendable {
         }
     }
 
-    private static func credentials(_ question: HTTPQuestion) -> (name: String, password: String?)? {
+    private static func credentials(_ question: HTTPRequest) -> (name: String, password: String?)? {
         let document = Document()
         return question.body.withUnsafeBytes { bytes in
             guard let root = document.read(bytes), let name = root.text("name") else { return nil }
@@ -60,29 +60,29 @@ package struct CockpitServer: Sendable {
     // MARK: On the machine itself
 
     /// Of whoever may open the socket in the file system. `address` is where browsers come.
-    package func answerLocally(_ question: HTTPQuestion, address: String) -> HTTPAnswer {
+    package func answerLocally(_ question: HTTPRequest, address: String) -> HTTPResponse {
         switch question.path {
-        case "/link": return HTTPAnswer(200, address + gate.newLink() + "\n")
+        case "/link": return HTTPResponse(200, address + gate.newLink() + "\n")
         case "/people": return change(question)
         default: return cockpit.answer(question, .local, hasPeople: !people.isEmpty)
         }
     }
 
     /// Lists people; a POST makes one, or gives him another password, or, with `remove`, lets him go.
-    private func change(_ question: HTTPQuestion) -> HTTPAnswer {
+    private func change(_ question: HTTPRequest) -> HTTPResponse {
         if question.method != "POST" {
             let lines = people.all.map { "\($0.name ?? "")\t\($0.mayWork ? "work" : "look")\n" }
-            return HTTPAnswer(200, lines.joined())
+            return HTTPResponse(200, lines.joined())
         }
-        guard let (name, password) = CockpitServer.credentials(question) else { return HTTPAnswer(400, "who?\n") }
-        do throws(People.Failure) {
+        guard let (name, password) = CockpitServer.credentials(question) else { return HTTPResponse(400, "who?\n") }
+        do throws(UserStore.Failure) {
             if let password {
                 try people.set(name, password: password, mayWork: question.parameters["may"] != "look")
             } else {
                 try people.remove(name)
             }
-        } catch { return HTTPAnswer(422, "\(error.text)\n") }
+        } catch { return HTTPResponse(422, "\(error.text)\n") }
         gate.endAll(of: name)
-        return HTTPAnswer(200, "")
+        return HTTPResponse(200, "")
     }
 }

@@ -40,12 +40,12 @@ enum PageFiles {
         (name: "Referrer-Policy", value: "no-referrer"), (name: "Cache-Control", value: "no-cache"),
     ]
 
-    static func answer(_ question: HTTPQuestion) -> HTTPAnswer {
+    static func answer(_ question: HTTPRequest) -> HTTPResponse {
         let name = question.path == "/" ? "index.html" : String(question.path.dropFirst())
         let ending = name.split(separator: ".").last.map { String($0) } ?? ""
         guard let file = files[name], let type = types[ending] else {
-            return HTTPAnswer(404, "there is no \(question.path)\n", headers: headers)
+            return HTTPResponse(404, "there is no \(question.path)\n", headers: headers)
         }
-        return HTTPAnswer(200, .whole(file), type: type, headers: headers)
+        return HTTPResponse(200, .whole(file), type: type, headers: headers)
     }
 }

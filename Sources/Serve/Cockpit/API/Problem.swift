@@ -24,7 +24,7 @@ struct Problem: Error {
         Problem(400, "a parameter is wrong", "'\(value)' is no \(parameter): \(expected)", parameter: parameter)
     }
 
-    var answer: HTTPAnswer {
+    var answer: HTTPResponse {
         let json = JSONWriter()
         json.object {
             json.text("type", "about:blank")
@@ -35,17 +35,17 @@ struct Problem: Error {
             if let offset { json.number("offset", Int64(offset)) }
             more?(json)
         }
-        return HTTPAnswer(status, .whole(json.out.array), type: "application/problem+json")
+        return HTTPResponse(status, .whole(json.out.array), type: "application/problem+json")
     }
 
     /// For people at a terminal: a mistake in what was asked is shown at its place.
-    func text(asked parameters: [String: String]) -> HTTPAnswer {
+    func text(asked parameters: [String: String]) -> HTTPResponse {
         var lines = [([title] + [detail].compactMap(\.self)).joined(separator: ": ")]
         if let parameter, let offset, let asked = parameters[parameter] {
             let before = String(decoding: asked.utf8.prefix(offset), as: UTF8.self)
             let isOneLine = !asked.contains { $0.isNewline }
             if isOneLine { lines += ["  " + asked, "  " + String(repeating: " ", count: before.count) + "^"] }
         }
-        return HTTPAnswer(status, lines.joined(separator: "\n") + "\n")
+        return HTTPResponse(status, lines.joined(separator: "\n") + "\n")
     }
 }

@@ -17,7 +17,7 @@ struct CustomerFigures {
     /// Minor units.
     let valueAtRisk: Int64?
 
-    init(_ features: Features, _ question: Question) {
+    init(_ features: Features, _ question: Query) {
         let values = question.values.prefix(2).map { $0.measure(features, question.constants) }
         (typicalGap, activityTrend) = (values[0], values[1])
         valueAtRisk = CustomerFigures.valueAtRisk(features)
@@ -62,7 +62,7 @@ struct CustomerAnswer {
 
     /// nil if the shard does not know him.
     init?(_ id: [UInt8], _ shard: AskedShard) {
-        guard let question = try? Question(.init(values: CustomerFigures.values), to: shard.engine.rules) else {
+        guard let question = try? Query(.init(values: CustomerFigures.values), to: shard.engine.rules) else {
             return nil
         }
         let reader = CustomerReader(shard.engine, question, at: shard.instant ?? 0)

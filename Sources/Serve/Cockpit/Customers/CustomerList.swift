@@ -18,7 +18,7 @@ struct CustomerList: Sendable {
 
 /// Goes through all shards for one question.
 final class CustomerSearch: @unchecked Sendable {
-    private let wanted: CustomerQuestion
+    private let wanted: CustomerQuery
     private let format: RowFormat
     private let most: Int
     private let isGone: @Sendable () -> Bool
@@ -30,11 +30,11 @@ final class CustomerSearch: @unchecked Sendable {
     private var sum: Int128 = 0
     private var refusal: Problem?
     /// Of one of the shards; the others' are the same, but while a new version comes into force.
-    private var question: Question?
+    private var question: Query?
 
     /// `most`: of the first so many the rows are kept.
     init(
-        _ wanted: CustomerQuestion, of candidates: Candidates, _ format: RowFormat, most: Int,
+        _ wanted: CustomerQuery, of candidates: Candidates, _ format: RowFormat, most: Int,
         isGone: @escaping @Sendable () -> Bool
     ) {
         (self.wanted, self.candidates, self.format, self.most, self.isGone) = (wanted, candidates, format, most, isGone)
@@ -60,7 +60,7 @@ final class CustomerSearch: @unchecked Sendable {
         }.get()
     }
 
-    private func question(for rules: Ruleset) -> Question? {
+    private func question(for rules: Ruleset) -> Query? {
         lock.withLock {
             if refusal != nil { return nil }
             if let question, question.rules === rules { return question }
@@ -106,7 +106,7 @@ final class CustomerSearch: @unchecked Sendable {
     }
 }
 
-extension Question.Value {
+extension Query.Value {
     /// Digits behind the point of what it measures.
     func digits(_ rules: Ruleset) -> Int {
         switch unit {

@@ -8,7 +8,7 @@ import Worker
 /// Used by one thread at a time, that which sends the answer.
 final class CustomerStream: @unchecked Sendable {
     private let shards: FollowedShards
-    private let wanted: CustomerQuestion
+    private let wanted: CustomerQuery
     private let candidates: Candidates
     private let format: RowFormat
     /// Its reader goes on with the events, and has to know which warnings none of them will end.
@@ -22,7 +22,7 @@ final class CustomerStream: @unchecked Sendable {
     private static let stride = 50_000
 
     init(
-        _ shards: FollowedShards, _ wanted: CustomerQuestion, of candidates: Candidates, _ format: RowFormat,
+        _ shards: FollowedShards, _ wanted: CustomerQuery, of candidates: Candidates, _ format: RowFormat,
         head: [UInt8], isFirstLoad: Bool = false
     ) {
         self.isFirstLoad = isFirstLoad
@@ -37,7 +37,7 @@ final class CustomerStream: @unchecked Sendable {
         var isLast = false
     }
 
-    func part() -> HTTPAnswer.Part {
+    func part() -> HTTPResponse.Part {
         if let head {
             self.head = nil
             return .bytes(head)

@@ -28,7 +28,7 @@ struct FirstLoad {
     private static let patience: Int64 = 60_000
     private static let pause: Int64 = 50
 
-    func answer() throws(Problem) -> HTTPAnswer {
+    func answer() throws(Problem) -> HTTPResponse {
         let ladders = Ladders()
         shards.ask { shard in ladders.note(shard.engine.rules.ladders.map(\.source.name)) }
         guard let names = ladders.names else { throw .nobodyAnswers(shards) }
@@ -48,8 +48,8 @@ struct FirstLoad {
             }
         }
         let stream = CustomerStream(
-            shards, CustomerQuestion([:]), of: .all, .ndjson, head: head.out.array + [0x0A], isFirstLoad: true)
-        return HTTPAnswer(200, .parts { stream.part() }, type: RowFormat.ndjson.type)
+            shards, CustomerQuery([:]), of: .all, .ndjson, head: head.out.array + [0x0A], isFirstLoad: true)
+        return HTTPResponse(200, .parts { stream.part() }, type: RowFormat.ndjson.type)
     }
 
     private func wait(for journal: [Int64]) throws(Problem) {

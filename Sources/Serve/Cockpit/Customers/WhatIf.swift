@@ -15,7 +15,7 @@ final class WhatIfSearch: @unchecked Sendable {
 
     private static let mostSamples = 5
 
-    private let question: Question
+    private let question: Query
     private let currency: String?
     private let isGone: @Sendable () -> Bool
     // Guarded by the lock.
@@ -29,7 +29,7 @@ final class WhatIfSearch: @unchecked Sendable {
 
     /// `currency`: of a whole configuration.
     init(_ rules: Ruleset, currency: String? = nil, isGone: @escaping @Sendable () -> Bool) {
-        question = Question(to: rules)
+        question = Query(to: rules)
         self.currency = currency
         self.isGone = isGone
     }

@@ -7,7 +7,7 @@ import Model
 import Rules
 import Worker
 
-struct FollowUpQuestion: Sendable, Hashable {
+struct FollowUpQuery: Sendable, Hashable {
     /// `falling`, or the name of a warning; nil: any.
     var reason: String?
     /// Only those who move to another rung within seven days.
@@ -59,13 +59,13 @@ struct FollowUpList: Sendable {
 
 /// Goes through all shards for the list.
 final class FollowUpSearch: @unchecked Sendable {
-    private let wanted: FollowUpQuestion
+    private let wanted: FollowUpQuery
     private let condition: String?
     private let format: RowFormat
     private let isGone: @Sendable () -> Bool
     private let ranking: Ranking
     /// Who was ticked off, by id.
-    private let ticks: [[UInt8]: [Tick]]
+    private let ticks: [[UInt8]: [FollowUpMark]]
     // Guarded by the lock.
     private let lock = ConditionLock()
     private var list: FollowUpList?
@@ -73,7 +73,7 @@ final class FollowUpSearch: @unchecked Sendable {
 
     /// `condition` says who is on the list at all; nil: as usual.
     init(
-        _ wanted: FollowUpQuestion, _ condition: String?, _ format: RowFormat, most: Int, ticks: [[UInt8]: [Tick]],
+        _ wanted: FollowUpQuery, _ condition: String?, _ format: RowFormat, most: Int, ticks: [[UInt8]: [FollowUpMark]],
         isGone: @escaping @Sendable () -> Bool
     ) {
         (self.wanted, self.condition, self.format) = (wanted, condition, format)
@@ -94,7 +94,7 @@ final class FollowUpSearch: @unchecked Sendable {
 
     /// On the thread of the shard's follower.
     private func search(_ shard: AskedShard) {
-        let question: Question
+        let question: Query
         do throws(Problem) { question = try FollowUpEntries.question(condition, to: shard.engine.rules) } catch {
             return lock.withLock { refusal = error }
         }
@@ -140,7 +140,7 @@ final class FollowUpSearch: @unchecked Sendable {
     }
 
     /// Who ticked him off for this very reason; nil: nobody.
-    private func tick(_ ordinal: Int, _ entry: FollowUpEntry, _ reader: CustomerReader) -> Tick? {
+    private func tick(_ ordinal: Int, _ entry: FollowUpEntry, _ reader: CustomerReader) -> FollowUpMark? {
         if ticks.isEmpty { return nil }
         return ticks[reader.withID(ordinal) { [UInt8]($0) }]?.first {
             $0.reason == FollowUpEntries.name(entry.reason, reader.question.rules) && $0.episode == entry.episode

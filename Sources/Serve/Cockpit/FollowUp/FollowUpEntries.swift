@@ -35,10 +35,10 @@ struct FollowUpEntries {
     }
 
     /// What a reader must ask. `condition` says who is on the list at all; nil: as usual.
-    static func question(_ condition: String?, to rules: Ruleset) throws(Problem) -> Question {
-        let source = Question.Source(
+    static func question(_ condition: String?, to rules: Ruleset) throws(Problem) -> Query {
+        let source = Query.Source(
             condition: condition ?? usualCondition(rules), values: CustomerFigures.values)
-        do throws(Question.Problem) { return try Question(source, to: rules) } catch {
+        do throws(Query.Problem) { return try Query(source, to: rules) } catch {
             throw Problem(422, "cockpit.follow_up is refused", error.problem.message, offset: error.problem.offset)
         }
     }

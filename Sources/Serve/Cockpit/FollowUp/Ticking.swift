@@ -10,7 +10,7 @@ import Worker
 
 extension Cockpit {
     /// A tick is for the reason of this moment: a new one brings the customer back.
-    func tick(_ id: String, _ question: HTTPQuestion, _ visitor: Visitor) throws(Problem) -> HTTPAnswer {
+    func tick(_ id: String, _ question: HTTPRequest, _ visitor: Principal) throws(Problem) -> HTTPResponse {
         guard let ticks else {
             throw Problem(404, "no ticks are taken here", "cockpit.ticks is false, or its folder cannot be written")
         }
@@ -26,14 +26,15 @@ extension Cockpit {
         }
         do throws(DatabaseFailure) {
             if isDone {
-                let tick = Tick(reason: reason, episode: episode, by: visitor.name, at: TrustedClock.machine().real)
+                let tick = FollowUpMark(
+                    reason: reason, episode: episode, by: visitor.name, at: TrustedClock.machine().real)
                 try ticks.add(tick, of: customer)
             } else {
                 try ticks.remove(reason: reason, episode: episode, of: customer)
             }
         } catch { throw Problem(500, "the tick cannot be kept", error.text) }
         forgetFollowUps()
-        return HTTPAnswer(204, "")
+        return HTTPResponse(204, "")
     }
 
     private final class Found: Sendable {
@@ -56,7 +57,7 @@ extension Cockpit {
 }
 
 /// How many ordered within two weeks: of those who were ticked off, and of those who were warned of and were not. A hint, no proof.
-struct TickEffect: Sendable {
+struct FollowUpEffect: Sendable {
     struct Group: Sendable, Equatable {
         var customers = 0
         var ordered = 0
@@ -78,16 +79,16 @@ struct TickEffect: Sendable {
 
     /// nil where too few were ticked off.
     init?(
-        _ shards: FollowedShards, _ ticks: TickStore, _ history: HistoryStore, now: Int64
+        _ shards: FollowedShards, _ ticks: FollowUpStore, _ history: HistoryStore, now: Int64
     ) throws(DatabaseFailure) {
         let day = CivilTime.millisecondsPerDay
-        let span = (now - TickEffect.first * day)...(now - TickEffect.last * day)
+        let span = (now - FollowUpEffect.first * day)...(now - FollowUpEffect.last * day)
         let all = ticks.ticks
         let ticked = all.flatMap { customer, ticks in
             ticks.filter { span.contains($0.at) }.map { (customer: customer, at: $0.at) }
         }
-        guard ticked.count >= TickEffect.least else { return nil }
-        let warned = try history.warned(from: span.lowerBound, to: span.upperBound, limit: TickEffect.mostOthers)
+        guard ticked.count >= FollowUpEffect.least else { return nil }
+        let warned = try history.warned(from: span.lowerBound, to: span.upperBound, limit: FollowUpEffect.mostOthers)
         let untouched = warned.filter { one in
             // Whoever was ticked off for that reason is of the others no more.
             !(all[one.customer] ?? []).contains { $0.episode == one.at }
@@ -100,7 +101,7 @@ struct TickEffect: Sendable {
                 for one in customers {
                     guard let ordinal = one.customer.withUnsafeBytes({ reader.ordinal(of: $0) }) else { continue }
                     group.customers += 1
-                    let until = one.at + TickEffect.days * day
+                    let until = one.at + FollowUpEffect.days * day
                     if reader.orders(of: ordinal).contains(where: { $0.at > one.at && $0.at <= until }) {
                         group.ordered += 1
                     }
@@ -120,7 +121,7 @@ struct TickEffect: Sendable {
 
     func write(to json: JSONWriter) {
         json.object("effect") {
-            json.number("days", TickEffect.days)
+            json.number("days", FollowUpEffect.days)
             for (name, group) in [("done", done), ("others", others)] {
                 json.object(name) {
                     json.number("customers", Int64(group.customers))

@@ -18,7 +18,7 @@ struct Alerts {
         var isShare = false
         var view = "customers"
         var condition: String?
-        var moved: MovedQuestion?
+        var moved: MovementQuery?
 
         func write(to json: JSONWriter) {
             func write(_ key: String, _ value: Double?) {
@@ -34,7 +34,7 @@ struct Alerts {
                 json.text("unit", isShare ? "share" : "count")
                 json.text("view", view)
                 json.text("where", condition)
-                MovedQuestion.write(moved, to: json)
+                MovementQuery.write(moved, to: json)
             }
         }
     }
@@ -46,7 +46,7 @@ struct Alerts {
 
     private(set) var found: [Alert] = []
 
-    init(_ census: Census, _ known: KnownDays, _ past: Past?) throws(DatabaseFailure) {
+    init(_ census: CustomerAggregates, _ known: KnownDays, _ past: HistoryQueries?) throws(DatabaseFailure) {
         if let past {
             try addDepartures(census, past)
             addLosses(census, known)
@@ -65,9 +65,9 @@ struct Alerts {
         return sorted.isEmpty ? nil : (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
     }
 
-    private mutating func addDepartures(_ census: Census, _ past: Past) throws(DatabaseFailure) {
-        guard let best = Past.best(census) else { return }
-        let name = Past.leftFigure(best)
+    private mutating func addDepartures(_ census: CustomerAggregates, _ past: HistoryQueries) throws(DatabaseFailure) {
+        guard let best = HistoryQueries.best(census) else { return }
+        let name = HistoryQueries.leftFigure(best)
         let known = try past.store.figures(name, from: census.today - 7 * Alerts.weeks.upperBound, to: census.today)
         let weeks = Alerts.weeks.compactMap { known[census.today - 7 * $0].map { Double($0) } }
         guard weeks.count >= Alerts.leastWeeks, let usual = Alerts.median(weeks) else { return }
@@ -80,27 +80,28 @@ struct Alerts {
             found.append(
                 Alert(
                     id: "left_best", severity: .high, since: census.today - 6, value: value, usual: usual,
-                    moved: MovedQuestion(days: 7, ladder: best.ladder, from: .rung(best.rung), to: nil)))
+                    moved: MovementQuery(days: 7, ladder: best.ladder, from: .rung(best.rung), to: nil)))
         }
     }
 
-    private mutating func addLosses(_ census: Census, _ known: KnownDays) {
+    private mutating func addLosses(_ census: CustomerAggregates, _ known: KnownDays) {
         let weeks = Alerts.weeks.compactMap { known.lostRate(Alerts.period, until: census.today - 7 * $0) }
-        guard weeks.count >= Alerts.leastWeeks, let usual = Alerts.median(weeks), let lost = Past.lost(census),
+        guard weeks.count >= Alerts.leastWeeks, let usual = Alerts.median(weeks),
+            let lost = HistoryQueries.lost(census),
             let value = known.lostRate(Alerts.period, until: census.today)
         else { return }
         let spread = (usual * (1 - usual) / Double(max(1, census.customers))).squareRoot()
         if value > usual + max(0.005, 3 * spread) {
-            let days = Int64(Census.periods[Alerts.period])
+            let days = Int64(CustomerAggregates.periods[Alerts.period])
             found.append(
                 Alert(
                     id: "churn", severity: .high, since: census.today - days + 1, value: value, usual: usual,
                     isShare: true,
-                    moved: MovedQuestion(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
+                    moved: MovementQuery(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
         }
     }
 
-    private mutating func addRejections(_ past: Past) throws(DatabaseFailure) {
+    private mutating func addRejections(_ past: HistoryQueries) throws(DatabaseFailure) {
         let (now, day) = (TrustedClock.machine().real, CivilTime.millisecondsPerDay)
         func count(_ since: Int64, _ until: Int64) throws(DatabaseFailure) -> Double {
             let traffic = try past.store.traffic(areReasons: true, since: since, until: until)
@@ -118,7 +119,7 @@ struct Alerts {
         }
     }
 
-    private mutating func addAlmostBest(_ census: Census) {
+    private mutating func addAlmostBest(_ census: CustomerAggregates) {
         guard let condition = Alerts.almostBest(census.rules), census.almostBest > 0 else { return }
         found.append(
             Alert(

@@ -4,7 +4,7 @@ import Model
 import Rules
 
 struct KnownDays {
-    private let census: Census
+    private let census: CustomerAggregates
     private var revenue: [Int64: Int64]
     private var atRisk: [Int64: Int64]
     /// By place among the periods.
@@ -19,7 +19,7 @@ struct KnownDays {
     private static let year: Int64 = 365
 
     /// `lostIn`: places of the periods of which `lostRate` is wanted.
-    init(_ census: Census, _ past: Past?, lostIn places: Set<Int>) throws(DatabaseFailure) {
+    init(_ census: CustomerAggregates, _ past: HistoryQueries?, lostIn places: Set<Int>) throws(DatabaseFailure) {
         self.census = census
         let (today, days) = (census.today, census.days)
         revenue = [:]
@@ -27,37 +27,39 @@ struct KnownDays {
         var first = days.first
         if let past {
             let back = today - 2 * KnownDays.year
-            revenue = try past.store.figures(Past.revenue(census.currency), from: back, to: today)
-            atRisk = try past.store.figures(Past.atRisk(census.currency), from: back, to: today)
+            revenue = try past.store.figures(HistoryQueries.revenue(census.currency), from: back, to: today)
+            atRisk = try past.store.figures(HistoryQueries.atRisk(census.currency), from: back, to: today)
             first = min(first, revenue.keys.min() ?? first)
         }
         for (place, value) in days.revenue.enumerated() { revenue[days.first + Int64(place)] = value }
         atRisk[today] = Int64(clamping: census.followUp.value)
         firstRevenue = first
-        for (place, length) in Census.periods.enumerated() {
+        for (place, length) in CustomerAggregates.periods.enumerated() {
             var (ordered, again): ([Int64: Int64], [Int64: Int64]) = ([:], [:])
             if let past {
-                ordered = try past.store.figures(Past.buyers(length), from: today - KnownDays.year - 90, to: today)
-                again = try past.store.figures(Past.repeaters(length), from: today - KnownDays.year - 90, to: today)
+                ordered = try past.store.figures(
+                    HistoryQueries.buyers(length), from: today - KnownDays.year - 90, to: today)
+                again = try past.store.figures(
+                    HistoryQueries.repeaters(length), from: today - KnownDays.year - 90, to: today)
             }
             for one in days.repeats(place) { (ordered[one.day], again[one.day]) = (one.buyers, one.repeaters) }
             buyers.append(ordered)
             repeaters.append(again)
         }
         // Every day that a figure or a chart begins or ends with.
-        let weeks = (0..<Past.weeks).map { today - 7 * $0 }
-        let ends = weeks + [today - KnownDays.year] + Census.periods.map { today - Int64($0) }
-        let wanted = Set(ends + Census.periods.flatMap { length in ends.map { $0 - Int64(length) } })
+        let weeks = (0..<HistoryQueries.weeks).map { today - 7 * $0 }
+        let ends = weeks + [today - KnownDays.year] + CustomerAggregates.periods.map { today - Int64($0) }
+        let wanted = Set(ends + CustomerAggregates.periods.flatMap { length in ends.map { $0 - Int64(length) } })
         var (standing, lost): ([[Int64: HistoryStore.Counts]], [Int: [Int64: Int64]]) = ([], [:])
         for (place, ladder) in census.rules.ladders.enumerated() {
             var known = try past?.store.standing(on: ladder.source.name, Array(wanted)) ?? [:]
             known[today] = census.counts(place)
             standing.append(known)
         }
-        if let past, let at = Past.lost(census) {
+        if let past, let at = HistoryQueries.lost(census) {
             for place in places {
-                let length = Census.periods[place]
-                let name = Past.lostFigure(at, length)
+                let length = CustomerAggregates.periods[place]
+                let name = HistoryQueries.lostFigure(at, length)
                 var known = try past.store.figures(name, from: today - 2 * KnownDays.year, to: today)
                 let after = census.rules.zone.end(of: today - Int64(length))
                 known[today] = try past.remembered(name) { () throws(DatabaseFailure) in
@@ -92,9 +94,9 @@ struct KnownDays {
 
     /// Of those who were not lost when the period began, who is at its end.
     func lostRate(_ place: Int, until day: Int64) -> Double? {
-        guard let at = Past.lost(census), let came = lost[place]?[day],
+        guard let at = HistoryQueries.lost(census), let came = lost[place]?[day],
             let ladder = census.rules.ladders.firstIndex(where: { $0.source.name == at.ladder }),
-            let before = standing[ladder][day - Int64(Census.periods[place])]
+            let before = standing[ladder][day - Int64(CustomerAggregates.periods[place])]
         else { return nil }
         let others = before.filter { $0.key != at.rung }.values.reduce(0, +)
         return others > 0 ? Double(came) / Double(others) : nil

@@ -4,10 +4,10 @@ import Model
 import Rules
 
 struct Overview {
-    let census: Census
+    let census: CustomerAggregates
     let period: Period
     /// nil: there is no history.
-    let past: Past?
+    let past: HistoryQueries?
 
     /// A figure with its past.
     private struct Figure {
@@ -19,7 +19,7 @@ struct Overview {
         /// Of the period that ends on a day; nil: not known.
         var value: (Int64) -> Double?
         var condition: String?
-        var moved: MovedQuestion?
+        var moved: MovementQuery?
     }
 
     func write(to json: JSONWriter) throws(DatabaseFailure) {
@@ -65,7 +65,7 @@ struct Overview {
                 id: "revenue", unit: .money, better: "up", value: { known.revenue(days, until: $0) },
                 condition: "spend(\(days)d) > 0")
         ]
-        if let best = Past.best(census) {
+        if let best = HistoryQueries.best(census) {
             figures.append(
                 Figure(
                     id: "best", unit: .count, better: "up", value: { known.customers(on: 0, best.rung, $0) },
@@ -75,12 +75,12 @@ struct Overview {
             Figure(
                 id: "repeat_rate", unit: .share, better: "up", value: { known.repeatRate(period.place, until: $0) },
                 condition: "orders(\(days)d) >= 2"))
-        if let lost = Past.lost(census) {
+        if let lost = HistoryQueries.lost(census) {
             figures.append(
                 Figure(
                     id: "churn_rate", unit: .share, better: "down",
                     value: { known.lostRate(period.place, until: $0) },
-                    moved: MovedQuestion(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
+                    moved: MovementQuery(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
         }
         figures.append(Figure(id: "value_at_risk", unit: .money, better: "down", value: { known.atRisk($0) }))
         return figures
@@ -99,10 +99,10 @@ struct Overview {
             write("value", figure.value(census.today))
             write("previous", figure.value(census.today - period.back))
             json.array("series") {
-                for week in (0..<Past.weeks).reversed() { write(nil, figure.value(census.today - 7 * week)) }
+                for week in (0..<HistoryQueries.weeks).reversed() { write(nil, figure.value(census.today - 7 * week)) }
             }
             json.text("where", figure.condition)
-            MovedQuestion.write(figure.moved, to: json)
+            MovementQuery.write(figure.moved, to: json)
         }
     }
 }

@@ -2,14 +2,14 @@
 import Model
 
 struct Period: Hashable, Sendable {
-    /// One of `Census.periods`.
+    /// One of `CustomerAggregates.periods`.
     var days: Int64 = 30
     /// By how many days the time lies earlier with which it is compared.
     var back: Int64 = 30
 
     init(_ parameters: [String: String]) throws(Problem) {
         if let text = parameters["period"], !text.isEmpty {
-            guard let length = Census.periods.first(where: { "\($0)d" == text }) else {
+            guard let length = CustomerAggregates.periods.first(where: { "\($0)d" == text }) else {
                 throw .unknown("period", text, "write 7d, 30d or 90d")
             }
             days = Int64(length)
@@ -22,7 +22,7 @@ struct Period: Hashable, Sendable {
     }
 
     /// Its place among them.
-    var place: Int { Census.periods.firstIndex(of: Int(days)) ?? 0 }
+    var place: Int { CustomerAggregates.periods.firstIndex(of: Int(days)) ?? 0 }
 }
 
 /// A day as people write it in programs: 2026-02-04.

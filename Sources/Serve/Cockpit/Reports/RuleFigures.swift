@@ -6,7 +6,7 @@ import Model
 import Rules
 
 struct RuleFigures {
-    let census: Census
+    let census: CustomerAggregates
     let version: Version
 
     func write(_ versions: [HistoryStore.Version], to json: JSONWriter) {

@@ -4,11 +4,11 @@ import Model
 import Rules
 
 struct TierFigures {
-    let census: Census
+    let census: CustomerAggregates
     let period: Period
     /// Place of the ladder.
     let ladder: Int
-    let past: Past?
+    let past: HistoryQueries?
 
     func write(to json: JSONWriter) throws(DatabaseFailure) {
         let source = census.rules.ladders[ladder].source
@@ -33,7 +33,7 @@ struct TierFigures {
     private var digits: Int { census.rules.currencyExponent }
 
     private func write(
-        _ rung: Census.Rung, of name: String, on ladder: String, _ moves: [HistoryStore.Move: Int]?,
+        _ rung: CustomerAggregates.Rung, of name: String, on ladder: String, _ moves: [HistoryStore.Move: Int]?,
         to json: JSONWriter
     ) {
         func ratio(_ key: String, _ sum: Int128, _ count: Int, digits: Int) {
@@ -59,8 +59,8 @@ struct TierFigures {
                     json.text("from", move.from)
                     json.text("to", move.to)
                     json.number("customers", Int64(count))
-                    MovedQuestion.write(
-                        MovedQuestion(
+                    MovementQuery.write(
+                        MovementQuery(
                             days: period.days, ladder: ladder, from: move.from.map { .rung($0) } ?? .nowhere,
                             to: move.to),
                         to: json)
@@ -121,7 +121,7 @@ struct TierFigures {
             ("seen", census.customers, "orders_total >= 0"), ("ordered", census.ordered, "orders_total >= 1"),
             ("ordered_again", census.orderedAgain, "orders_total >= 2"),
         ]
-        if let best = Past.best(census), let rung = census.ladders.first?.first {
+        if let best = HistoryQueries.best(census), let rung = census.ladders.first?.first {
             steps.append(("best", rung.customers, Condition.isOn(best.ladder, best.rung)))
         }
         for (step, customers, condition) in steps {

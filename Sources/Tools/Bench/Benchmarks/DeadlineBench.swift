@@ -19,7 +19,7 @@ struct DeadlineBench {
     }
 
     func measure() throws(BenchFailure) -> [Figure] {
-        let scratch = try ScratchVault()
+        let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         let run = WorkerRun(cluster, vault: scratch.vault, probe: gaps.probe)
         run.start()

@@ -10,7 +10,7 @@ import Worker
 struct SnapshotBench {
     private let customers: Int
     private let cluster: MemoryCluster
-    private let scratch: ScratchVault
+    private let scratch: ScratchStorage
     private let gaps = Gaps()
 
     /// Mixed events that are never used up.
@@ -19,7 +19,7 @@ struct SnapshotBench {
 
     init(customers: Int) throws(BenchFailure) {
         self.customers = customers
-        scratch = try ScratchVault()
+        scratch = try ScratchStorage()
         let workload = Workload(customers: customers, mixed: SnapshotBench.plenty)
         cluster = MemoryCluster(workload, limit: workload.mixedFrom)
     }

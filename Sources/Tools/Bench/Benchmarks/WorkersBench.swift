@@ -30,7 +30,7 @@ struct WorkersBench {
     /// of its own. Before the clock runs as many mixed events go through as after it, so that memory is there, and the records of
     /// those that count are made.
     private func run(workers: Int) throws(BenchFailure) -> (rate: Double, cpu: Double) {
-        let scratch = try ScratchVault()
+        let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         let workload = Workload(customers: customers, mixed: 2 * events)
         let from = workload.mixedFrom + events

@@ -53,7 +53,7 @@ final class WorkerRun {
 
     /// `number` of the worker is the partition that it reads. A snapshot is written every `snapshotEvery` ms.
     init(
-        _ cluster: MemoryCluster, number: Int = 0, vault: any SnapshotVault, snapshotEvery: Int64 = 3_600_000,
+        _ cluster: MemoryCluster, number: Int = 0, vault: any SnapshotStorage, snapshotEvery: Int64 = 3_600_000,
         bounds: BatchBounds = BatchBounds(), clock: TrustedClock = TrustedClock(),
         probe: @escaping RecordProbe = { _ in }
     ) {
@@ -70,7 +70,7 @@ final class WorkerRun {
             options,
             WorkerPorts(
                 source: { MemorySource(cluster, worker: number, probe: probe) }, sink: { MemorySink(cluster) },
-                reader: { MemoryReader(cluster) }, lanes: ThreadLanes(), vault: vault, housekeeper: Untidy(),
+                reader: { MemoryReader(cluster) }, lanes: ThreadExecutorFactory(), vault: vault, housekeeper: Untidy(),
                 clock: clock, randomID: { Digest(high: 0xBE7C, low: UInt64(number)) }, observer: watch))
     }
 

@@ -248,13 +248,13 @@ struct Auditor {
 
     // MARK: Snapshots
 
-    private var vault: FileSnapshotVault {
+    private var vault: FileSnapshotStorage {
         let process = SimulatedProcess(
             world, name: "auditor", instance: "auditor", version: 0, rebuilds: false, skew: 0)
         do throws(SnapshotFailure) {
-            return try FileSnapshotVault(
+            return try FileSnapshotStorage(
                 folder: SimulatedDisk.folder, instance: "auditor", writer: "auditor", calls: world.disk.calls(process),
-                lanes: TimelessLanes())
+                lanes: InstantExecutorFactory())
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
     }
 

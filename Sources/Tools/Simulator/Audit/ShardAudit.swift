@@ -244,7 +244,8 @@ struct ShardAudit {
 
     /// The state that a snapshot holds.
     static func restore(
-        _ identity: SnapshotIdentity, _ record: JournalRecord, _ versions: [Digest: Version], _ vault: any SnapshotVault
+        _ identity: SnapshotIdentity, _ record: JournalRecord, _ versions: [Digest: Version],
+        _ vault: any SnapshotStorage
     ) -> Result<Engine, SnapshotFailure> {
         guard let (version, rules) = try? known(record.version, versions) else {
             return .failure(.damaged(file: "", reason: "its version is not known"))

@@ -179,9 +179,9 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    func vault(_ vault: any SnapshotVault, _ world: World) -> any SnapshotVault {
+    func vault(_ vault: any SnapshotStorage, _ world: World) -> any SnapshotStorage {
         switch self {
-        case .digestNotCompared, .abortedSnapshot, .firedAgain: MutantVault(vault, self, world)
+        case .digestNotCompared, .abortedSnapshot, .firedAgain: MutantStorage(vault, self, world)
         default: vault
         }
     }

@@ -4,9 +4,9 @@ import Worker
 /// Supervisor and saboteur in one. After `heal` nothing goes wrong any more.
 final class Faults {
     private let world: World
-    private let dice: Dice
-    private let clocks: Dice
-    private let reloads: Dice
+    private let dice: SeededRandom
+    private let clocks: SeededRandom
+    private let reloads: SeededRandom
     private var isOver = false
     private(set) var processes: [SimulatedProcess] = []
     private var started = 0
@@ -27,11 +27,11 @@ final class Faults {
     /// Names to be started again, so that there is one process of each.
     private var wanted: [String]
 
-    init(_ world: World, dice: Dice) {
+    init(_ world: World, dice: SeededRandom) {
         self.world = world
         self.dice = dice
-        clocks = Dice(world.options.seed, 13)
-        reloads = Dice(world.options.seed, 29)
+        clocks = SeededRandom(world.options.seed, 13)
+        reloads = SeededRandom(world.options.seed, 29)
         skews = ClockSkews(world)
         wanted = (0..<world.options.processes).map { "p\($0)" }
         world.onEnd = { [unowned self] in ended($0, $1) }

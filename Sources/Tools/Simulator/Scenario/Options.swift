@@ -88,14 +88,14 @@ struct Options {
     func topics(_ rules: Int) -> [String] {
         if !variesInputs || rules != 0 { return topics }
         // The intake is there from the beginning, or comes and goes with the rules.
-        return hasIntake && Dice(seed, 16).one(in: 2) ? Array(topics.dropFirst()) : topics.dropLast()
+        return hasIntake && SeededRandom(seed, 16).one(in: 2) ? Array(topics.dropFirst()) : topics.dropLast()
     }
 
     /// The last of the inputs is what the intake makes of sources.
     var hasIntake: Bool { topics.last == World.outputs.events }
 
     init(seed: UInt64) {
-        let dice = Dice(seed, 1)
+        let dice = SeededRandom(seed, 1)
         self.seed = seed
         processes = dice.pick([1, 1, 2, 2, 3])
         workers = dice.pick([1, 1, 2])
@@ -108,12 +108,12 @@ struct Options {
         snapshotEvery = dice.pick([100, 400, 1_000, 3_000, 30_000])
         snapshotsKept = dice.pick([1, 2, 2, 3])
         bounds.recordsPerSlice = dice.pick([1, 3, 10, 20_000])
-        bounds.recordsWaiting = bounds.recordsPerSlice * Dice(seed, 9).pick([1, 2])
+        bounds.recordsWaiting = bounds.recordsPerSlice * SeededRandom(seed, 9).pick([1, 2])
         bounds.slices = dice.pick([1, 3, 256])
         bounds.records = dice.pick([4, 20, 400_000])
         bounds.effectBytes = dice.pick([200, 32 << 20])
         bounds.milliseconds = dice.pick([50, 1_000])
-        bounds.recordsOfFullRound = Dice(seed, 10).pick([1, 10, 4_000])
+        bounds.recordsOfFullRound = SeededRandom(seed, 10).pick([1, 10, 4_000])
         bounds.snapshotBufferBytes = dice.pick([512, 4_096, 64 << 20])
         bounds.snapshotPartBytes = dice.pick([64, 512, 256 << 10])
         slowness = dice.pick([1, 3, 6, 10])
@@ -124,7 +124,7 @@ struct Options {
         messageBytes = dice.pick([1_500, 1 << 20, 1 << 20])
         rules = [dice.int(0...2)]
         // From dice of their own, so that a seed from before there were limits still gives the same run.
-        let limited = Dice(seed, 7)
+        let limited = SeededRandom(seed, 7)
         limits = (0...2).map { _ in
             guard limited.chance(25) else { return StateLimits() }
             return StateLimits(
@@ -133,17 +133,17 @@ struct Options {
         customers = dice.pick([2, 5, 12, 30])
         records = dice.pick([20, 40, 80, 160])
         faults = Fault.allCases.filter { !Fault.later.contains($0) && dice.chance(35) }
-        if Dice(seed, 11).chance(20) {
+        if SeededRandom(seed, 11).chance(20) {
             faults.append(.silentClient)
             bounds.commitMilliseconds = 5_000
         }
-        let late = Dice(seed, 12)
+        let late = SeededRandom(seed, 12)
         if late.chance(20) { faults.append(.lateClock) }
         // Alone it ends nobody; beside others a transaction may time out meanwhile, which looks like a second process.
         if late.chance(20) { faults = late.one(in: 3) ? [.lateRequest] : faults + [.lateRequest] }
         // Only the producer that left a transaction open can end it. With several workers another one may have the shard by then, and would wait for
         // ever.
-        if processes == 1 && workers == 1 && Dice(seed, 8).chance(50) {
+        if processes == 1 && workers == 1 && SeededRandom(seed, 8).chance(50) {
             faults.removeAll { $0 == .scale }
             faults.append(.skippedMarkers)
             // No letter may be refused here: its transaction would be aborted in the middle of a life, and only a recovery looks for what is left
@@ -172,12 +172,12 @@ struct SourceOptions {
     /// Without an intake there are none.
     init(_ options: Options) {
         guard options.hasIntake else { return }
-        let dice = Dice(options.seed, 15)
+        let dice = SeededRandom(options.seed, 15)
         topics = (0..<dice.int(1...2)).map { ("src.\($0)", Int32(dice.int(1...3))) }
         if dice.one(in: 3) { growsAfter = dice.int64(0...options.chaosMilliseconds) }
         hasRegistry = options.faults.contains(.registryAway)
     }
 
     /// True for a third of all seeds. With these dice for none that once found something without an intake (Tests/SimulatorTests/SeedTests.swift).
-    static func areDrawn(_ seed: UInt64) -> Bool { Dice(seed, 39).one(in: 3) }
+    static func areDrawn(_ seed: UInt64) -> Bool { SeededRandom(seed, 39).one(in: 3) }
 }

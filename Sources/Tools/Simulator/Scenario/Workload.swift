@@ -4,9 +4,9 @@ import Worker
 
 final class Workload {
     private let world: World
-    private let dice: Dice
+    private let dice: SeededRandom
     /// Of their own, so that every run has the moments and faults that it had before there were orders as they stand.
-    private let ordersDice: Dice
+    private let ordersDice: SeededRandom
     private var sent = 0
     private var made = 0
     private var isOver = false
@@ -16,10 +16,10 @@ final class Workload {
     private var times: Set<Int64> = []
     private var recent: [(customer: String, order: String, json: String, topic: String)] = []
 
-    init(_ world: World, dice: Dice) {
+    init(_ world: World, dice: SeededRandom) {
         self.world = world
         self.dice = dice
-        ordersDice = Dice(world.options.seed, 14)
+        ordersDice = SeededRandom(world.options.seed, 14)
         eventTime = world.schedule.now - 400 * CivilTime.millisecondsPerDay
         next(after: dice.int64(0...3_000))
     }

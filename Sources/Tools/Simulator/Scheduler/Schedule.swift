@@ -5,7 +5,7 @@
 final class Schedule {
     /// True time, ms.
     private(set) var now: Int64
-    let dice: Dice
+    let dice: SeededRandom
     let trace: Trace
     private(set) var steps = 0
     private(set) var current: Fiber?
@@ -13,7 +13,7 @@ final class Schedule {
     private var timers = TimerHeap()
     private var stacks: [FiberStack] = []
 
-    init(from now: Int64, dice: Dice, trace: Trace) {
+    init(from now: Int64, dice: SeededRandom, trace: Trace) {
         self.now = now
         trace.origin = now
         self.dice = dice

@@ -310,14 +310,14 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
 final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     private let world: World
     private unowned let process: SimulatedProcess
-    private let vault: any SnapshotVault
-    private let lane: any Lane
+    private let vault: any SnapshotStorage
+    private let lane: any BackgroundExecutor
 
-    init(_ world: World, _ process: SimulatedProcess, vault: any SnapshotVault) {
+    init(_ world: World, _ process: SimulatedProcess, vault: any SnapshotStorage) {
         self.world = world
         self.process = process
         self.vault = vault
-        lane = SimulatedLane("\(process.name) trimmer", world, process)
+        lane = SimulatedExecutor("\(process.name) trimmer", world, process)
     }
 
     func tidy(
@@ -339,7 +339,7 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
 }
 
 /// Work beside a worker: a fiber while there is something to do.
-final class SimulatedLane: Lane, @unchecked Sendable {
+final class SimulatedExecutor: BackgroundExecutor, @unchecked Sendable {
     private let name: String
     private let world: World
     private unowned let process: SimulatedProcess
@@ -367,12 +367,12 @@ final class SimulatedLane: Lane, @unchecked Sendable {
     func end() {}
 }
 
-struct SimulatedLanes: Lanes, @unchecked Sendable {
+struct SimulatedExecutorFactory: ExecutorFactory, @unchecked Sendable {
     let world: World
     unowned let process: SimulatedProcess
 
-    func lane(_ name: String, _ priority: LanePriority) -> any Lane {
-        SimulatedLane("\(process.name) \(name)", world, process)
+    func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
+        SimulatedExecutor("\(process.name) \(name)", world, process)
     }
 
     func wait(until isDone: () -> Bool) -> Bool {
@@ -385,20 +385,20 @@ struct SimulatedLanes: Lanes, @unchecked Sendable {
 }
 
 /// Lanes for the auditor, who reads snapshots while no simulated time passes: whoever waits for work does it himself.
-final class TimelessLanes: Lanes, @unchecked Sendable {
+final class InstantExecutorFactory: ExecutorFactory, @unchecked Sendable {
     private var queue: [@Sendable () -> Void] = []
 
-    private final class Timeless: Lane, @unchecked Sendable {
-        private unowned let lanes: TimelessLanes
+    private final class Timeless: BackgroundExecutor, @unchecked Sendable {
+        private unowned let lanes: InstantExecutorFactory
 
-        init(_ lanes: TimelessLanes) { self.lanes = lanes }
+        init(_ lanes: InstantExecutorFactory) { self.lanes = lanes }
 
         func run(_ work: @escaping @Sendable () -> Void) { lanes.queue.append(work) }
 
         func end() {}
     }
 
-    func lane(_ name: String, _ priority: LanePriority) -> any Lane { Timeless(self) }
+    func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor { Timeless(self) }
 
     func wait(until isDone: () -> Bool) -> Bool {
         while !isDone() {

@@ -5,7 +5,7 @@ import Worker
 /// What a broker answers is decided in one moment; how long question and answer are on their way is the matter of `Link`.
 final class SimulatedCluster {
     let schedule: Schedule
-    let dice: Dice
+    let dice: SeededRandom
     let arena = Arena()
     let group: SimulatedGroup
     /// That of the intake, which deals out one partition.
@@ -26,7 +26,7 @@ final class SimulatedCluster {
     /// An abort is completed without any.
     var skipsMarkers = false
 
-    init(_ schedule: Schedule, dice: Dice) {
+    init(_ schedule: Schedule, dice: SeededRandom) {
         self.schedule = schedule
         self.dice = dice
         group = SimulatedGroup("group", schedule, dice: dice)

@@ -20,7 +20,7 @@ final class SimulatedCockpit: @unchecked Sendable {
     }
 
     private let world: World
-    private let dice: Dice
+    private let dice: SeededRandom
     private var process: SimulatedProcess?
     private var started = 0
     private var isSound = false
@@ -30,11 +30,11 @@ final class SimulatedCockpit: @unchecked Sendable {
     private let rules: [Ruleset]
 
     /// True for a third of all seeds, and with these dice for none that once found something without a cockpit (Tests/SimulatorTests/SeedTests.swift).
-    static func isDrawn(_ seed: UInt64) -> Bool { Dice(seed, 48).one(in: 3) }
+    static func isDrawn(_ seed: UInt64) -> Bool { SeededRandom(seed, 48).one(in: 3) }
 
     init(_ world: World) {
         self.world = world
-        dice = Dice(world.options.seed, 49)
+        dice = SeededRandom(world.options.seed, 49)
         rules = world.versions.compactMap { try? $0.ruleset() }
         next(after: dice.int64(0...world.options.chaosMilliseconds / 2))
     }
@@ -124,9 +124,9 @@ final class SimulatedCockpit: @unchecked Sendable {
     /// All that the page asks, about some of the customers: by the rules in force, or by others.
     private func ask(_ shard: AskedShard) {
         let instant = shard.instant ?? 0
-        var reader = CustomerReader(shard.engine, Question(to: dice.pick([shard.engine.rules] + rules)), at: instant)
+        var reader = CustomerReader(shard.engine, Query(to: dice.pick([shard.engine.rules] + rules)), at: instant)
         if reader.refusal != nil {
-            reader = CustomerReader(shard.engine, Question(to: shard.engine.rules), at: instant)
+            reader = CustomerReader(shard.engine, Query(to: shard.engine.rules), at: instant)
         }
         for ordinal in 0..<reader.customerCount where dice.one(in: 4) {
             reader.withCustomer(ordinal) { _ in }
@@ -159,16 +159,16 @@ final class SimulatedCockpit: @unchecked Sendable {
 
 extension SimulatedProcess {
     /// Begins to follow the daemon, as `rfmd cockpit` does.
-    func follow(_ dice: Dice, observe: @escaping @Sendable (FollowerEvent) -> Void) {
+    func follow(_ dice: SeededRandom, observe: @escaping @Sendable (FollowerEvent) -> Void) {
         let (world, process) = (world, self)
         if world.options.hasIntake { intakeFollower = SimulatedIntakeFollower(world, self) }
-        let lanes = SimulatedLanes(world: world, process: self)
+        let lanes = SimulatedExecutorFactory(world: world, process: self)
         let disk: SimulatedDisk = world.disk
         var calls = disk.calls(self)
         calls.unlink = { _ in preconditionFailure("the follower removes a snapshot") }
-        let vault: FileSnapshotVault
+        let vault: FileSnapshotStorage
         do throws(SnapshotFailure) {
-            vault = try FileSnapshotVault(
+            vault = try FileSnapshotStorage(
                 following: SimulatedDisk.folder, evidence: SimulatedDisk.folder, calls: calls, lanes: lanes)
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
         let threads = min(Int32(dice.int(1...2)), world.options.shards)

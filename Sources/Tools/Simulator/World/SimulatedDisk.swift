@@ -30,7 +30,7 @@ final class SimulatedDisk: @unchecked Sendable {
 
     static let folder = "/snapshots"
     private let world: World
-    private let dice: Dice
+    private let dice: SeededRandom
     private var names: [String: File] = [:]
     private var syncedNames: [String: File] = [:]
     private var changes: [NameChange] = []
@@ -50,7 +50,7 @@ final class SimulatedDisk: @unchecked Sendable {
     /// Files that lie under another's name.
     private(set) var misnamed = 0
 
-    init(_ world: World, dice: Dice) {
+    init(_ world: World, dice: SeededRandom) {
         self.world = world
         self.dice = dice
     }

@@ -41,7 +41,7 @@ final class SimulatedGroup: @unchecked Sendable {
 
     private let name: String
     private let schedule: Schedule
-    private let dice: Dice
+    private let dice: SeededRandom
     private(set) var generation = 0
     private var isPreparing = false
     /// By instance name, in the order of the names.
@@ -54,7 +54,7 @@ final class SimulatedGroup: @unchecked Sendable {
     var partitions: [String: Int32] = [:]
 
     /// `name` is for the trace.
-    init(_ name: String, _ schedule: Schedule, dice: Dice) {
+    init(_ name: String, _ schedule: Schedule, dice: SeededRandom) {
         self.name = name
         self.schedule = schedule
         self.dice = dice

@@ -51,7 +51,8 @@ enum SimulatedIntake {
                     guard let answer else { throw .retriable("positions of shards: no answer") }
                     return answer
                 }, schemas: { SimulatedRegistry(world, process) },
-                lanes: SimulatedLanes(world: world, process: process), clock: process.clock, observer: observer))
+                lanes: SimulatedExecutorFactory(world: world, process: process), clock: process.clock,
+                observer: observer))
     }
 
     /// Sources hold what other inputs hold, but anywhere and without keys, and some of it as a text in a record of Avro.
@@ -91,7 +92,7 @@ final class SimulatedRegistry: SchemaSource {
     }
 
     /// What a serializer makes of a text: a zero, the schema's number, and then the length, as Avro writes numbers, before the bytes.
-    static func packed(_ text: String, _ dice: Dice) -> [UInt8] {
+    static func packed(_ text: String, _ dice: SeededRandom) -> [UInt8] {
         var (bytes, length) = ([0, 0, 0, 0, UInt8(dice.int(schemas))], text.utf8.count * 2)
         while length > 127 {
             bytes.append(UInt8(length & 127 | 128))

@@ -80,13 +80,13 @@ final class SimulatedProcess: @unchecked Sendable {
     // MARK: Life
 
     func start() {
-        let vault: FileSnapshotVault
+        let vault: FileSnapshotStorage
         let disk: SimulatedDisk = world.disk
         let calls = world.mutation?.calls(disk.calls(self), disk) ?? disk.calls(self)
         do throws(SnapshotFailure) {
-            vault = try FileSnapshotVault(
+            vault = try FileSnapshotStorage(
                 folder: SimulatedDisk.folder, instance: instance, writer: name, calls: calls,
-                lanes: SimulatedLanes(world: world, process: self))
+                lanes: SimulatedExecutorFactory(world: world, process: self))
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
         let mutated = world.mutation?.vault(vault, world) ?? vault
         let housekeeper = SimulatedHousekeeper(world, self, vault: vault)
@@ -126,7 +126,7 @@ final class SimulatedProcess: @unchecked Sendable {
         return made
     }
 
-    private func ports(_ number: Int, _ vault: any SnapshotVault, _ housekeeper: any Housekeeper) -> WorkerPorts {
+    private func ports(_ number: Int, _ vault: any SnapshotStorage, _ housekeeper: any Housekeeper) -> WorkerPorts {
         let (world, process) = (world, self)
         let topics = world.versions[version].mappings.map(\.topic)
         return WorkerPorts(
@@ -145,7 +145,8 @@ final class SimulatedProcess: @unchecked Sendable {
                 let reader = SimulatedReader(world, process)
                 return world.mutation?.reader(reader, world) ?? reader
             },
-            lanes: SimulatedLanes(world: world, process: process), vault: vault, housekeeper: housekeeper, clock: clock,
+            lanes: SimulatedExecutorFactory(world: world, process: process), vault: vault, housekeeper: housekeeper,
+            clock: clock,
             randomID: { Digest(high: world.dice.next(), low: world.dice.next()) }, observer: observer)
     }
 

@@ -20,7 +20,7 @@ final class World: @unchecked Sendable {
     let sourceOptions: SourceOptions
     let versions: [Version]
     let trace: Trace
-    let dice: Dice
+    let dice: SeededRandom
     let schedule: Schedule
     let cluster: SimulatedCluster
     private(set) var disk: SimulatedDisk!
@@ -60,10 +60,10 @@ final class World: @unchecked Sendable {
         self.mutation = mutation
         versions = (0...2).map { Rulebook.version($0, options) }
         trace = Trace(show: show)
-        dice = Dice(options.seed, 2)
-        schedule = Schedule(from: World.begin, dice: Dice(options.seed, 3), trace: trace)
-        cluster = SimulatedCluster(schedule, dice: Dice(options.seed, 4))
-        disk = SimulatedDisk(self, dice: Dice(options.seed, 5))
+        dice = SeededRandom(options.seed, 2)
+        schedule = Schedule(from: World.begin, dice: SeededRandom(options.seed, 3), trace: trace)
+        cluster = SimulatedCluster(schedule, dice: SeededRandom(options.seed, 4))
+        disk = SimulatedDisk(self, dice: SeededRandom(options.seed, 5))
         for topic in options.topics + World.eventTopics + [World.outputs.deadLetters, World.outputs.journal] {
             cluster.create(topic, partitions: options.shards)
         }

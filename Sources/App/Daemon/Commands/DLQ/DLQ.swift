@@ -11,7 +11,7 @@ import Worker
 struct DLQ {
     private let configuration: Configuration
     private let invocation: Invocation
-    private let places: [LetterPlace]
+    private let places: [DeadLetterID]
     private let client: ClientOptions
     private let output = Output.standard()
 
@@ -30,9 +30,9 @@ struct DLQ {
         if let other = invocation.given.subtracting(options).subtracting(["config", "json"]).min() {
             return usage("\(action) has no option --\(other)")
         }
-        var places: [LetterPlace] = []
+        var places: [DeadLetterID] = []
         for text in invocation.operands.dropFirst() {
-            guard let place = LetterPlace(text) else {
+            guard let place = DeadLetterID(text) else {
                 return usage("'\(text)' is no letter: PARTITION:OFFSET, as 'rfmd dlq list' prints it")
             }
             if !places.contains(place) { places.append(place) }
@@ -82,7 +82,7 @@ struct DLQ {
         return ExitCode.usage
     }
 
-    private init(_ configuration: Configuration, _ invocation: Invocation, _ places: [LetterPlace]) {
+    private init(_ configuration: Configuration, _ invocation: Invocation, _ places: [DeadLetterID]) {
         self.configuration = configuration
         self.invocation = invocation
         self.places = places
@@ -91,7 +91,7 @@ struct DLQ {
 
     private var isJSON: Bool { invocation.flags.contains("json") }
 
-    private func selects(_ letter: Letter) -> Bool {
+    private func selects(_ letter: StoredDeadLetter) -> Bool {
         if let reason = invocation.value("reason"), letter.reason != reason { return false }
         if let input = invocation.value("input"), letter.source.topic != input { return false }
         return true
@@ -129,7 +129,7 @@ struct DLQ {
     }
 
     /// The selected letters, in their order.
-    private func selected(_ queue: DeadLetterQueue, _ body: (Letter) throws(TransportFailure) -> Void)
+    private func selected(_ queue: DeadLetterQueue, _ body: (StoredDeadLetter) throws(TransportFailure) -> Void)
         throws(TransportFailure)
     {
         if places.isEmpty {
@@ -156,9 +156,9 @@ struct DLQ {
                 counts[letter.reason, default: 0] += 1
                 if letter.isReplayed { replayed += 1 }
                 if isJSON {
-                    LetterText.appendJSON(letter, whole: false, to: output.buffer)
+                    DeadLetterText.appendJSON(letter, whole: false, to: output.buffer)
                 } else {
-                    LetterText.appendLine(letter, to: output.buffer)
+                    DeadLetterText.appendLine(letter, to: output.buffer)
                 }
                 output.flushIfLong()
             }
@@ -167,7 +167,7 @@ struct DLQ {
             printError("rfmd dlq: '\(input)' is no input of the configuration, and no letter is from it\n")
         }
         if isJSON { return }
-        LetterText.appendTotals(counts, replayed: replayed, to: output.buffer)
+        DeadLetterText.appendTotals(counts, replayed: replayed, to: output.buffer)
     }
 
     private func show() throws(Failure) {
@@ -177,9 +177,9 @@ struct DLQ {
                 if wantsValue {
                     output.buffer.append(contentsOf: letter.record.value ?? [])
                 } else if isJSON {
-                    LetterText.appendJSON(letter, whole: true, to: output.buffer)
+                    DeadLetterText.appendJSON(letter, whole: true, to: output.buffer)
                 } else {
-                    LetterText.appendWhole(letter, to: output.buffer)
+                    DeadLetterText.appendWhole(letter, to: output.buffer)
                 }
                 output.flushIfLong()
             }
@@ -209,7 +209,7 @@ struct DLQ {
             guard let begun, !isDry else { throw error }
             throw Failure(
                 message:
-                    "\(error.message)\n\(LetterText.letters(begun.replayed)) sent before that. Run the same command again: what was sent is not sent twice."
+                    "\(error.message)\n\(DeadLetterText.letters(begun.replayed)) sent before that. Run the same command again: what was sent is not sent twice."
             )
         }
         if let begun { summarize(begun.replayed, begun.skipped, isDry) }
@@ -245,8 +245,8 @@ struct DLQ {
         }
         output.buffer.append(
             text: isDry
-                ? "\(LetterText.letters(done)) would be sent to an input again\n"
-                : "\(LetterText.letters(done)) sent to an input again\n")
+                ? "\(DeadLetterText.letters(done)) would be sent to an input again\n"
+                : "\(DeadLetterText.letters(done)) sent to an input again\n")
         for reason in DeadLetterReplay.Skipped.allCases {
             if let count = skipped[reason] { output.buffer.append(text: "\(count) left: \(reason.rawValue)\n") }
         }

@@ -4,7 +4,7 @@ import Model
 import Worker
 
 /// Names a letter: PARTITION:OFFSET in the dead-letter topic.
-package struct LetterPlace: Hashable, CustomStringConvertible {
+package struct DeadLetterID: Hashable, CustomStringConvertible {
     var partition: Int32
     var offset: Int64
 
@@ -51,8 +51,8 @@ package struct KeptRecord {
     }
 }
 
-package struct Letter {
-    var place: LetterPlace
+package struct StoredDeadLetter {
+    var place: DeadLetterID
     var record: KeptRecord
     /// Where the rejected record was read.
     var source: TopicPartition
@@ -61,7 +61,7 @@ package struct Letter {
     var isReplayed: Bool
 
     /// nil if the record is no letter of rfmd.
-    package init?(_ record: KeptRecord, at place: LetterPlace, isReplayed: Bool) {
+    package init?(_ record: KeptRecord, at place: DeadLetterID, isReplayed: Bool) {
         guard record.error("reason") != nil, let topic = record.error("topic"),
             let partition = record.error("partition").flatMap({ Int32($0) }),
             let offset = record.error("offset").flatMap({ Int64($0) }), (0..<Int64.max).contains(offset)
@@ -80,7 +80,7 @@ package struct Letter {
     /// The value is a note in place of the record's own.
     var isTruncated: Bool { record.error("truncated") == "true" }
     /// The record's own.
-    var ownHeaders: [RecordHeader] { Letter.ownHeaders(record.headers) }
+    var ownHeaders: [RecordHeader] { StoredDeadLetter.ownHeaders(record.headers) }
 
     static func ownHeaders(_ headers: [RecordHeader]) -> [RecordHeader] {
         headers.filter { !$0.name.hasPrefix(DeadLetter.headerPrefix) }
@@ -98,7 +98,7 @@ final class DeadLetterQueue {
     private let picker: PartitionReader
     /// Of each partition.
     private var ends: [Int64] = []
-    private(set) var replayed: Set<LetterPlace> = []
+    private(set) var replayed: Set<DeadLetterID> = []
     private let waiting: (String) -> Void
 
     /// `waiting` is called when an answer takes long.
@@ -117,7 +117,7 @@ final class DeadLetterQueue {
                 guard record.error("reason") == nil,
                     let replayed = record.header(DeadLetterQueue.replayedHeader).flatMap({ Int64($0) })
                 else { return }
-                self.replayed.insert(LetterPlace(partition: partition, offset: replayed))
+                self.replayed.insert(DeadLetterID(partition: partition, offset: replayed))
             }
         }
     }
@@ -128,13 +128,13 @@ final class DeadLetterQueue {
     }
 
     /// Calls `body` with every letter, partition by partition, until it answers false.
-    func letters(_ body: (Letter) throws(TransportFailure) -> Bool) throws(TransportFailure) {
+    func letters(_ body: (StoredDeadLetter) throws(TransportFailure) -> Bool) throws(TransportFailure) {
         var goesOn = true
         for partition in ends.indices.map(Int32.init) where goesOn {
             try read(partition) { (offset, record) throws(TransportFailure) in
-                let place = LetterPlace(partition: partition, offset: offset)
+                let place = DeadLetterID(partition: partition, offset: offset)
                 guard goesOn,
-                    let letter = Letter(record, at: place, isReplayed: self.replayed.contains(place))
+                    let letter = StoredDeadLetter(record, at: place, isReplayed: self.replayed.contains(place))
                 else { return }
                 goesOn = try body(letter)
             }
@@ -142,11 +142,11 @@ final class DeadLetterQueue {
     }
 
     /// nil if there is none at this place.
-    func letter(at place: LetterPlace) throws(TransportFailure) -> Letter? {
+    func letter(at place: DeadLetterID) throws(TransportFailure) -> StoredDeadLetter? {
         guard Int(place.partition) < ends.count, place.offset < ends[Int(place.partition)] else { return nil }
         let partition = TopicPartition(topic: topic, partition: place.partition)
         guard let record = try record(of: partition, at: place.offset) else { return nil }
-        return Letter(record, at: place, isReplayed: replayed.contains(place))
+        return StoredDeadLetter(record, at: place, isReplayed: replayed.contains(place))
     }
 
     /// The record at one place of any topic; nil if it is gone.

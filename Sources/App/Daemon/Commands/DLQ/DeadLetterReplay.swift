@@ -25,17 +25,17 @@ final class DeadLetterReplay {
     private let queue: DeadLetterQueue
     /// Partitions of each input.
     private let inputs: [String: Int32]
-    private var pending: [(letter: Letter, record: KeptRecord)] = []
+    private var pending: [(letter: StoredDeadLetter, record: KeptRecord)] = []
     private var pendingBytes = 0
     private(set) var replayed = 0
     private(set) var skipped: [Skipped: Int] = [:]
-    private let tell: (Letter, Skipped) -> Void
+    private let tell: (StoredDeadLetter, Skipped) -> Void
 
     /// `queue` was opened after `producer` was initialized: what an earlier replay committed is known. Without a producer letters are counted
     /// as if they were sent.
     init(
         _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32],
-        tell: @escaping (Letter, Skipped) -> Void
+        tell: @escaping (StoredDeadLetter, Skipped) -> Void
     ) {
         self.producer = producer
         self.queue = queue
@@ -48,7 +48,7 @@ final class DeadLetterReplay {
         case skip(Skipped)
     }
 
-    private func plan(_ letter: Letter) throws(TransportFailure) -> Plan {
+    private func plan(_ letter: StoredDeadLetter) throws(TransportFailure) -> Plan {
         if letter.isReplayed { return .skip(.replayedBefore) }
         guard let partitions = inputs[letter.source.topic] else { return .skip(.notAnInput) }
         guard (0..<partitions).contains(letter.source.partition) else { return .skip(.noSuchPartition) }
@@ -62,13 +62,13 @@ final class DeadLetterReplay {
         } else {
             record.timestamp = letter.timestamp
         }
-        record.headers = Letter.ownHeaders(record.headers).filter { $0.name != DeadLetterReplay.sourceHeader }
+        record.headers = StoredDeadLetter.ownHeaders(record.headers).filter { $0.name != DeadLetterReplay.sourceHeader }
         let place = "\(queue.topic)[\(letter.place.partition)]@\(letter.place.offset)"
         record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(place.utf8)))
         return .send(record)
     }
 
-    func add(_ letter: Letter) throws(TransportFailure) {
+    func add(_ letter: StoredDeadLetter) throws(TransportFailure) {
         switch try plan(letter) {
         case .skip(let reason): skip(letter, reason)
         case .send(let record):
@@ -80,7 +80,7 @@ final class DeadLetterReplay {
         }
     }
 
-    private func skip(_ letter: Letter, _ reason: Skipped) {
+    private func skip(_ letter: StoredDeadLetter, _ reason: Skipped) {
         skipped[reason, default: 0] += 1
         tell(letter, reason)
     }
@@ -107,7 +107,7 @@ final class DeadLetterReplay {
 
     /// False if a broker refuses some of them for their size.
     private func isCommitted(
-        _ letters: [(letter: Letter, record: KeptRecord)], _ producer: TransactionalProducer
+        _ letters: [(letter: StoredDeadLetter, record: KeptRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> Bool {
         while true {
             switch try commit(letters, producer) {
@@ -119,7 +119,7 @@ final class DeadLetterReplay {
     }
 
     private func commit(
-        _ letters: [(letter: Letter, record: KeptRecord)], _ producer: TransactionalProducer
+        _ letters: [(letter: StoredDeadLetter, record: KeptRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> CommitOutcome {
         let run = RunWriter(producer)
         for (letter, record) in letters {

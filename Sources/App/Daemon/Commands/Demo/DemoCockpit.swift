@@ -14,12 +14,12 @@ struct DemoCockpit {
 
     /// `configuration` is the daemon's, which goes on.
     init(_ configuration: Configuration, _ daemon: Service) throws(CockpitFailure) {
-        ProcessFigures.noteStart()
+        ProcessMetrics.noteStart()
         let health = HealthAnswers(loopLimit: Run.loopLimit, configuration)
         health.begin(daemon)
         let watch = DaemonWatch(at: "the demo") { path in
             let parts = path.split(separator: "?")
-            let question = HTTPQuestion(String(parts[0]), parts.count > 1 ? [String(parts[1]): ""] : [:])
+            let question = HTTPRequest(String(parts[0]), parts.count > 1 ? [String(parts[1]): ""] : [:])
             guard case .whole(let bytes) = health.answer(question).body else { return "" }
             return String(decoding: bytes, as: UTF8.self)
         }

@@ -141,7 +141,7 @@ final class DemoRun {
             client: client, outputs: outputs, cluster: "demo", partitions: shop.partitions, messageBytes: 1 << 20,
             rebuilds: false)
         do throws(SnapshotFailure) {
-            let vault = try FileSnapshotVault(folder: folder, instance: client.instance)
+            let vault = try FileSnapshotStorage(folder: folder, instance: client.instance)
             return Service(configuration, environment, vault: vault, logger: Logger(minimum: .error))
         } catch { throw Failure(text: error.text) }
     }

@@ -42,7 +42,7 @@ struct ImportSender {
                     "nothing is sent: the intake has yet to read \(count) records, as of '\(source)', and only they say how customers are named. "
                     + "Start rfmd, and send when `rfmd status` tells of no lag")
         }
-        let look = LiveLook(importer, configuration.version.money)
+        let look = LiveTopicScan(importer, configuration.version.money)
         for mapping in mappings where live.partitions(of: mapping.topic) != nil {
             try look.read(mapping.topic, of: live, by: mapping) { progress.tell("'\(mapping.topic)'", $0) }
         }

@@ -36,7 +36,7 @@ struct CockpitClient {
         LocalSocket.isForbidden(socket) ? "this user may not open \(socket)" : "no cockpit runs on this machine"
     }
 
-    func ask(_ question: HTTPQuestion) throws(CockpitFailure) -> Answer {
+    func ask(_ question: HTTPRequest) throws(CockpitFailure) -> Answer {
         guard isAnswered else {
             throw CockpitFailure(
                 text:

@@ -35,7 +35,7 @@ struct NamedList {
         }
         let table: CockpitClient.Answer
         do throws(CockpitFailure) {
-            table = try CustomerQuestions(configuration).ask(HTTPQuestion("/v1/customers.csv", parameters))
+            table = try CustomerQueryRunner(configuration).ask(HTTPRequest("/v1/customers.csv", parameters))
         } catch { return fail(error.text) }
         guard table.status == 200 else { return fail(table.text) }
         let customers = max(0, NamedList.rows(of: table.body) - 1)

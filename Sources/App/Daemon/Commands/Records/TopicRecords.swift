@@ -113,9 +113,9 @@ extension PartitionReader {
 }
 
 /// A partition from one place to another, read some records ahead.
-final class PartitionRecords: GivenRecords {
+final class PartitionRecords: OfflineRecords {
     private let reader: PartitionReader
-    private let origin: GivenRecord.Origin
+    private let origin: OfflineRecord.Origin
     private let bootstrap: String
     /// Records were deleted from it.
     let hasLostItsBeginning: Bool
@@ -136,14 +136,14 @@ final class PartitionRecords: GivenRecords {
 
     init(_ reader: PartitionReader, _ partition: TopicPartition, _ range: Range<Int64>, _ bootstrap: String) {
         (self.reader, rest, self.bootstrap) = (reader, range, bootstrap)
-        origin = GivenRecord.Origin(partition)
+        origin = OfflineRecord.Origin(partition)
         hasLostItsBeginning = range.lowerBound > 0
     }
 
-    func next() throws(FileFailure) -> GivenRecord? {
+    func next() throws(FileFailure) -> OfflineRecord? {
         while held.isEmpty && !rest.isEmpty { try readAhead() }
         guard let record = held.popFirst() else { return nil }
-        return GivenRecord(
+        return OfflineRecord(
             origin: origin, offset: record.offset, timestamp: record.timestamp, key: record.key.map(text),
             value: record.value.map(text), headers: record.headers)
     }

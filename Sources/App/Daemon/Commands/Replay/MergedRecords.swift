@@ -8,13 +8,13 @@ import Worker
 /// Each source keeps its own order. With one clock for all customers, those of a source that comes later would otherwise seem to have been silent.
 final class MergedRecords {
     struct Source {
-        var input: GivenInput
-        var records: any GivenRecords
+        var input: OfflineInput
+        var records: any OfflineRecords
         /// The record that it gives next, and when that happened.
-        fileprivate var next: GivenRecord?
+        fileprivate var next: OfflineRecord?
         fileprivate var time: Int64 = .min
 
-        init(input: GivenInput, records: any GivenRecords) { (self.input, self.records) = (input, records) }
+        init(input: OfflineInput, records: any OfflineRecords) { (self.input, self.records) = (input, records) }
     }
 
     private var sources: [Source]
@@ -22,7 +22,7 @@ final class MergedRecords {
     /// The source whose record was given out last: it is valid until the next call.
     private var last: Int?
     /// By topic; only to look at times.
-    private var mappers: [String: GivenMapper] = [:]
+    private var mappers: [String: OfflineMapper] = [:]
     /// By the number of the mapping.
     private let decoders: [RecordDecoder]
 
@@ -31,11 +31,11 @@ final class MergedRecords {
         decoders = configuration.version.mappings.map { RecordDecoder($0, money: configuration.version.money) }
         for input in sources.map(\.input) where sources.count > 1 {
             guard let source = input.source else { continue }
-            mappers[input.topic] = GivenMapper(source, owners: AnyOwner(), registry)
+            mappers[input.topic] = OfflineMapper(source, owners: AnyOwner(), registry)
         }
     }
 
-    func next() throws(FileFailure) -> (GivenRecord, GivenInput)? {
+    func next() throws(FileFailure) -> (OfflineRecord, OfflineInput)? {
         if sources.count == 1 { return try sources[0].records.next().map { ($0, sources[0].input) } }
         if let last {
             try goOn(last)
@@ -60,7 +60,7 @@ final class MergedRecords {
     }
 
     /// ms; nil for a record that is not used.
-    private func time(of record: GivenRecord, _ input: GivenInput) throws(FileFailure) -> Int64? {
+    private func time(of record: OfflineRecord, _ input: OfflineInput) throws(FileFailure) -> Int64? {
         let decoder = decoders[input.number]
         guard let mapper = mappers[input.topic] else {
             var context = RecordContext(input: input.number, key: nil, timestamp: nil, reading: now)

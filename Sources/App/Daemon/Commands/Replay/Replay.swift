@@ -102,7 +102,7 @@ struct Replay {
         let owners = KnownOwners()
         for input in plan.inputs {
             guard let source = input.source else { continue }
-            input.mapper = GivenMapper(source, owners: owners, Replay.registry(plan, configuration))
+            input.mapper = OfflineMapper(source, owners: owners, Replay.registry(plan, configuration))
         }
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(
@@ -116,7 +116,7 @@ struct Replay {
         plan.topics.isEmpty ? nil : configuration.registry
     }
 
-    private mutating func take(_ record: GivenRecord, _ input: GivenInput) throws(FileFailure) {
+    private mutating func take(_ record: OfflineRecord, _ input: OfflineInput) throws(FileFailure) {
         var context = RecordContext(input: input.number, key: record.key, timestamp: record.timestamp, reading: now)
         guard let mapper = input.mapper else {
             if !record.headers.isEmpty { context.take(record.headers, configuration.version.mappings[input.number]) }
@@ -140,7 +140,7 @@ struct Replay {
         }
     }
 
-    private mutating func compareKey(of record: GivenRecord, _ disposition: Disposition, _ decoder: RecordDecoder) {
+    private mutating func compareKey(of record: OfflineRecord, _ disposition: Disposition, _ decoder: RecordDecoder) {
         switch disposition {
         case .rejected, .skipped: return
         case .accepted, .duplicate, .unmatchedRefund: break
@@ -149,7 +149,7 @@ struct Replay {
         if record.key?.elementsEqual(customer) != true { otherKeys += 1 }
     }
 
-    private mutating func take(_ disposition: Disposition, _ record: GivenRecord) {
+    private mutating func take(_ disposition: Disposition, _ record: OfflineRecord) {
         counts.count(disposition)
         if case .rejected(let rejection) = disposition { reject(record, rejection) }
         sinceSlice += 1
@@ -190,7 +190,7 @@ struct Replay {
 
     // MARK: What is told
 
-    private func reject(_ record: GivenRecord, _ rejection: Rejection) {
+    private func reject(_ record: OfflineRecord, _ rejection: Rejection) {
         if let file = record.origin.file {
             errors.buffer.append(contentsOf: "{\"file\":")
             errors.buffer.appendJSON(file)
@@ -259,7 +259,7 @@ struct Replay {
             let kinds = skippedKinds.isEmpty ? "" : ", of other kinds: \(skippedKinds.joined(separator: ", "))"
             parts.append("\(counts.skipped) skipped\(kinds)")
         }
-        return LetterText.escaped(
+        return DeadLetterText.escaped(
             "none of \(counts.consumed) records could be used (\(parts.joined(separator: "; "))). 'rfmd validate' with --sample or --topic shows why"
         )
     }

@@ -8,21 +8,21 @@ struct ReplayPlan {
     }
 
     /// By input, each in the order in which they were named.
-    private(set) var files: [(input: GivenInput, files: [String])] = []
-    private(set) var topics: [(input: GivenInput, topic: String)] = []
+    private(set) var files: [(input: OfflineInput, files: [String])] = []
+    private(set) var topics: [(input: OfflineInput, topic: String)] = []
 
     /// The same command for another file: it stands in advice.
     private let command: String
     /// The input by which files are read where none is named.
     private let usual: String
 
-    var inputs: [GivenInput] { files.map(\.input) + topics.map(\.input) }
+    var inputs: [OfflineInput] { files.map(\.input) + topics.map(\.input) }
 
     init(_ invocation: Invocation, _ configuration: Configuration) throws(Mistake) {
         let names = configuration.inputTopics
         usual = names[0]
         command = "rfmd replay --config \(ShellText.word(invocation.value("config") ?? OptionTable.defaultConfig))"
-        func input(_ topic: String, _ option: String) throws(Mistake) -> GivenInput {
+        func input(_ topic: String, _ option: String) throws(Mistake) -> OfflineInput {
             if let input = configuration.input(topic) { return input }
             throw Mistake(
                 message: "\(option): '\(topic)' is no input; there are \(names.sorted().joined(separator: ", "))")
@@ -46,7 +46,7 @@ struct ReplayPlan {
         }
     }
 
-    private mutating func add(_ more: [String], _ input: GivenInput) {
+    private mutating func add(_ more: [String], _ input: OfflineInput) {
         if let index = files.firstIndex(where: { $0.input.topic == input.topic }) {
             files[index].files += more
         } else {

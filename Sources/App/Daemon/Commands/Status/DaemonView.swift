@@ -6,13 +6,13 @@ import Worker
 struct DaemonView {
     /// Seconds since some beginning.
     var askedAt: Double
-    var figures: Figures
+    var figures: ScrapedMetrics
     /// What keeps records from flowing, as /readyz has it; empty if nothing does.
     var problems: [String]
 
     /// `readiness` is the body of /readyz?verbose: a line a check.
     init(askedAt: Double, metrics: String, readiness: String) {
-        (self.askedAt, figures) = (askedAt, Figures(metrics))
+        (self.askedAt, figures) = (askedAt, ScrapedMetrics(metrics))
         problems = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
     }
 
@@ -204,14 +204,14 @@ struct DaemonView {
             buffer.appendJSON(name)
             buffer.append(UInt8(ascii: ":"))
             if samples.count == 1, samples[0].label.isEmpty {
-                buffer.append(text: Figures.text(samples[0].value))
+                buffer.append(text: ScrapedMetrics.text(samples[0].value))
                 continue
             }
             for (place, sample) in samples.enumerated() {
                 buffer.append(UInt8(ascii: place == 0 ? "{" : ","))
                 buffer.appendJSON(sample.label)
                 buffer.append(UInt8(ascii: ":"))
-                buffer.append(text: Figures.text(sample.value))
+                buffer.append(text: ScrapedMetrics.text(sample.value))
             }
             buffer.append(UInt8(ascii: "}"))
         }

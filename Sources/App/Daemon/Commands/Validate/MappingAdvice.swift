@@ -47,6 +47,6 @@ struct MappingAdvice {
     private static let telling = ["cancel", "refund", "return", "status", "paid", "delet", "void", "draft", "currency"]
 
     private static func advice(_ text: String, _ line: String) -> String {
-        "\n\(TextTable.wrapped(LetterText.escaped(text), indent: 0))\n\n    \(LetterText.escaped(line))\n"
+        "\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    \(DeadLetterText.escaped(line))\n"
     }
 }

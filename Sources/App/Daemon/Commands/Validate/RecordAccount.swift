@@ -47,12 +47,12 @@ struct RecordAccount {
 
 /// Reads records as the daemon would, and tells how. Not for two threads at once.
 final class RecordAccountant {
-    private let input: GivenInput
+    private let input: OfflineInput
     private let money: MoneyRules
     private let maxFuture: Int64
     /// Of an input that is read directly; of native events for one that is not.
     private let decoder: RecordDecoder
-    private let mapper: GivenMapper?
+    private let mapper: OfflineMapper?
     private let finder = PointerFinder()
     private let now = TrustedClock().now()
 
@@ -71,17 +71,17 @@ final class RecordAccountant {
     /// Of the first record in which a field is missing: all that are, and the names there are.
     private(set) var missing: (fields: [Field], names: [String])?
 
-    init(_ configuration: Configuration, _ input: GivenInput) {
+    init(_ configuration: Configuration, _ input: OfflineInput) {
         self.input = input
         money = configuration.version.money
         maxFuture = configuration.version.maxFuture
         decoder = RecordDecoder(configuration.version.mappings[input.number], money: money)
-        mapper = input.source.map { GivenMapper($0, owners: KnownOwners(), configuration.registry) }
+        mapper = input.source.map { OfflineMapper($0, owners: KnownOwners(), configuration.registry) }
         mapper?.mapper.isExplained = true
     }
 
     /// One for each event that lies in the record.
-    func accounts(of record: GivenRecord) throws(FileFailure) -> [RecordAccount] {
+    func accounts(of record: OfflineRecord) throws(FileFailure) -> [RecordAccount] {
         guard let mapper else { return [direct(record)] }
         switch try mapper.read(record, now: now) {
         case .rejected(let rejection):
@@ -106,7 +106,7 @@ final class RecordAccountant {
     // MARK: Through the intake
 
     private func mapped(
-        _ event: RecordMapper.Event, _ finding: RecordMapper.Finding, _ record: GivenRecord
+        _ event: RecordMapper.Event, _ finding: RecordMapper.Finding, _ record: OfflineRecord
     ) -> RecordAccount {
         // A native event that the mapper has made.
         switch decoder.decode(event.json) {
@@ -162,7 +162,7 @@ final class RecordAccountant {
 
     // MARK: Read directly
 
-    private func direct(_ record: GivenRecord) -> RecordAccount {
+    private func direct(_ record: OfflineRecord) -> RecordAccount {
         var context = RecordContext(input: 0, key: record.key, timestamp: record.timestamp, reading: now)
         context.take(record.headers, decoder.mapping)
         switch decoder.decode(record.value, headers: context.attributes) {
@@ -184,7 +184,7 @@ final class RecordAccountant {
     }
 
     /// What stands where a field is looked for that is wrong.
-    private func sight(_ rejection: Rejection, _ record: GivenRecord) -> String {
+    private func sight(_ rejection: Rejection, _ record: OfflineRecord) -> String {
         let field = Field.allCases.first { $0.name == rejection.field }
         let source = rejection.field == "type" ? decoder.mapping.kindAt : field.flatMap { decoder.mapping.fields[$0] }
         guard case .pointers(let pointers)? = source else { return "" }
@@ -192,7 +192,7 @@ final class RecordAccountant {
         return sight.map(RecordAccountant.text) ?? "at \(pointers.joined(separator: " or "))"
     }
 
-    private func whySkipped(_ record: GivenRecord) -> String {
+    private func whySkipped(_ record: OfflineRecord) -> String {
         guard let value = record.value else { return "it has no value" }
         let mapping = decoder.mapping
         if let sight = finder.first(mapping.skippedAt, in: value), mapping.skippedValues.contains(sight.value ?? "") {
@@ -205,7 +205,7 @@ final class RecordAccountant {
         return isKnown ? "an order that is pending" : "\(RecordAccountant.text(sight)), which is no kind of the mapping"
     }
 
-    private func compareKey(_ record: GivenRecord, _ customer: String) -> (text: String, remark: String)? {
+    private func compareKey(_ record: OfflineRecord, _ customer: String) -> (text: String, remark: String)? {
         guard record.hasKnownKey else {
             unknownKeys += 1
             return nil
@@ -217,11 +217,11 @@ final class RecordAccountant {
         return (key ?? "none", "not the customer")
     }
 
-    private func place(_ field: Field, _ record: GivenRecord) -> String {
+    private func place(_ field: Field, _ record: OfflineRecord) -> String {
         decoder.mapping.fields[field].map { place($0, record, isCustomer: field == .customerID) } ?? ""
     }
 
-    private func place(_ source: Mapping.Source, _ record: GivenRecord, isCustomer: Bool = false) -> String {
+    private func place(_ source: Mapping.Source, _ record: OfflineRecord, isCustomer: Bool = false) -> String {
         guard case .pointers(let pointers) = source else { return "the mapping" }
         return record.value.flatMap { finder.first(pointers, in: $0, isCustomer: isCustomer) }?.place ?? ""
     }
@@ -229,7 +229,7 @@ final class RecordAccountant {
     // MARK: Both
 
     /// As the daemon judges it, whose clock goes on meanwhile.
-    private func tooEarly(_ record: GivenRecord) -> Rejection? {
+    private func tooEarly(_ record: OfflineRecord) -> Rejection? {
         let latest = min(record.timestamp ?? now, now + 86_400_000) + maxFuture
         return decoder.event.pointee.occurredAt > latest
             ? Rejection(.tooFarInFuture, field: Field.occurredAt.name) : nil

@@ -7,7 +7,7 @@ import Settings
 struct Validate {
     private let path: String
     private let configuration: Configuration
-    private let input: GivenInput
+    private let input: OfflineInput
     /// How many records are looked at.
     private static let records = 1_000
     /// Those that are shown though others were like them.
@@ -74,14 +74,14 @@ struct Validate {
 
     // MARK: The records
 
-    private func tell(_ sources: [any GivenRecords], _ name: String) throws(FileFailure) -> Int32 {
+    private func tell(_ sources: [any OfflineRecords], _ name: String) throws(FileFailure) -> Int32 {
         let accountant = RecordAccountant(configuration, input)
         var (read, used) = (0, 0)
         var sorts: [(sort: String, count: Int)] = []
         var others = 0
         printOut("\(name), read as the input '\(input.topic)'\n")
         // A refund may lie in another partition than its order: by their times it comes after it.
-        var next: [GivenRecord?] = []
+        var next: [OfflineRecord?] = []
         for source in sources { next.append(try source.next()) }
         while read < Validate.records {
             let first = next.indices.filter { next[$0] != nil }.min {
@@ -110,14 +110,14 @@ struct Validate {
         for (sort, count) in sorts + (others > 0 ? [("others", others)] : []) {
             let number = String(count)
             let blanks = String(repeating: " ", count: max(0, 6 - number.count))
-            printOut("\(blanks)\(number)  \(TextTable.wrapped(LetterText.escaped(sort), indent: 8))\n")
+            printOut("\(blanks)\(number)  \(TextTable.wrapped(DeadLetterText.escaped(sort), indent: 8))\n")
         }
         advise(accountant)
         if used == 0 { throw FileFailure(message: "none of these records can be used") }
         return ExitCode.done
     }
 
-    private func show(_ record: GivenRecord, _ accounts: [RecordAccount]) {
+    private func show(_ record: OfflineRecord, _ accounts: [RecordAccount]) {
         var text = "\n\(record.origin.file == nil ? record.place : "line \(record.line)")\n"
         for account in accounts {
             switch account.outcome {
@@ -126,7 +126,7 @@ struct Validate {
             case .event:
                 for line in account.lines {
                     let name = TextTable.padded(line.name, 8)
-                    let (value, place) = (LetterText.escaped(line.value), LetterText.escaped(line.place))
+                    let (value, place) = (DeadLetterText.escaped(line.value), DeadLetterText.escaped(line.place))
                     let whole = "  \(name)  \(TextTable.padded(value, 32))  \(place)"
                     if place.isEmpty {
                         text += "  \(name)  \(value)\n"
@@ -142,7 +142,7 @@ struct Validate {
     }
 
     private static func line(_ name: String, _ text: String) -> String {
-        "  \(TextTable.padded(name, 8))  \(TextTable.wrapped(LetterText.escaped(text), indent: 12))\n"
+        "  \(TextTable.padded(name, 8))  \(TextTable.wrapped(DeadLetterText.escaped(text), indent: 12))\n"
     }
 
     // MARK: Advice
@@ -162,7 +162,7 @@ struct Validate {
         if let reason {
             let place = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.place
             let text = "\(reason) Such records go through the intake. Add to this input (\(path):\(place?.line ?? 1)):"
-            printOut("\n\(TextTable.wrapped(LetterText.escaped(text), indent: 0))\n\n    intake: true\n")
+            printOut("\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    intake: true\n")
         } else if accountant.unknownKeys > 0 {
             let text =
                 "The file has no keys. In Kafka each record's key must be its customer; --topic looks at them. If it is not, add to this input: intake: true"

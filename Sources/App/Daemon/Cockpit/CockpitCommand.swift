@@ -1,0 +1,79 @@
+// `rfmd cockpit`: follows the daemon, and answers people and programs who ask about customers.
+import HTTPServer
+import Options
+import Settings
+import Telemetry
+import Worker
+
+struct CockpitCommand {
+    private let configuration: Configuration
+    private let logger: Logger
+    private let notifier = ServiceNotifier()
+    private let signals: StopSignals
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
+            return ExitCode.configuration
+        }
+        switch invocation.operands.first {
+        case nil: return CockpitCommand(configuration: configuration).run()
+        case "link": return link(configuration)
+        case "user": return UserCommand.run(invocation, configuration)
+        case let other?:
+            printError("rfmd cockpit: '\(other)' is not known: there are link and user\n")
+            return ExitCode.usage
+        }
+    }
+
+    private static func link(_ configuration: Configuration) -> Int32 {
+        do throws(CockpitFailure) {
+            let answer = try CockpitClient(configuration).ask(HTTPRequest("/link"))
+            printOut(answer.text)
+            return ExitCode.done
+        } catch {
+            printError("rfmd cockpit link: \(error.text)\n")
+            return ExitCode.failed
+        }
+    }
+
+    private init(configuration: Configuration) {
+        self.configuration = configuration
+        let logger = Logger()
+        self.logger = logger
+        signals = StopSignals { asker in
+            logger.warning("the cockpit reads a new configuration at its next start: restart it")
+            ReloadAnswer.send("this is a cockpit: restart it", to: asker)
+        }
+    }
+
+    private func fail(_ text: String) -> Int32 {
+        logger.log(.error, "the cockpit cannot go on", [("reason", text)], id: text)
+        notifier.status(text)
+        return ExitCode.failed
+    }
+
+    private func run() -> Int32 {
+        logger.notice(
+            "the cockpit starts", [("version", programVersion), ("group", configuration.settings.kafka.group)])
+        if let problem = ProcessSetup.limitProblem() { return fail(problem) }
+        ProcessSetup.keepFreedMemory()
+        let watch = DaemonWatch(configuration.settings.listen.flatMap { ListenAddress($0.value) })
+        let service: CockpitService
+        do throws(CockpitFailure) { service = try CockpitService(configuration, watch, logger) } catch {
+            return fail(error.text)
+        }
+        notifier.ready()
+        var nextNoticeAt: Int64 = 0
+        while !signals.wait(milliseconds: 200) {
+            service.goOn()
+            if TrustedClock.monotonic() < nextNoticeAt { continue }
+            nextNoticeAt = TrustedClock.monotonic() + 1_000
+            notifier.watchdog()
+            notifier.status(service.statusLine)
+        }
+        notifier.stopping()
+        service.stop()
+        logger.notice("stopped")
+        return ExitCode.done
+    }
+}

@@ -1,0 +1,172 @@
+// `rfmd import`: what the user said, the files, and what is told and written.
+import Codec
+import Glibc
+import Import
+import Intake
+import Model
+import Options
+import Settings
+import Worker
+
+enum ImportCommand {
+    static func run(_ invocation: Invocation) -> Int32 {
+        let choices: ImportChoices
+        do throws(Refusal) { choices = try ImportCommand.choices(invocation) } catch {
+            printError("rfmd import: \(error.message)\n")
+            return ExitCode.usage
+        }
+        let progress = ImportProgress()
+        var surroundings = ImportSurroundings(
+            now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.tell($0, $1) })
+        var configuration: Configuration?
+        // The default one need not be there, nor be readable for everybody.
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        if invocation.value("config") != nil || access(path, R_OK) == 0 {
+            configuration = loadConfiguration(path, isForKafka: invocation.flags.contains("send"))
+            guard let configuration else { return ExitCode.configuration }
+            configuration.help(&surroundings)
+        }
+        do throws(FileFailure) {
+            if let shop = invocation.value("shop") { surroundings.prefixes = try prefixes(of: shop, configuration) }
+            try run(invocation, choices, surroundings, configuration, progress)
+        } catch {
+            progress.end()
+            printError("rfmd import: \(error.message)\n")
+            return ExitCode.failed
+        }
+        return ExitCode.done
+    }
+
+    private static func prefixes(of shop: String, _ configuration: Configuration?) throws(FileFailure) -> ShopPrefixes {
+        guard let sources = configuration?.sources else {
+            throw FileFailure(message: "--shop needs the configuration of your rfmd: --config FILE")
+        }
+        let shops = Set(sources.map(\.shop)).sorted()
+        guard shops.contains(shop) else {
+            let known =
+                shops.isEmpty
+                ? "no input goes through the intake: leave it out" : "say one of \(shops.joined(separator: ", "))"
+            throw FileFailure(message: "--shop: the configuration has no shop '\(shop)'; \(known)")
+        }
+        return ShopPrefixes(sources.filter { $0.shop == shop })
+    }
+
+    private static func choices(_ invocation: Invocation) throws(Refusal) -> ImportChoices {
+        var choices = ImportChoices()
+        for role in ImportChoices.Role.allCases { choices.columns[role] = invocation.value(role.rawValue) }
+        choices.sheet = invocation.value("sheet")
+        choices.isNamedOnce = invocation.flags.contains("named-once")
+        choices.zone = invocation.value("zone")
+        choices.currency = invocation.value("currency")?.uppercased()
+        choices.sales = invocation.value("sales")?.split(separator: ",").map(String.init) ?? []
+        choices.otherStatuses = invocation.value("no-sales")?.split(separator: ",").map(String.init) ?? []
+        if let text = invocation.value("exported") {
+            guard let instant = CivilTime.parse(text) else {
+                throw Refusal("--exported: '\(text)' is no RFC 3339 time such as 2026-11-23T00:00:00Z")
+            }
+            choices.exported = instant
+        }
+        if let text = invocation.value("dates") {
+            guard let order = DateOrder(rawValue: text) else {
+                throw Refusal("--dates: '\(text)' is neither dmy (the day first) nor mdy (the month first)")
+            }
+            choices.dates = order
+        }
+        if let text = invocation.value("discounts") {
+            guard let form = ImportChoices.DiscountForm(rawValue: text.lowercased()) else {
+                throw Refusal("--discounts: '\(text)' is neither money nor percent")
+            }
+            choices.discounts = form
+        }
+        if let text = invocation.value("decimal") {
+            guard text == "," || text == "." else {
+                throw Refusal("--decimal: '\(text)' is neither , nor . (what stands before the cents)")
+            }
+            choices.decimal = text.utf8.first
+        }
+        return choices
+    }
+
+    private static func run(
+        _ invocation: Invocation, _ choices: ImportChoices, _ surroundings: ImportSurroundings,
+        _ configuration: Configuration?, _ progress: ImportProgress
+    ) throws(FileFailure) {
+        var paths: [String] = []
+        for path in invocation.operands { paths += try DiskFile.paths(at: path) }
+        let target = invocation.flags.contains("dry-run") ? nil : invocation.value("output")
+        let isStream = target == "-"
+        var file: StateFile?
+        if let target, !isStream {
+            for source in paths where StateFile.isSame(target, source) {
+                throw FileFailure(message: "--output '\(target)' is a file to read, and would be overwritten")
+            }
+            file = try StateFile(target)
+        }
+        var files: [any ImportFile] = []
+        for path in paths { files.append(try DiskFile(path)) }
+        let customers = try invocation.value("customers").map { path throws(FileFailure) in try DiskFile(path) }
+        let importer: Importer
+        do throws(Refusal) { importer = try Importer(files, customers: customers, choices, surroundings) } catch {
+            throw FileFailure(message: error.message)
+        }
+        progress.end()
+        // Events and what is told of them do not mix.
+        let tell = isStream || target == "/dev/stdout" ? printError : printOut
+        tell(importer.report)
+        if importer.isEmpty {
+            throw FileFailure(
+                message: "no row is an order that counts: 'Left out' names the rows, and why\(importer.emptyHint)")
+        }
+        for currency in importer.currencies where configuration?.knows(currency) == false {
+            tell("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")
+        }
+        if invocation.value("shop") == nil, let shops = configuration?.shopsToName, !shops.isEmpty {
+            tell(
+                "If these are the orders of \(shops.joined(separator: " or of ")), add --shop with that name: what its inputs tell of them would not find them otherwise\n"
+            )
+        }
+        if isStream {
+            let output = Output.standard()
+            importer.writeEvents(to: output.buffer) { output.flushIfLong() }
+            output.flush()
+            if let failure = output.failure { throw FileFailure(message: failure) }
+        } else if let file, let target {
+            try file.write { output in importer.writeEvents(to: output.buffer) { output.flushIfLong() } }
+            tell("Written to \(target)\n")
+        }
+        if invocation.flags.contains("dry-run") { return }
+        if invocation.flags.contains("send") {
+            guard let configuration else {
+                throw FileFailure(message: "--send needs the configuration of your rfmd: --config FILE")
+            }
+            if let currency = importer.currencies.first(where: { !configuration.knows($0) }) {
+                throw FileFailure(message: "nothing is sent: \(currency) needs a rate in money.rates")
+            }
+            if let undecided = importer.undecided { throw FileFailure(message: "nothing is sent: \(undecided)") }
+            tell(try ImportSender(configuration, shop: invocation.value("shop"), progress).send(importer))
+        } else if target == nil {
+            tell("Nothing is written: add --output FILE, or --send\n")
+        }
+    }
+}
+
+extension Configuration {
+    /// What it says of zone and currency; its defaults say nothing of a shop's files.
+    fileprivate func help(_ surroundings: inout ImportSurroundings) {
+        let isSaid = { (place: FileLocation) in place != FileLocation(line: 1, column: 1) }
+        if isSaid(settings.time.zone.place) { surroundings.zone = version.zone }
+        if isSaid(settings.money.currency.place) { surroundings.currency = version.money.currency }
+    }
+
+    /// Those whose history is not taken for theirs by itself.
+    fileprivate var shopsToName: [String] {
+        let shops = Dictionary(grouping: sources, by: \.shop)
+        return shops.filter {
+            ShopPrefixes($1) != ShopPrefixes() || shops.count > 1 && $1.contains(where: \.asksForOwners)
+        }.keys.sorted()
+    }
+
+    fileprivate func knows(_ currency: String) -> Bool {
+        currency == version.money.currency || version.money.rates[currency] != nil
+    }
+}

@@ -1,0 +1,124 @@
+// Puts questions about customers: to the running cockpit, or, where none runs, to a state that is made for them.
+import Cockpit
+import Codec
+import Glibc
+import HTTPServer
+import KafkaTransport
+import Model
+import Settings
+import SnapshotStore
+import Telemetry
+import Worker
+
+final class CustomerQueryRunner {
+    /// nil: a file is asked.
+    private let live: (client: CockpitClient, configuration: Configuration)?
+    private var own: (shards: FollowedShards, cockpit: Cockpit)?
+    private static let noticeMilliseconds: Int64 = 2_000
+    /// How long something may be in the way, ms.
+    private static let patience: Int64 = 15_000
+
+    init(_ configuration: Configuration) { live = (CockpitClient(configuration), configuration) }
+
+    /// Asks a state that `rfmd replay` left, and no daemon.
+    init(state path: String) throws(FileFailure) {
+        live = nil
+        let shards = FollowedShards()
+        shards.begin([try SavedState.read(path)])
+        own = (shards, Cockpit(shards, .init()))
+    }
+
+    deinit { own?.shards.stop() }
+
+    func ask(_ question: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Answer {
+        if own == nil, let live, live.client.isAnswered { return try live.client.ask(question) }
+        let answer = try makeState().answer(question)
+        switch answer.body {
+        case .whole(let bytes): return .init(status: Int(answer.status), body: bytes)
+        case .parts(let next):
+            var all: [UInt8] = []
+            while true {
+                switch next() {
+                case .bytes(let bytes): all += bytes
+                case .end: return .init(status: Int(answer.status), body: all)
+                case .broken: throw CockpitFailure(text: "a shard was lost while it was read: try again")
+                }
+            }
+        }
+    }
+
+    /// An answer without its moment would look new, and one of some shards whole.
+    func tellDoubts() {
+        guard own != nil || live?.client.isAnswered == true, let status = try? ask(HTTPRequest("/v1/status")).text
+        else { return }
+        let away = status.ranges(of: #""state":"away""#).count
+        if away > 0 { printError("\(away) shards cannot be asked at the moment: their customers are missing\n") }
+        guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
+        else { return }
+        printError(
+            "this is as of \(CivilTime.text(TrustedClock.machine().real - seconds * 1_000)): the daemon has told nothing since\n"
+        )
+    }
+
+    private func makeState() throws(CockpitFailure) -> Cockpit {
+        if let own { return own.cockpit }
+        guard let live else { preconditionFailure("a file's state is made at once") }
+        let configuration = live.configuration
+        printError("\(live.client.whyNot): making the state from snapshots and journal, which takes a while\n")
+        let shards = FollowedShards()
+        let cockpit = Cockpit(shards, .init(configuration))
+        own = (shards, cockpit)
+        let search = FollowerSearch(configuration, evidence: "/tmp", FollowerLog(logger: Logger(minimum: .error)))
+        var nextNoticeAt = TrustedClock.monotonic() + CustomerQueryRunner.noticeMilliseconds
+        var inTheWaySince: Int64?
+        while !shards.haveJournal {
+            search.goOn(shards)
+            usleep(50_000)
+            // What only somebody else can mend would be waited for without end.
+            let now = TrustedClock.monotonic()
+            if let problem = shards.lastingProblem {
+                let since = inTheWaySince ?? now
+                inTheWaySince = since
+                if now - since > CustomerQueryRunner.patience { throw CockpitFailure(text: problem) }
+            } else {
+                inTheWaySince = nil
+            }
+            if TrustedClock.monotonic() < nextNoticeAt { continue }
+            nextNoticeAt = TrustedClock.monotonic() + CustomerQueryRunner.noticeMilliseconds
+            printError("\(shards.statusLine)\n")
+        }
+        return cockpit
+    }
+}
+
+extension Cockpit.Options {
+    init(_ configuration: Configuration) {
+        let settings = configuration.settings.cockpit
+        self.init(customerLink: settings.customerLink?.value, followUp: settings.followUp?.value) { ladders in
+            let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
+            do throws(TransportFailure) {
+                return .success(try OutputEnds(client: client, topics: configuration.outputs).ask(ladders))
+            } catch { return .failure(.init(text: error.text)) }
+        }
+    }
+
+    init(
+        customerLink: String? = nil, followUp: String? = nil,
+        ends: @escaping Ends = { _ in .failure(.init(text: "a file is asked, and nobody writes events to it")) }
+    ) {
+        self.init(
+            customerLink: customerLink, followUp: followUp, version: programVersion,
+            startedAt: TrustedClock.machine().real,
+            rules: { file in
+                if let version = file.withUnsafeBytes({ Version(encoded: $0) }), let rules = try? version.ruleset() {
+                    return .success((version, rules))
+                }
+                do throws(SettingsProblems) {
+                    let loaded = try Configuration.load(text: file, file: "the configuration", isForKafka: false)
+                    return .success((loaded.version, loaded.rules))
+                } catch {
+                    return .failure(.init(text: error.problems.map(\.description).joined(separator: "\n")))
+                }
+            }, ends: ends)
+    }
+}

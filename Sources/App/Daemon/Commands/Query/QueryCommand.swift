@@ -1,0 +1,137 @@
+// `rfmd query`, `rfmd explain` and `rfmd whatif`: questions about customers at a terminal.
+import Codec
+import HTTPServer
+import Options
+import Settings
+
+enum QueryCommand {
+    /// With which exit code the command ends; the reason was printed.
+    private struct Stop: Error {
+        var code: Int32
+    }
+
+    /// Whom the questions are put to: a file, or the daemon's state.
+    private static func questions(_ invocation: Invocation) throws(Stop) -> CustomerQueryRunner {
+        if let path = invocation.value("state") {
+            do throws(FileFailure) { return try CustomerQueryRunner(state: path) } catch {
+                printError("rfmd \(invocation.verb): \(error.message)\n")
+                throw Stop(code: ExitCode.failed)
+            }
+        }
+        guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
+            throw Stop(code: ExitCode.configuration)
+        }
+        return CustomerQueryRunner(configuration)
+    }
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let formats = ["count", "csv", "json"].filter(invocation.flags.contains)
+        if formats.count > 1 {
+            printError("rfmd query: --\(formats[0]) and --\(formats[1]): one of them\n")
+            return ExitCode.usage
+        }
+        if let limit = invocation.value("limit"), Int(limit).map({ $0 > 0 }) != true {
+            printError("rfmd query: --limit: '\(limit)' is no number from 1 on\n")
+            return ExitCode.usage
+        }
+        if invocation.value("sum") != nil, let format = formats.first, format != "count" {
+            printError("rfmd query: --\(format) has customers alone: --count tells the sum\n")
+        }
+        var parameters: [String: String] = [:]
+        parameters["where"] = invocation.operands.first
+        for name in ["sort", "sum", "limit", "moved", "on", "from", "to"] { parameters[name] = invocation.value(name) }
+        if invocation.flags.contains("offsets") {
+            guard formats == ["json"], parameters.isEmpty else {
+                printError("rfmd query: --offsets goes with --json alone: everybody comes, in no order\n")
+                return ExitCode.usage
+            }
+            parameters["offsets"] = "1"
+        }
+        // What is wrong is told as text, whatever the answer would be.
+        parameters["as"] = "text"
+        if invocation.value("list") != nil || invocation.flags.contains("deliver") {
+            guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
+                return ExitCode.configuration
+            }
+            guard let list = NamedList(invocation.value("list"), configuration) else { return ExitCode.usage }
+            list.fill(&parameters)
+            if invocation.flags.contains("deliver") { return list.deliver(parameters) }
+        }
+        let questions: CustomerQueryRunner
+        do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
+        defer { questions.tellDoubts() }
+        do throws(CockpitFailure) {
+            switch formats.first {
+            case "count": return show(try questions.ask(HTTPRequest("/v1/count.txt", parameters)))
+            case "csv": return show(try questions.ask(HTTPRequest("/v1/customers.csv", parameters)))
+            case "json": return show(try questions.ask(HTTPRequest("/v1/customers.ndjson", parameters)))
+            default: break
+            }
+            parameters["limit"] = parameters["limit"] ?? "20"
+            let table = try questions.ask(HTTPRequest("/v1/customers.txt", parameters))
+            guard table.status == 200 else { return show(table) }
+            let rows = table.text.split(separator: "\n").map {
+                $0.split(separator: "\t", omittingEmptySubsequences: false).map { String($0) }
+            }
+            for line in TextTable.lines(rows) { printOut(line + "\n") }
+            let count = try questions.ask(HTTPRequest("/v1/count.txt", parameters))
+            let figures = count.text.split(separator: "\n").joined().split(separator: "\t")
+            let sum = figures.count > 1 ? "; \(parameters["sum"] ?? "") comes to \(figures[1])" : ""
+            printOut("\n\(figures.first ?? "0") customers\(sum)\n")
+            return ExitCode.done
+        } catch {
+            printError("rfmd query: \(error.text)\n")
+            return ExitCode.failed
+        }
+    }
+
+    static func explain(_ invocation: Invocation) -> Int32 {
+        let questions: CustomerQueryRunner
+        do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
+        defer { questions.tellDoubts() }
+        let isJSON = invocation.flags.contains("json")
+        // In a path, gid://shop/Customer/17 would lose a sign.
+        var parameters = ["id": invocation.operands[0]]
+        if !isJSON { parameters["as"] = "text" }
+        do throws(CockpitFailure) {
+            return show(try questions.ask(HTTPRequest("/v1/customer", parameters)), newLine: isJSON)
+        } catch {
+            printError("rfmd explain: \(error.text)\n")
+            return ExitCode.failed
+        }
+    }
+
+    static func whatIf(_ invocation: Invocation) -> Int32 {
+        // What it names lies beside it, so it is read here, and the version that it makes is sent.
+        guard let tried = loadConfiguration(invocation.operands[0], isForKafka: false) else {
+            return ExitCode.configuration
+        }
+        let questions: CustomerQueryRunner
+        do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
+        defer { questions.tellDoubts() }
+        let isJSON = invocation.flags.contains("json")
+        do throws(CockpitFailure) {
+            let question = HTTPRequest(
+                "/v1/whatif", isJSON ? [:] : ["as": "text"], post: tried.version.encoded)
+            let answer = try questions.ask(question)
+            if isJSON || answer.status != 200 { return show(answer, newLine: isJSON) }
+            let lines = answer.text.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
+            for line in TextTable.lines(lines.dropLast()) { printOut(line + "\n") }
+            printOut("\(lines.last?.first ?? "")\n")
+            return ExitCode.done
+        } catch {
+            printError("rfmd whatif: \(error.text)\n")
+            return ExitCode.failed
+        }
+    }
+
+    /// Prints an answer, or what is wrong with the question.
+    private static func show(_ answer: CockpitClient.Answer, newLine: Bool = false) -> Int32 {
+        if answer.status == 200 {
+            printOut(answer.text + (newLine ? "\n" : ""))
+            return ExitCode.done
+        }
+        printError(answer.text)
+        return answer.status == 422 || answer.status == 400 ? ExitCode.usage : ExitCode.failed
+    }
+}

@@ -1,0 +1,141 @@
+// `rfmd status` and `rfmd top`: the running daemon is asked how it is, over the address of its configuration's `http.listen`.
+import Glibc
+import HTTPClient
+import HTTPServer
+import Options
+import Settings
+import Worker
+
+struct StatusCommand {
+    private let address: ListenAddress
+    private var url: String { "http://\(address.text(port: address.port))" }
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        // Who looks need not be able to read the brokers' password.
+        guard let configuration = loadConfiguration(path, isForKafka: false) else { return ExitCode.configuration }
+        do throws(FileFailure) {
+            guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
+                throw FileFailure(
+                    message:
+                        "\(path) does not say where the daemon answers. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
+                )
+            }
+            if address.port == 0 {
+                throw FileFailure(
+                    message:
+                        "http.listen has port 0, another one at each start: write one such as 9469, and restart rfmd")
+            }
+            let verb = StatusCommand(address: address)
+            if invocation.verb == "top" { return try verb.top() }
+            let view = try verb.ask()
+            printOut(invocation.flags.contains("json") ? view.json : view.text(at: verb.url, rows: .max))
+            return ExitCode.done
+        } catch {
+            printError("rfmd \(invocation.verb): \(error.message)\n")
+            return ExitCode.failed
+        }
+    }
+
+    private static let mostBytes = 16 << 20
+    /// ms.
+    private static let patience = 5_000
+
+    private func ask() throws(FileFailure) -> DaemonView {
+        do throws(WebClient.Failure) {
+            let metrics = try ask("/metrics")
+            guard metrics.contains("rfmd_build_info") else {
+                throw WebClient.Failure(text: "what answers there is no rfmd")
+            }
+            return DaemonView(
+                askedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
+                readiness: try ask("/readyz?verbose"))
+        } catch {
+            throw FileFailure(
+                message:
+                    "no daemon answers at \(url): \(error.text). Is it running (systemctl status rfmd), and was it started since http.listen was "
+                    + "written?")
+        }
+    }
+
+    private func ask(_ path: String) throws(WebClient.Failure) -> String {
+        var options = WebClient.Options(mostBytes: StatusCommand.mostBytes)
+        options.mostMilliseconds = StatusCommand.patience
+        let answer = try WebClient.answer(to: url + path, options, clock: TrustedClock.monotonic)
+        return String(decoding: answer.body, as: UTF8.self)
+    }
+
+    // MARK: Again and again
+
+    private func top() throws(FileFailure) -> Int32 {
+        guard isatty(STDOUT_FILENO) == 1 else {
+            throw FileFailure(message: "needs a terminal; 'rfmd status' tells once, and --json for programs")
+        }
+        var before = try ask()
+        let signals = StopSignals()
+        let screen = Screen()
+        defer { screen.close() }
+        screen.show(before.text(at: url, rows: screen.rows))
+        while !screen.waitsForEnd(milliseconds: 1_000, signals) {
+            do throws(FileFailure) {
+                let view = try ask()
+                screen.show(view.text(at: url, since: before, rows: screen.rows))
+                before = view
+            } catch { screen.show("\(error.message)\n\nLooking again each second. q ends.\n") }
+            if outputIsLost { break }
+        }
+        return ExitCode.done
+    }
+}
+
+/// The terminal as a page that is written anew, and what was on it before afterwards.
+private final class Screen {
+    private var saved = termios()
+    private let hasKeys: Bool
+
+    init() {
+        hasKeys = isatty(STDIN_FILENO) == 1 && tcgetattr(STDIN_FILENO, &saved) == 0
+        if hasKeys {
+            // A key is heard at once, and not shown.
+            var keys = saved
+            keys.c_lflag &= ~tcflag_t(ICANON | ECHO)
+            tcsetattr(STDIN_FILENO, TCSANOW, &keys)
+        }
+        printOut("\u{1B}[?1049h\u{1B}[?25l")
+    }
+
+    func close() {
+        printOut("\u{1B}[?25h\u{1B}[?1049l")
+        if hasKeys { tcsetattr(STDIN_FILENO, TCSANOW, &saved) }
+    }
+
+    private var size: winsize {
+        var size = winsize()
+        _ = ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size)
+        return size
+    }
+
+    /// For shards: the rest of the page takes the others.
+    var rows: Int { size.ws_row == 0 ? 12 : max(1, Int(size.ws_row) - 19) }
+
+    /// What does not fit is left out, or the page would move.
+    func show(_ text: String) {
+        let size = size
+        let (height, width) = (size.ws_row == 0 ? 40 : Int(size.ws_row), size.ws_col == 0 ? 200 : Int(size.ws_col))
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).prefix(height - 1)
+        printOut("\u{1B}[H" + lines.map { "\($0.prefix(width))\u{1B}[K" }.joined(separator: "\r\n") + "\u{1B}[J")
+    }
+
+    /// True if q, Ctrl-C or a signal came within that time.
+    func waitsForEnd(milliseconds: Int64, _ signals: StopSignals) -> Bool {
+        let until = TrustedClock.monotonic() + milliseconds
+        while TrustedClock.monotonic() < until {
+            if signals.wait(milliseconds: 50) { return true }
+            var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+            guard hasKeys, poll(&input, 1, 0) > 0 else { continue }
+            var key: UInt8 = 0
+            if read(STDIN_FILENO, &key, 1) != 1 || key == UInt8(ascii: "q") || key == UInt8(ascii: "Q") { return true }
+        }
+        return false
+    }
+}

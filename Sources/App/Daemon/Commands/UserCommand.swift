@@ -1,0 +1,64 @@
+// `rfmd cockpit user`: who may sign in. The running cockpit keeps the names, so that a new password counts at once.
+import Codec
+import Glibc
+import HTTPServer
+import Model
+import Options
+
+enum UserCommand {
+    static func run(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
+        let client = CockpitClient(configuration)
+        do throws(CockpitFailure) {
+            guard invocation.operands.count > 1 else {
+                let list = try client.ask(HTTPRequest("/people")).text
+                let rows = list.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
+                for line in TextTable.lines([["name", "may"]] + rows) { printOut(line + "\n") }
+                return ExitCode.done
+            }
+            let name = invocation.operands[1]
+            let body = ByteBuffer()
+            body.append(contentsOf: "{\"name\":")
+            body.appendJSON(name)
+            if !invocation.flags.contains("remove") {
+                guard let password = password(for: name) else { return ExitCode.usage }
+                body.append(contentsOf: ",\"password\":")
+                body.appendJSON(password)
+            }
+            body.append(contentsOf: "}")
+            let rights = invocation.flags.contains("look") ? ["may": "look"] : [:]
+            let answer = try client.ask(HTTPRequest("/people", rights, post: body.array))
+            if answer.status == 200 { return ExitCode.done }
+            printError("rfmd cockpit user: \(answer.text)")
+            return ExitCode.failed
+        } catch {
+            printError("rfmd cockpit user: \(error.text)\n")
+            return ExitCode.failed
+        }
+    }
+
+    /// From a terminal twice, and unseen; from a program its first line. nil, and a message, if there is none.
+    private static func password(for name: String) -> String? {
+        guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? missing() }
+        var saved = termios()
+        tcgetattr(STDIN_FILENO, &saved)
+        var silent = saved
+        silent.c_lflag &= ~tcflag_t(ECHO)
+        tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent)
+        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &saved) }
+        printError("Password for \(name): ")
+        let first = readLine()
+        printError("\nOnce more: ")
+        let second = readLine()
+        printError("\n")
+        guard let first, first == second else {
+            printError("rfmd cockpit user: these are two passwords. Nothing is changed\n")
+            return nil
+        }
+        return first
+    }
+
+    private static func missing() -> String? {
+        printError("rfmd cockpit user: write the password into its input, as in: rfmd cockpit user mei < file\n")
+        return nil
+    }
+}

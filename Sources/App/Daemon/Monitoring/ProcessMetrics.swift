@@ -1,0 +1,53 @@
+// What the system knows of this process, under the names that Prometheus' own clients give it.
+import Glibc
+import Telemetry
+
+struct ProcessMetrics {
+    var cpuSeconds: Double
+    var residentBytes: Double
+    var openFiles: Double
+    var mostFiles: Double
+    /// Unix time.
+    var startedAt: Double
+
+    /// Unix time of the first question: nobody asks before the process has begun.
+    private static let start = Double(time(nil))
+
+    static func noteStart() { _ = start }
+
+    static func now() -> ProcessMetrics {
+        var usage = rusage()
+        getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
+        var files = rlimit()
+        getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &files)
+        func seconds(_ time: timeval) -> Double { Double(time.tv_sec) + Double(time.tv_usec) / 1e6 }
+        return ProcessMetrics(
+            cpuSeconds: seconds(usage.ru_utime) + seconds(usage.ru_stime), residentBytes: residentBytes(),
+            openFiles: openFiles(), mostFiles: Double(files.rlim_cur), startedAt: start)
+    }
+
+    /// The second figure of /proc/self/statm, in pages.
+    private static func residentBytes() -> Double {
+        let figures = MemoryLimit.text(of: "/proc/self/statm")?.split(separator: " ") ?? []
+        return figures.count > 1 ? (Double(figures[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
+    }
+
+    private static func openFiles() -> Double {
+        guard let folder = opendir("/proc/self/fd") else { return 0 }
+        defer { closedir(folder) }
+        var count = 0
+        while readdir(folder) != nil { count += 1 }
+        // Itself, its parent, and the folder that is being read.
+        return Double(max(0, count - 3))
+    }
+
+    func add(to metrics: inout MetricsText) {
+        metrics.add(
+            "process_cpu_seconds_total", .counter, "Total user and system CPU time spent in seconds.", cpuSeconds)
+        metrics.add("process_resident_memory_bytes", .gauge, "Resident memory size in bytes.", residentBytes)
+        metrics.add("process_open_fds", .gauge, "Number of open file descriptors.", openFiles)
+        metrics.add("process_max_fds", .gauge, "Maximum number of open file descriptors.", mostFiles)
+        metrics.add(
+            "process_start_time_seconds", .gauge, "Start time of the process since unix epoch in seconds.", startedAt)
+    }
+}

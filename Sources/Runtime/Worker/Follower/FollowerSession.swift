@@ -1,0 +1,141 @@
+// One life of a follower: its clients and its shards, in rounds, until a client is lost. Everything here runs on the follower's thread.
+import Codec
+import Engine
+import Model
+
+final class FollowerSession {
+    private let follower: Follower
+    private let ports: FollowerPorts
+    private let source: any RecordSource
+    private let reader: any LogReader
+    private var shards: [FollowedShard] = []
+    private var nextStatusAt: Int64 = 0
+    private var comparedBefore: UInt64 = 0
+
+    private static let statusMilliseconds: Int64 = 200
+
+    init(_ follower: Follower, _ options: FollowerOptions, _ ports: FollowerPorts) throws(TransportFailure) {
+        (self.follower, self.ports) = (follower, ports)
+        source = try ports.source()
+        do throws(TransportFailure) { reader = try ports.reader() } catch {
+            source.close()
+            throw error
+        }
+        let context = RecoveryContext(
+            group: options.group, topics: options.topics, bounds: options.bounds, inputs: [], clock: ports.clock,
+            vault: ports.vault, lanes: ports.lanes,
+            observe: { event in
+                guard case .snapshotUnusable(let shard, let reason) = event else { return }
+                ports.observe(.snapshotUnusable(shard: shard, reason: reason))
+            }, reader: reader, versions: VersionCache(source: ""),
+            progress: { [unowned self] () throws(TransportFailure) in try serveWhileBusy() },
+            pause: { [unowned self] () throws(TransportFailure) in
+                source.wait(timeout: 100)
+                try serveWhileBusy()
+            }, tick: { [unowned self] in serveOthers() })
+        shards = options.shards.map { FollowedShard($0, context) }
+        comparedBefore = follower.status.compared
+    }
+
+    var wake: @Sendable () -> Void { source.wake }
+
+    func close() {
+        for shard in shards { shard.letGo(.init(reason: "the follower begins anew"), release: source.release) }
+        source.close()
+        reader.close()
+    }
+
+    func run() throws(TransportFailure) {
+        while !follower.stopRequested {
+            try hearClient()
+            // One a round: the others go on in between.
+            if let due = shards.first(where: \.isDue) { begin(due) }
+            // Each time all of them are read anew: at the start that waits until every shard was tried.
+            if shards.contains(where: \.needsReading) && !shards.contains(where: \.isUntried) { try assign() }
+            var didWork = false
+            for shard in shards where advance(shard) { didWork = true }
+            serveOthers()
+            // Not while it reads: what it reads would be taken from it.
+            reader.serve()
+            if !didWork { source.wait(timeout: 50) }
+        }
+    }
+
+    // MARK: Shards
+
+    private func begin(_ shard: FollowedShard) {
+        do throws(FollowedShard.Doubt) {
+            let point = try shard.begin()
+            ports.observe(.follows(shard: shard.index, from: point, batches: shard.shard?.toRedo.count ?? 0))
+        } catch { letGo(shard, error) }
+    }
+
+    private func advance(_ shard: FollowedShard) -> Bool {
+        do throws(FollowedShard.Doubt) { return try shard.advance(source) } catch {
+            letGo(shard, error)
+            return true
+        }
+    }
+
+    private func letGo(_ shard: FollowedShard, _ doubt: FollowedShard.Doubt) {
+        // The same reason again is no news.
+        let isNews = shard.problem != doubt.reason
+        shard.letGo(doubt, release: source.release)
+        if follower.stopRequested { return }
+        if doubt.isDifference {
+            follower.update { $0.differences += 1 }
+            ports.observe(.differs(shard: shard.index, reason: doubt.reason))
+        } else if isNews {
+            ports.observe(.away(shard: shard.index, reason: doubt.reason))
+        }
+    }
+
+    /// Reads from where each shard stands.
+    private func assign() throws(TransportFailure) {
+        source.unassign()
+        var positions: [TopicPartition: Int64] = [:]
+        for shard in shards {
+            positions.merge(shard.positions) { $1 }
+            shard.needsReading = false
+        }
+        if !positions.isEmpty { try source.assign(positions) }
+    }
+
+    // MARK: Meanwhile
+
+    private func hearClient() throws(TransportFailure) {
+        while let event = source.poll(timeout: 0) {
+            switch event {
+            case .connection(let problem):
+                if follower.status.connectionProblem == problem { continue }
+                follower.update { $0.connectionProblem = problem }
+                ports.observe(.connection(problem: problem))
+            case .failed(let failure): throw failure
+            case .assigned, .revoked: break
+            }
+        }
+    }
+
+    private func serveWhileBusy() throws(TransportFailure) {
+        if follower.stopRequested { throw .abort("stopping") }
+        try hearClient()
+        serveOthers()
+    }
+
+    /// Answers questions, and publishes how the shards are.
+    private func serveOthers() {
+        follower.answer(shards, source)
+        let now = ports.clock.elapsed()
+        guard now >= nextStatusAt else { return }
+        nextStatusAt = now + FollowerSession.statusMilliseconds
+        let status = shards.map { followed in
+            FollowerStatus.Shard(
+                index: followed.index, problem: followed.problem, customers: followed.shard?.engine.customerCount ?? 0,
+                batch: followed.shard?.sealed.batch ?? 0, instant: followed.instant(source),
+                behind: followed.behind(source), journalDone: followed.journalDone(),
+                sinceJournal: followed.sinceJournal)
+        }
+        let compared = shards.reduce(comparedBefore) { $0 + $1.compared }
+        follower.update { ($0.shards, $0.compared) = (status, compared) }
+    }
+}

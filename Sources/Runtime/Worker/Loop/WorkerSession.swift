@@ -1,0 +1,144 @@
+// One life of a worker: from new clients to the failure or the stop that ends it. Everything here runs on the worker's thread.
+
+final class WorkerSession {
+    let context: SessionContext
+    private(set) var stage = SessionStage.joining(kept: [:]) {
+        willSet { precondition(stage.mayBecome(newValue), "no such step in a worker's life") }
+        didSet { showPhase() }
+    }
+    private var telling = WorkerReporter()
+
+    init(_ options: WorkerOptions, _ ports: WorkerPorts, _ control: WorkerControl) throws(TransportFailure) {
+        context = try SessionContext(options, ports, control)
+    }
+
+    /// Those that are at work.
+    var shards: [ActiveShard] { stage.shards?.shards ?? [] }
+
+    private func showPhase() {
+        guard let phase = stage.phase else { return }
+        context.control.board.update { $0.phase = phase }
+    }
+
+    /// Lives until it ends. No failure if it was stopped in order; `heldWork` says whether something was applied that is not known to be committed.
+    func live() -> (failure: WorkerFailure?, heldWork: Bool) {
+        var failure: WorkerFailure?
+        do throws(WorkerFailure) { try run() } catch { failure = error }
+        telling.tellLast(self)
+        if case .transport(.fenced(let text))? = failure {
+            failure = .transport(context.verdict(onFencing: text))
+        }
+        let shards = stage.shards
+        let heldWork = context.committer.hasBatch || shards?.holdsWork == true
+        shards?.letGo()
+        stage = .ended
+        context.close()
+        return (failure, heldWork)
+    }
+
+    private func run() throws(WorkerFailure) {
+        showPhase()
+        guard try initialize() else { return }
+        while !context.control.stopRequested { try goRound() }
+        let shards = stage.shards
+        stage = .stopping(shards)
+        try shards?.finish()
+    }
+
+    /// False if a stop was asked for before the producer was ready: there is nothing to finish.
+    private func initialize() throws(WorkerFailure) -> Bool {
+        context.committer.initialize()
+        while !context.control.stopRequested {
+            do throws(TransportFailure) {
+                if try context.committer.takeReport() != nil { return true }
+            } catch { throw .transport(error) }
+            try serveGroup(timeout: 100)
+            context.reader.serve()
+            context.control.board.tick()
+        }
+        return false
+    }
+
+    private func goRound() throws(WorkerFailure) {
+        context.control.board.tick()
+        context.takeNextVersion()
+        try serveGroup(timeout: 0)
+        if case .assigned(let assignment, let kept) = stage { try take(assignment, kept) }
+        let didWork = try stage.shards?.goRound() ?? false
+        telling.tell(self)
+        if !didWork { context.member.source.wait(timeout: stage.shards?.isWritingSnapshots == true ? 5 : 50) }
+    }
+
+    // MARK: What the group decides
+
+    private func serveGroup(timeout: Int32) throws(WorkerFailure) {
+        var timeout = timeout
+        while let change = try nextChange(timeout) {
+            timeout = 0
+            switch change {
+            case .assigned(let assignment): try note(assignment)
+            case .revoked(let lost): try revoke(lost: lost)
+            }
+        }
+    }
+
+    private func nextChange(_ timeout: Int32) throws(WorkerFailure) -> GroupChange? {
+        do throws(TransportFailure) { return try context.member.nextChange(timeout: timeout) } catch {
+            throw .transport(error)
+        }
+    }
+
+    private func note(_ assignment: Assignment) throws(WorkerFailure) {
+        context.control.board.update { $0.totals.rebalances += 1 }
+        switch stage {
+        case .joining(let kept), .assigned(_, let kept): stage = .assigned(assignment, kept: kept)
+        case .recovering, .running, .stopping, .ended:
+            throw .transport(.abort("the group dealt out partitions before it took the old ones away"))
+        }
+    }
+
+    private func revoke(lost: Bool) throws(WorkerFailure) {
+        switch stage {
+        case .running(let shards):
+            context.observe(.revoked(lost: lost))
+            if lost { throw .transport(.abort("the group went on without this member")) }
+            stage = .joining(kept: try shards.giveBack())
+        case .assigned(_, let kept): stage = .joining(kept: kept)
+        // Nothing is held, and the client wants its answer all the same.
+        case .joining, .recovering, .stopping, .ended: break
+        }
+        context.member.source.unassign()
+    }
+
+    /// Recovers the shards of an assignment and begins to read.
+    private func take(_ assignment: Assignment, _ kept: [Int32: Shard]) throws(WorkerFailure) {
+        try checkCounts(assignment.partitions)
+        // Members with other inputs, as before a change of them, are given other topics. The group deals out anew when the last of them is gone.
+        if let missing = assignment.missing(context.topics) {
+            stage = .joining(kept: kept)
+            context.observe(.assignmentUnusable(missing: missing))
+            context.member.source.unassign()
+            return
+        }
+        stage = .recovering
+        telling.noteRecovery(at: context.ports.clock.elapsed())
+        // The group's coordinator has answered; what could not be reached before is told no more.
+        context.member.noteConnection(nil)
+        let recovered = try AssignmentRecovery(context, assignment).recover(kept)
+        let shards = AssignedShards(context, assignment.membership, recovered)
+        try shards.begin(recovered)
+        if !recovered.isEmpty { context.control.hasRecovered = true }
+        context.observe(.assigned(shards: assignment.shards))
+        stage = .running(shards)
+    }
+
+    /// Kafka sends a key to another partition when there are more of them: the state of customers would be split.
+    private func checkCounts(_ partitions: [TopicPartition]) throws(WorkerFailure) {
+        let most = context.options.partitions
+        guard let added = partitions.filter({ $0.partition >= most }).map(\.topic).min() else { return }
+        throw .refused(
+            "the input topic '\(added)' has more than \(most) partitions now: since some were added, customers go to other "
+                + "partitions than those that hold their state. Kafka takes none back: give all inputs the same number, and begin anew from "
+                + "them with another kafka.group and other outputs.topics")
+    }
+}

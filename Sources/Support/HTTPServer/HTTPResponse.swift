@@ -1,0 +1,90 @@
+// An answer over HTTP: whole, or in parts that are made while they are sent.
+import CMicroHTTPD
+
+package struct HTTPResponse: Sendable {
+    package enum Body: Sendable {
+        case whole([UInt8])
+        /// Gives the next part, again and again, until one is the last. Called by one thread.
+        case parts(@Sendable () -> Part)
+    }
+
+    package enum Part: Sendable {
+        /// Not empty.
+        case bytes([UInt8])
+        case end
+        /// Something is missing: whoever asked sees that the answer is not whole.
+        case broken
+    }
+
+    package var status: UInt32
+    package var type: String
+    package var body: Body
+    package var headers: [(name: String, value: String)]
+
+    package init(
+        _ status: UInt32, _ body: Body, type: String, headers: [(name: String, value: String)] = []
+    ) {
+        (self.status, self.body, self.type, self.headers) = (status, body, type, headers)
+    }
+
+    package init(
+        _ status: UInt32, _ text: String, type: String = "text/plain; charset=utf-8",
+        headers: [(name: String, value: String)] = []
+    ) {
+        self.init(status, .whole(Array(text.utf8)), type: type, headers: headers)
+    }
+
+    /// What is left of the parts.
+    private final class Parts {
+        let next: @Sendable () -> Part
+        var rest: ArraySlice<UInt8> = []
+
+        init(_ next: @escaping @Sendable () -> Part) { self.next = next }
+    }
+
+    func send(to connection: OpaquePointer) -> MHD_Result {
+        guard let response = response() else { return .NO }
+        defer { MHD_destroy_response(response) }
+        var all = [(name: "Content-Type", value: type), ("X-Content-Type-Options", "nosniff")] + headers
+        if !headers.contains(where: { $0.name == "Cache-Control" }) { all.append(("Cache-Control", "no-store")) }
+        for (name, value) in all { _ = MHD_add_response_header(response, name, value) }
+        return MHD_queue_response(connection, status, response)
+    }
+
+    // MHD_CONTENT_READER_END_OF_STREAM and MHD_CONTENT_READER_END_WITH_ERROR, which are casts in C.
+    private static let endOfStream = -1
+    private static let brokenStream = -2
+
+    private func response() -> OpaquePointer? {
+        switch body {
+        case .whole(let bytes):
+            return bytes.withUnsafeBytes {
+                MHD_create_response_from_buffer(
+                    $0.count, UnsafeMutableRawPointer(mutating: $0.baseAddress), .RESPMEM_MUST_COPY)
+            }
+        case .parts(let next):
+            let reader: MHD_ContentReaderCallback = { parts, _, buffer, most in
+                guard let parts, let buffer else { return HTTPResponse.brokenStream }
+                let parted = Unmanaged<Parts>.fromOpaque(parts).takeUnretainedValue()
+                if parted.rest.isEmpty {
+                    switch parted.next() {
+                    case .bytes(let bytes): parted.rest = bytes[...]
+                    case .end: return HTTPResponse.endOfStream
+                    case .broken: return HTTPResponse.brokenStream
+                    }
+                }
+                let taken = parted.rest.prefix(most)
+                taken.withUnsafeBytes {
+                    if let from = $0.baseAddress {
+                        UnsafeMutableRawPointer(buffer).copyMemory(from: from, byteCount: $0.count)
+                    }
+                }
+                parted.rest = parted.rest.dropFirst(taken.count)
+                return taken.count
+            }
+            return MHD_create_response_from_callback(
+                UInt64.max, 64 << 10, reader, Unmanaged.passRetained(Parts(next)).toOpaque(),
+                { parts in if let parts { Unmanaged<Parts>.fromOpaque(parts).release() } })
+        }
+    }
+}

@@ -1,0 +1,101 @@
+// How long whoever asks the cockpit waits for an answer about all customers.
+import Cockpit
+import Codec
+import Engine
+import Glibc
+import HTTPServer
+import Model
+import Rules
+
+/// A shard for each processor, as the cockpit shares them out, with the customers of the engine's measurement after two months without a sale: nearly
+/// everybody is overdue, and on the list of those to follow up.
+struct QueryBench {
+    private let shards = FollowedShards()
+    private let cockpit: Cockpit
+    private let customers: Int
+    private let stateBytes: Int
+
+    init(customers: Int, events: Int) {
+        self.customers = customers
+        let count = min(customers, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
+        let engines = (0..<count).map { number in
+            let (from, to) = (customers * number / count, customers * (number + 1) / count)
+            return EngineBench.filled(customers: to - from, events: events / count, from: from, silentDays: 60)
+        }
+        stateBytes = engines.reduce(0) { $0 + $1.stateBytes }
+        shards.begin(engines.enumerated().map { RestingShard($1, WorkerRun.version, index: Int32($0)) })
+        cockpit = Cockpit(
+            shards,
+            .init(
+                version: "bench", startedAt: 0,
+                rules: { bytes in
+                    guard let version = bytes.withUnsafeBytes({ Version(encoded: $0) }),
+                        let rules = try? version.ruleset()
+                    else { return .failure(.init(text: "the bench's own rules are whole")) }
+                    return .success((version, rules))
+                }, ends: { _ in .failure(.init(text: "nobody writes events")) }))
+    }
+
+    func measure() throws(BenchFailure) -> [Figure] {
+        let read = QueryBench.readTime(bytes: stateBytes)
+        let limit = "reading as much memory once, on one core"
+        var rules = WorkerRun.version
+        for ladder in rules.ladders.indices where rules.ladders[ladder].name == "tier" {
+            rules.ladders[ladder].rungs[0].rule = "orders(90d) >= 4 && average_order(90d) >= 80"
+        }
+        return [
+            Figure("question_customers", Double(customers), "customers"),
+            Figure(
+                "question_time",
+                try fastest { number in
+                    HTTPRequest(
+                        "/v1/customers",
+                        [
+                            "where": "tier == \"high_value\" && recency > \(number)", "sort": "-spend(90d)",
+                            "sum": "spend(90d)",
+                        ])
+                }, "s", over: read, limit),
+            Figure(
+                "question_count_time",
+                try fastest { HTTPRequest("/v1/count", ["where": "orders(90d) == 4 && recency > \($0)"]) }, "s",
+                over: read, limit),
+            Figure(
+                "question_follow_up_time",
+                try fastest { HTTPRequest("/v1/follow-up", ["reason": ["", "falling", "overdue"][$0]]) }, "s",
+                over: read, limit),
+            Figure(
+                "question_overview_time",
+                // The figures of all views are counted by the first question, and kept.
+                try took(HTTPRequest("/v1/overview")), "s", over: read, limit),
+            Figure(
+                "question_whatif_time", try fastest { _ in HTTPRequest("/v1/whatif", post: rules.encoded) }, "s",
+                over: read, limit),
+        ]
+    }
+
+    /// Of three that differ: the answer to one is kept for a while.
+    private func fastest(_ question: (Int) -> HTTPRequest) throws(BenchFailure) -> Double {
+        var best = Double.infinity
+        for number in 0..<3 { best = min(best, try took(question(number))) }
+        return best
+    }
+
+    private func took(_ question: HTTPRequest) throws(BenchFailure) -> Double {
+        let began = Machine.seconds()
+        let answer = cockpit.answer(question)
+        let seconds = Machine.seconds() - began
+        if answer.status != 200 {
+            guard case .whole(let body) = answer.body else { preconditionFailure("a problem comes whole") }
+            throw BenchFailure(message: String(decoding: body, as: UTF8.self))
+        }
+        return seconds
+    }
+
+    private static func readTime(bytes: Int) -> Double {
+        let words = [UInt64](repeating: 1, count: max(8, bytes / 8))
+        var sum: UInt64 = 0
+        let seconds = Machine.fastest { for word in words { sum &+= word } }
+        precondition(sum > 0, "what was read is used")
+        return seconds
+    }
+}

@@ -1,0 +1,80 @@
+// What customers have bought, worked out of native events in the plainest way.
+import Foundation
+
+/// Orders as the contract has them: happenings add up, a standing takes the place of what was known.
+struct OrderLedger {
+    struct Order {
+        var amount: Decimal
+        /// Of further purchases, by their events.
+        var lines: [String: Decimal] = [:]
+        var currency: String
+        var isGone = false
+        var placed: String
+        var updated: String?
+        /// What the last standing says that went back until then; nil if it says nothing of that.
+        var returned: Decimal?
+        var refunds: [String: (amount: Decimal?, time: String)] = [:]
+
+        var isLeft: Bool { !isGone && left > 0 }
+
+        var left: Decimal {
+            var left = amount + lines.values.reduce(0, +) - (returned ?? 0)
+            for refund in refunds.values {
+                if returned != nil, let updated, refund.time <= updated { continue }
+                guard let part = refund.amount else { return 0 }
+                left -= part
+            }
+            return max(left, 0)
+        }
+    }
+
+    private(set) var customers: [String: [String: Order]] = [:]
+    private(set) var clicks: [String: Int] = [:]
+
+    /// Applies a native event.
+    mutating func apply(_ event: [String: Any]) {
+        func text(_ name: String) -> String? { event[name] as? String }
+        func number(_ name: String) -> Decimal? { text(name).flatMap { Decimal(string: $0) } }
+        guard let customer = text("customer_id"), let type = text("type"), let time = text("occurred_at") else {
+            return
+        }
+        let id = text("order_id") ?? text("event_id") ?? ""
+        let known = customers[customer]?[id]
+        switch type {
+        case "click": clicks[customer, default: 0] += 1
+        case "purchase":
+            if known != nil {
+                if text("same_order") == "add" {
+                    customers[customer]?[id]?.lines[text("event_id") ?? ""] = number("amount") ?? 0
+                }
+                return
+            }
+            customers[customer, default: [:]][id] = Order(
+                amount: number("amount") ?? 0, currency: text("currency") ?? "EUR", placed: time)
+        case "refund":
+            customers[customer]?[id]?.refunds[text("event_id") ?? ""] = (number("amount"), time)
+        case "order":
+            if let known, let before = known.updated, let updated = text("updated_at"), updated < before { return }
+            if text("status") == "pending" { return }
+            if known == nil && text("status") == "gone" { return }
+            customers[customer, default: [:]][id] = Order(
+                amount: number("amount") ?? 0, currency: text("currency") ?? "EUR", isGone: text("status") == "gone",
+                placed: time, updated: text("updated_at"), returned: number("returned"), refunds: known?.refunds ?? [:])
+        default: break
+        }
+    }
+
+    /// `customer: orders, sum currency, clicks`, sorted.
+    var summary: [String] {
+        Set(customers.keys).union(clicks.keys).compactMap { customer -> String? in
+            let left = (customers[customer] ?? [:]).values.filter(\.isLeft)
+            let sums = Dictionary(left.map { ($0.currency, $0.left) }, uniquingKeysWith: +)
+            return OrderLedger.line(customer, left.count, sums, clicks[customer] ?? 0)
+        }.sorted()
+    }
+
+    static func line(_ customer: String, _ orders: Int, _ sums: [String: Decimal], _ clicks: Int) -> String? {
+        if orders == 0 && clicks == 0 { return nil }
+        return "\(customer): \(orders) orders, \(sums.map { "\($0.value) \($0.key)" }.sorted()), \(clicks) clicks"
+    }
+}
