@@ -116,7 +116,7 @@ package final class Ruleset: Sendable {
         shared = SharedConstants(zone: zone, windows: scope.windows, halfLives: halfLives)
         constants = shared.constants
         self.currencyExponent = currencyExponent
-        readsTrend = (ladders.flatMap(\.compiled) + warnings.map(\.compiled)).contains { $0.reads(.activityTrend) }
+        readsTrend = (ladders.flatMap(\.compiled) + warnings.map(\.compiled)).contains { $0.dependsOnClickOrder }
         longestWindow = max(Limits.leastLongestWindow, scope.windows.max() ?? 0)
         texts = scope.texts
     }
@@ -124,7 +124,7 @@ package final class Ruleset: Sendable {
     deinit { decisions.deallocate() }
 
     /// Names that mean something else in a rule: no ladder is called so.
-    package static let reservedNames = Set(Feature.named.map(\.name) + ["true", "false"])
+    package static let reservedNames = Set(Feature.names + ["true", "false"])
 
     /// Every rule that is refused, in the order of the sources.
     package static func problems(

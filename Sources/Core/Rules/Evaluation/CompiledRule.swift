@@ -28,15 +28,16 @@ package final class CompiledRule: @unchecked Sendable {
     /// Marks what evaluation can do in a short way. Operands come first.
     private func mark(_ node: inout Node) {
         let operands = [node.left, node.right].filter { $0 >= 0 }.map { nodes[Int($0)] }
-        node.heedsClicks = (node.kind == .feature && node.feature.heedsClicks) || operands.contains { $0.heedsClicks }
+        node.heedsClicks = node.clickEffect.changesValue || operands.contains { $0.heedsClicks }
         defer {
             let isSlow = node.kind == .compareExact && !node.isWhole
             node.cost = node.heedsClicks ? 2 : isSlow ? 1 : operands.map(\.cost).max() ?? 0
         }
         guard node.kind == .compareExact, operands[0].kind == .feature, operands[1].kind == .constant else { return }
-        guard operands[0].feature.isWhole, operands[1].constant.denominator == 1 else { return }
+        guard operands[0].feature.descriptor.isInteger, operands[1].constant.denominator == 1 else { return }
         guard let limit = Int64(exactly: operands[1].constant.numerator) else { return }
         (node.isWhole, node.limit, node.feature, node.index) = (true, limit, operands[0].feature, operands[0].index)
+        node.clickEffect = operands[0].clickEffect
     }
 
     deinit {
@@ -50,7 +51,8 @@ package final class CompiledRule: @unchecked Sendable {
     /// Bit n is set if the rule reads window n.
     package var windows: UInt32 { nodes.reduce(0) { $0 | $1.windows } }
 
-    func reads(_ feature: Feature) -> Bool { nodes.contains { $0.kind == .feature && $0.feature == feature } }
+    /// True if a click that arrives late can lower a feature that the rule reads.
+    var dependsOnClickOrder: Bool { nodes.contains { $0.clickEffect.dependsOnClickOrder } }
 
     package func holds(_ features: Features, _ constants: RuleConstants) -> Bool {
         code.holds(code.root, features, constants)
@@ -152,7 +154,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         case .recency: features.ordersTotal == 0 ? nil : features.recency
         case .idle: max(0, features.instant - features.lastEvent)
         case .sinceOrder: features.ordersTotal == 0 ? nil : max(0, features.instant - features.lastOrder)
-        case .averageOrder, .typicalGap, .activity, .activityTrend, .ladder: preconditionFailure("not whole")
+        case .averageOrder, .typicalGap, .activity, .activityTrend: preconditionFailure("the feature is not an integer")
         }
     }
 
@@ -168,8 +170,8 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
             return Exact(
                 numerator: Int128(features.lastOrder - features.firstOrder),
                 denominator: Int128(features.ordersTotal - 1))
-        case .activity, .activityTrend, .ladder: preconditionFailure("not exact")
-        default:
+        case .activity, .activityTrend: preconditionFailure("the feature has no exact value")
+        case .orders, .spend, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder:
             guard let value = whole(node.pointee.feature, Int(node.pointee.index), features) else { return .absent }
             return Exact(value)
         }
@@ -223,15 +225,20 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
     func decaying(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at instant: Int64
     ) -> Double {
-        let age = Double(instant - features.activityAt)
-        if node.pointee.feature == .activity {
+        switch node.pointee.feature {
+        case .activity:
             if features.activity0 < 0 { return 0 }
+            let age = Double(instant - features.activityAt)
             let halfLife = node.pointee.index == 0 ? constants.halfLife0 : constants.halfLife1
             return (node.pointee.index == 0 ? features.activity0 : features.activity1)
                 * Exponential.exp2(-age / halfLife)
+        case .activityTrend:
+            if features.activity0 < 0 { return .nan }
+            let age = Double(instant - features.activityAt)
+            return Code.trendAtReference(features, constants) * Exponential.exp2(-age * Code.trendRate(constants))
+        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
+            preconditionFailure("the feature does not decay")
         }
-        if features.activity0 < 0 { return .nan }
-        return Code.trendAtReference(features, constants) * Exponential.exp2(-age * Code.trendRate(constants))
     }
 
     static func trendAtReference(_ features: Features, _ constants: RuleConstants) -> Double {

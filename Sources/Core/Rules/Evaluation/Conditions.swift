@@ -28,7 +28,8 @@ package struct Condition: BitwiseCopyable, Sendable {
     /// True if the number is the same for every customer: no feature is in it.
     private static func isFixed(_ number: Int32, _ nodes: [Node]) -> Bool {
         let node = nodes[Int(number)]
-        return node.kind != .feature && [node.left, node.right].allSatisfy { $0 < 0 || isFixed($0, nodes) }
+        if node.kind == .feature || node.kind == .ladder { return false }
+        return [node.left, node.right].allSatisfy { $0 < 0 || isFixed($0, nodes) }
     }
 
     /// Effects hold whole numbers alone. A plain number may have a fraction, and is told in millionths; money is in minor units and a duration in ms

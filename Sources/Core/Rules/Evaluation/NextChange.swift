@@ -85,9 +85,11 @@ extension Code {
                 features, constants)
         }
         if let value = wholeValue(of: node, features) { outlook.holds = wholeHolds(node, value) }
-        // A click sets `idle` back to 0. As long as `idle` is below its threshold, that only puts the change off: the deadline may stay as it is.
-        if node.pointee.feature == .idle && node.pointee.comparison.putsLeftBelow(if: outlook.holds) {
-            outlook.heedsClicks = false
+        switch node.pointee.clickEffect {
+        case .resets:
+            // While the value is below its threshold, a reset to 0 only postpones the change, so the timer can stay.
+            if node.pointee.comparison.putsLeftBelow(if: outlook.holds) { outlook.heedsClicks = false }
+        case .unaffected, .raises, .raisesIfInOrder: break
         }
         return outlook
     }
@@ -109,12 +111,17 @@ extension Code {
     private func areClicksToBeHeeded(
         _ comparison: UnsafePointer<Node>, _ holds: Bool, _ features: Features, _ constants: RuleConstants
     ) -> Bool {
-        let isPutOff =
-            comparison.pointee.kind == .compareInexact && features.activity0 >= 0
-            && pointer(Int(comparison.pointee.left)).pointee.kind == .feature
-            && !comparison.pointee.comparison.putsLeftBelow(if: holds)
-            && inexact(Int(comparison.pointee.right), features, constants, at: features.instant) > 0
-        return comparison.pointee.heedsClicks && !isPutOff
+        guard comparison.pointee.heedsClicks else { return false }
+        let left = pointer(Int(comparison.pointee.left))
+        guard comparison.pointee.kind == .compareInexact, left.pointee.kind == .feature else { return true }
+        switch left.pointee.clickEffect {
+        case .unaffected, .resets: return true
+        case .raises, .raisesIfInOrder:
+            let isPostponed =
+                features.activity0 >= 0 && !comparison.pointee.comparison.putsLeftBelow(if: holds)
+                && inexact(Int(comparison.pointee.right), features, constants, at: features.instant) > 0
+            return !isPostponed
+        }
     }
 
     /// When the next order leaves one of the windows.
@@ -187,41 +194,81 @@ extension Code {
         _ feature: Feature, reaches: Int64, passes: Int64, _ operation: Comparison, _ features: Features,
         _ constants: RuleConstants
     ) -> Int64 {
-        if feature != .idle && features.ordersTotal == 0 { return .max }
-        let now: Int64
+        // A change more than about two thousand years ahead gets no timer, because the timer wheel cannot hold it.
+        let horizon: Int64 = 1 << 46
         switch feature {
-        case .recency: now = features.recency
-        case .idle: now = max(0, features.instant - features.lastEvent)
-        default: now = max(0, features.instant - features.lastOrder)
-        }
-        var step = Int64.max
-        switch operation {
-        case .less, .greaterOrEqual: if reaches > now { step = reaches }
-        case .lessOrEqual, .greater: if passes > now { step = passes }
-        // A target between two steps is never met: `==` then stays false for good.
-        case .equal, .notEqual: if reaches < passes { step = reaches > now ? reaches : passes > now ? passes : .max }
-        }
-        var next = Int64.max
-        // What lies two thousand years ahead has no deadline: no wheel holds it. Steps of recency are days, the others ms.
-        let horizon: Int64 = feature == .recency ? (1 << 46) / 86_400_000 : 1 << 46
-        if step < horizon {
-            switch feature {
-            case .recency:
+        case .recency:
+            if features.ordersTotal == 0 { return .max }
+            let days = Code.nextStep(after: features.recency, reaches: reaches, passes: passes, operation)
+            var next = Int64.max
+            if days < horizon / 86_400_000 {
                 next =
-                    constants.zone.nextChange(reaching: features.lastOrderDay + step, after: features.instant) ?? .max
-            case .idle: next = features.lastEvent + step
-            default: next = features.lastOrder + step
+                    constants.zone.nextChange(reaching: features.lastOrderDay + days, after: features.instant) ?? .max
             }
+            return features.dayGoesBack ? min(next, features.dayEnds) : next
+        case .idle:
+            let elapsed = max(0, features.instant - features.lastEvent)
+            let step = Code.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
+            return step < horizon ? features.lastEvent + step : .max
+        case .sinceOrder:
+            if features.ordersTotal == 0 { return .max }
+            let elapsed = max(0, features.instant - features.lastOrder)
+            let step = Code.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
+            return step < horizon ? features.lastOrder + step : .max
+        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .typicalGap, .activity, .activityTrend:
+            preconditionFailure("the feature does not grow with time")
         }
-        if feature == .recency && features.dayGoesBack { next = min(next, features.dayEnds) }
-        return next
+    }
+
+    /// Returns the first value above `current` at which `operation` changes its result, or Int64.max if there is none.
+    @inline(__always)
+    private static func nextStep(after current: Int64, reaches: Int64, passes: Int64, _ operation: Comparison) -> Int64
+    {
+        switch operation {
+        case .less, .greaterOrEqual: return reaches > current ? reaches : .max
+        case .lessOrEqual, .greater: return passes > current ? passes : .max
+        case .equal, .notEqual:
+            // An integer never equals a threshold that lies between two integers, so `==` stays false for ever.
+            guard reaches < passes else { return .max }
+            return reaches > current ? reaches : passes > current ? passes : .max
+        }
+    }
+
+    /// An exponential decay that has `value` at the time `start`, in ms.
+    private struct DecayCurve {
+        var start: Int64
+        var value: Double
+        var halvingsPerMillisecond: Double
+    }
+
+    /// Returns the curve that a decaying feature follows, or nil if its value does not change for this customer.
+    @inline(__always)
+    private func decayCurve(
+        of node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
+    ) -> DecayCurve? {
+        switch node.pointee.feature {
+        case .activity:
+            if features.activity0 < 0 { return nil }
+            let isFirst = node.pointee.index == 0
+            return DecayCurve(
+                start: features.activityAt, value: isFirst ? features.activity0 : features.activity1,
+                halvingsPerMillisecond: 1 / (isFirst ? constants.halfLife0 : constants.halfLife1))
+        case .activityTrend:
+            if features.activity0 < 0 { return nil }
+            return DecayCurve(
+                start: features.activityAt, value: Code.trendAtReference(features, constants),
+                halvingsPerMillisecond: Code.trendRate(constants))
+        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
+            preconditionFailure("the feature does not decay")
+        }
     }
 
     /// When a decaying feature crosses: the closed form finds the place, the comparison itself the millisecond.
     private func decayCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
-        if features.activity0 < 0 { return .max }
+        let featureNode = pointer(Int(comparison.pointee.mover))
+        guard let curve = decayCurve(of: featureNode, features, constants) else { return .max }
         var target = inexact(Int(comparison.pointee.right), features, constants, at: features.instant)
         var at = pointer(Int(comparison.pointee.left))
         while at.pointee.kind != .feature {
@@ -241,24 +288,17 @@ extension Code {
             }
             at = pointer(Int(inLeft ? at.pointee.left : at.pointee.right))
         }
-        let value: Double
-        let halvingsPerMillisecond: Double
-        if at.pointee.feature == .activity {
-            value = at.pointee.index == 0 ? features.activity0 : features.activity1
-            halvingsPerMillisecond = 1 / (at.pointee.index == 0 ? constants.halfLife0 : constants.halfLife1)
-        } else {
-            value = Code.trendAtReference(features, constants)
-            halvingsPerMillisecond = Code.trendRate(constants)
-        }
-        let estimate = target > 0 && value > 0 ? Exponential.log2(value / target) / halvingsPerMillisecond : 0
-        return flip(of: comparison, near: estimate, features, constants)
+        let estimate: Double =
+            target > 0 && curve.value > 0 ? Exponential.log2(curve.value / target) / curve.halvingsPerMillisecond : 0
+        return flip(of: comparison, near: estimate, since: curve.start, features, constants)
     }
 
     /// The first ms at which a decaying comparison holds otherwise than now; `estimate` is ms after the reference instant.
     ///
     /// The comparison itself decides, and its rounding: next to a large number a decaying one stands still for many ms.
     private func flip(
-        of comparison: UnsafePointer<Node>, near estimate: Double, _ features: Features, _ constants: RuleConstants
+        of comparison: UnsafePointer<Node>, near estimate: Double, since start: Int64, _ features: Features,
+        _ constants: RuleConstants
     ) -> Int64 {
         let now = features.instant
         let holdsNow = inexactHolds(comparison, features, constants, at: now)
@@ -266,10 +306,10 @@ extension Code {
             inexactHolds(comparison, features, constants, at: instant) != holdsNow
         }
         // A decaying value falls all its life, so the comparison flips once at most: it has, if it is as it will be in the end.
-        let end = max(now, features.activityAt) + 100_000_000_000_000
+        let end = max(now, start) + 100_000_000_000_000
         guard hasFlipped(end) else { return .max }
         let guess = estimate.isFinite ? min(max(estimate, 0), 1e14) : 0
-        var after = min(max(features.activityAt + Int64(guess), now + 1), end)
+        var after = min(max(start + Int64(guess), now + 1), end)
         var before = now
         var step: Int64 = 1
         if hasFlipped(after) {

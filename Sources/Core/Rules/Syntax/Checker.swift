@@ -32,34 +32,42 @@ extension Parser {
         return append(node)
     }
 
-    mutating func feature(_ feature: Feature, name: String, window: Int64?, offset: Int) throws(RuleProblem) -> Int32 {
-        var node = Node(.feature, feature.type, offset: offset)
+    mutating func feature(_ feature: Feature, window: Int64?, offset: Int) throws(RuleProblem) -> Int32 {
+        let descriptor = feature.descriptor
+        var node = Node(.feature, descriptor.type, offset: offset)
         node.feature = feature
-        (node.numeratorBits, node.denominatorBits) = feature.bits
-        switch feature {
-        case .orders, .spend, .averageOrder:
-            node.index = try windowNumber(window ?? 0, name: name, offset: offset)
-            node.windows = 1 << UInt32(node.index)
-        case .activity:
-            guard let index = scope.halfLives.firstIndex(of: window ?? 0) else {
-                let kept = scope.halfLives.map { "\(name)(\($0 / 86_400_000)d)" }.joined(separator: " and ")
-                throw RuleProblem(
-                    offset: offset, message: "activity is kept for the half-lives of activity.half_lives only: \(kept)")
-            }
-            node.index = Int32(index)
-            node.isInexact = true
-        case .activityTrend:
-            node.isInexact = true
-        default:
-            break
+        node.clickEffect = descriptor.clickEffect
+        switch descriptor.representation {
+        case .integer(let bits): node.numeratorBits = bits
+        case .fraction(let numeratorBits, let denominatorBits):
+            (node.numeratorBits, node.denominatorBits) = (numeratorBits, denominatorBits)
+        case .double: node.isInexact = true
         }
-        let number = append(node)
-        // A question does not ask when its answer changes.
-        if feature.moves && scope.question == nil { nodes[Int(number)].mover = number }
-        return number
+        switch descriptor.argument {
+        case .absent: break
+        case .window: node.index = try windowNumber(window ?? 0, offset: offset)
+        case .halfLife: node.index = try halfLifeIndex(window ?? 0, name: descriptor.name, offset: offset)
+        }
+        switch descriptor.timeBehaviour {
+        case .constant: break
+        case .windowed: node.windows = 1 << UInt32(node.index)
+        case .growing, .decaying:
+            // A query is evaluated once and needs no timer. `nodes.count` is the index that this node is about to get.
+            if scope.question == nil { node.mover = Int32(nodes.count) }
+        }
+        return append(node)
     }
 
-    private mutating func windowNumber(_ milliseconds: Int64, name: String, offset: Int) throws(RuleProblem) -> Int32 {
+    private func halfLifeIndex(_ milliseconds: Int64, name: String, offset: Int) throws(RuleProblem) -> Int32 {
+        guard let index = scope.halfLives.firstIndex(of: milliseconds) else {
+            let kept = scope.halfLives.map { "\(name)(\($0 / 86_400_000)d)" }.joined(separator: " and ")
+            throw RuleProblem(
+                offset: offset, message: "activity is kept for the half-lives of activity.half_lives only: \(kept)")
+        }
+        return Int32(index)
+    }
+
+    private mutating func windowNumber(_ milliseconds: Int64, offset: Int) throws(RuleProblem) -> Int32 {
         let day = CivilTime.millisecondsPerDay
         guard milliseconds > 0, milliseconds % day == 0, milliseconds / day <= Int64(Limits.windowDays) else {
             throw RuleProblem(offset: offset, message: "a window is whole days, 1d to \(Limits.windowDays)d")
@@ -222,10 +230,7 @@ extension Parser {
         return Int32((parts + 1) * 4 * (bits / 64 + 3))
     }
 
-    private func name(of mover: Int32) -> String {
-        let feature = nodes[Int(mover)].feature
-        return Feature.named.first { $0.feature == feature }?.name ?? "a feature"
-    }
+    private func name(of mover: Int32) -> String { nodes[Int(mover)].feature.descriptor.name }
 
     private func unpredictable(_ mover: Int32, _ reason: String, offset: Int) -> RuleProblem {
         RuleProblem(
@@ -285,7 +290,7 @@ extension Parser {
         }
         for (side, other) in [(left, right), (right, left)] {
             let (constant, ladder) = (nodes[Int(side)], nodes[Int(other)])
-            guard constant.kind == .constant, ladder.kind == .feature else { continue }
+            guard constant.kind == .constant, ladder.kind == .ladder else { continue }
             let (name, rungs) = scope.ladders[Int(ladder.index)]
             let rung = scope.texts[Int(constant.index)]
             guard rungs.contains(rung) else {

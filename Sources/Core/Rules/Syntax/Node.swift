@@ -26,71 +26,6 @@ package enum ValueType: UInt8, BitwiseCopyable, Sendable {
     }
 }
 
-/// The features of docs/rules.md.
-package enum Feature: UInt8, Sendable, CaseIterable {
-    case orders, spend, averageOrder
-    case ordersTotal, spendTotal
-    case recency, idle, sinceOrder, typicalGap
-    case activity, activityTrend
-    case ladder
-
-    /// True if it changes by itself with every day or ms. A window's does not: it changes when an order leaves.
-    var moves: Bool {
-        switch self {
-        case .recency, .idle, .sinceOrder, .activity, .activityTrend: true
-        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .typicalGap, .ladder: false
-        }
-    }
-
-    /// True if a click moves it, and not only time, purchases and refunds.
-    var heedsClicks: Bool {
-        switch self {
-        case .idle, .activity, .activityTrend: true
-        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .sinceOrder, .typicalGap, .ladder:
-            false
-        }
-    }
-
-    /// True if it is a whole number whenever it is there.
-    var isWhole: Bool {
-        switch self {
-        case .orders, .spend, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder: true
-        case .averageOrder, .typicalGap, .activity, .activityTrend, .ladder: false
-        }
-    }
-
-    /// Names as written in a rule; ladders go by their own names.
-    static let named: [(name: String, feature: Feature, takesWindow: Bool)] = [
-        ("orders", .orders, true), ("spend", .spend, true), ("average_order", .averageOrder, true),
-        ("orders_total", .ordersTotal, false), ("spend_total", .spendTotal, false), ("recency", .recency, false),
-        ("idle", .idle, false), ("since_order", .sinceOrder, false), ("typical_gap", .typicalGap, false),
-        ("activity", .activity, true), ("activity_trend", .activityTrend, false),
-    ]
-
-    var type: ValueType {
-        switch self {
-        case .orders, .ordersTotal, .recency, .activity, .activityTrend: .number
-        case .spend, .spendTotal, .averageOrder: .money
-        case .idle, .sinceOrder, .typicalGap: .duration
-        case .ladder: .text
-        }
-    }
-
-    /// Bits that numerator and denominator can reach (Limits.swift bounds what they count).
-    var bits: (numerator: Int, denominator: Int) {
-        switch self {
-        case .orders, .ordersTotal: (33, 0)
-        case .spend, .spendTotal: (63, 0)
-        case .averageOrder: (63, 33)
-        // A clock can be set as far as the year 9999.
-        case .recency: (22, 0)
-        case .idle, .sinceOrder: (48, 0)
-        case .typicalGap: (45, 33)
-        case .activity, .activityTrend, .ladder: (0, 0)
-        }
-    }
-}
-
 package enum Comparison: UInt8, Sendable {
     case less, lessOrEqual, greater, greaterOrEqual, equal, notEqual
 
@@ -138,6 +73,8 @@ package struct Node: Sendable {
         case warned
         // Values.
         case constant, feature, negate, add, subtract, multiply, divide
+        /// The name of the rung that the customer has on an earlier ladder.
+        case ladder
     }
 
     var kind: Kind
@@ -147,6 +84,8 @@ package struct Node: Sendable {
     var right: Int32 = -1
     var comparison: Comparison = .equal
     var feature: Feature = .orders
+    /// A copy from the descriptor of `feature`, so that evaluation never builds a descriptor.
+    var clickEffect: FeatureDescriptor.ClickEffect = .unaffected
     /// Index of the feature's window, half-life or ladder; of a text constant, its number in `RuleScope.texts`; of `warned`, the warning's.
     var index: Int32 = 0
     var constant = Exact.absent

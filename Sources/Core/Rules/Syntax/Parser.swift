@@ -96,7 +96,7 @@ struct Parser {
                 offset: Int(root.offset),
                 message: "the rule is \(root.type.article), not a condition: compare it with something")
         case .value(let orLadder):
-            if root.type != .boolean && (root.type != .text || orLadder && root.kind == .feature) { return }
+            if root.type != .boolean && (root.type != .text || orLadder && root.kind == .ladder) { return }
             throw RuleProblem(
                 offset: Int(root.offset),
                 message: "this is \(root.type.article), not a value such as spend(90d) or recency")
@@ -231,8 +231,7 @@ struct Parser {
             return append(Node(name == "true" ? .always : .never, .boolean, offset: offset))
         }
         if let ladder = scope.ladders.firstIndex(where: { $0.name == name }) {
-            var node = Node(.feature, .text, offset: offset)
-            node.feature = .ladder
+            var node = Node(.ladder, .text, offset: offset)
             node.index = Int32(ladder)
             return append(node)
         }
@@ -242,14 +241,14 @@ struct Parser {
                 message: "the ladder '\(name)' is not decided yet here: a rule may only use ladders before its own")
         }
         if let question = scope.question, name == "warned" { return try warned(question.warnings, offset: offset) }
-        guard let known = Feature.named.first(where: { $0.name == name }) else {
-            let names =
-                Feature.named.map(\.name) + scope.ladders.map(\.name) + (scope.question == nil ? [] : ["warned"])
+        guard let known = Feature.allCases.first(where: { $0.descriptor.name == name }) else {
+            let names = Feature.names + scope.ladders.map(\.name) + (scope.question == nil ? [] : ["warned"])
             throw RuleProblem(
                 offset: offset,
                 message:
                     "'\(name)' is no feature, and a text stands in quotes; there are \(names.joined(separator: ", "))")
         }
+        let takesWindow = known.descriptor.takesWindow
         var window: Int64?
         if token.kind == .symbol("(") {
             let opening = token.offset
@@ -258,14 +257,14 @@ struct Parser {
                 throw RuleProblem(
                     offset: token.offset, message: "expected a duration such as 90d, found \(token.description)")
             }
-            guard known.takesWindow else { throw RuleProblem(offset: opening, message: "'\(name)' takes no window") }
+            guard takesWindow else { throw RuleProblem(offset: opening, message: "'\(name)' takes no window") }
             window = milliseconds
             try advance()
             try expectClosing(of: opening)
-        } else if known.takesWindow {
+        } else if takesWindow {
             throw RuleProblem(offset: token.offset, message: "'\(name)' needs its window, such as \(name)(90d)")
         }
-        return try feature(known.feature, name: name, window: window, offset: offset)
+        return try feature(known, window: window, offset: offset)
     }
 
     /// `warned("overdue")`: an episode of this warning is open.

@@ -1,0 +1,172 @@
+// The features that a rule can read, and one descriptor for each of them.
+
+/// A value that rfmd computes for each customer and that rules refer to by name (docs/rules.md).
+///
+/// Every switch over this enum is exhaustive on purpose. A new case does not compile until it has a descriptor (below),
+/// a value (CompiledRule.swift) and a timer (NextChange.swift). Do not add `default:` to those switches: a feature that
+/// changes with time would then get no timer, and its rules would silently stop firing for inactive customers.
+package enum Feature: UInt8, Sendable, CaseIterable {
+    case orders, spend, averageOrder
+    case ordersTotal, spendTotal
+    case recency, idle, sinceOrder, typicalGap
+    case activity, activityTrend
+
+    /// The static facts about this feature.
+    ///
+    /// Read it when a rule is compiled, not for each event. The checker copies what evaluation needs into the `Node`.
+    package var descriptor: FeatureDescriptor {
+        switch self {
+        case .orders:
+            FeatureDescriptor(
+                name: "orders", argument: .window, unit: .orders, type: .number, representation: .integer(bits: 33),
+                timeBehaviour: .windowed, clickEffect: .unaffected)
+        case .spend:
+            FeatureDescriptor(
+                name: "spend", argument: .window, unit: .money, type: .money, representation: .integer(bits: 63),
+                timeBehaviour: .windowed, clickEffect: .unaffected)
+        case .averageOrder:
+            FeatureDescriptor(
+                name: "average_order", argument: .window, unit: .money, type: .money,
+                representation: .fraction(numeratorBits: 63, denominatorBits: 33), timeBehaviour: .windowed,
+                clickEffect: .unaffected)
+        case .ordersTotal:
+            FeatureDescriptor(
+                name: "orders_total", argument: .absent, unit: .orders, type: .number,
+                representation: .integer(bits: 33), timeBehaviour: .constant, clickEffect: .unaffected)
+        case .spendTotal:
+            FeatureDescriptor(
+                name: "spend_total", argument: .absent, unit: .money, type: .money, representation: .integer(bits: 63),
+                timeBehaviour: .constant, clickEffect: .unaffected)
+        case .recency:
+            // The sizes of this feature and the next two allow for a clock that is set as late as the year 9999.
+            FeatureDescriptor(
+                name: "recency", argument: .absent, unit: .days, type: .number, representation: .integer(bits: 22),
+                timeBehaviour: .growing, clickEffect: .unaffected)
+        case .idle:
+            FeatureDescriptor(
+                name: "idle", argument: .absent, unit: .duration, type: .duration, representation: .integer(bits: 48),
+                timeBehaviour: .growing, clickEffect: .resets)
+        case .sinceOrder:
+            FeatureDescriptor(
+                name: "since_order", argument: .absent, unit: .duration, type: .duration,
+                representation: .integer(bits: 48), timeBehaviour: .growing, clickEffect: .unaffected)
+        case .typicalGap:
+            FeatureDescriptor(
+                name: "typical_gap", argument: .absent, unit: .duration, type: .duration,
+                representation: .fraction(numeratorBits: 45, denominatorBits: 33), timeBehaviour: .constant,
+                clickEffect: .unaffected)
+        case .activity:
+            FeatureDescriptor(
+                name: "activity", argument: .halfLife, unit: .clicks, type: .number, representation: .double,
+                timeBehaviour: .decaying, clickEffect: .raises)
+        case .activityTrend:
+            FeatureDescriptor(
+                name: "activity_trend", argument: .absent, unit: .ratio, type: .number, representation: .double,
+                timeBehaviour: .decaying, clickEffect: .raisesIfInOrder)
+        }
+    }
+
+    /// The names of all features, in the order in which they are declared.
+    package static let names = Feature.allCases.map(\.descriptor.name)
+}
+
+/// The unit in which a feature is shown to users. The cockpit serves the raw values to its page.
+package enum FeatureUnit: String, Sendable, CaseIterable {
+    /// A number of orders.
+    case orders
+    /// An amount in the base currency.
+    case money
+    /// A number of calendar days. Rules compare it with a plain number, as in `recency < 30`.
+    case days
+    /// A length of time. Rules compare it with a duration, as in `idle < 30d`.
+    case duration
+    /// A number of clicks, in which older clicks count for less.
+    case clicks
+    /// A ratio, where 1 means 100 %.
+    case ratio
+}
+
+/// Everything that the parser, the checker and the cockpit need to know about one feature.
+package struct FeatureDescriptor: Sendable {
+    /// The meaning of the duration in parentheses after the feature's name.
+    package enum Argument: Sendable {
+        /// The feature is written without parentheses.
+        case absent
+        /// A window of whole calendar days, as in `orders(90d)`.
+        case window
+        /// One of the two configured half-lives, as in `activity(7d)`.
+        case halfLife
+    }
+
+    /// How the value is computed. The bit counts are upper bounds, which follow from the limits in Limits.swift.
+    package enum Representation: Sendable, Equatable {
+        case integer(bits: Int)
+        case fraction(numeratorBits: Int, denominatorBits: Int)
+        /// Floating point. Timers support this only for `TimeBehaviour.decaying`, and that only with this.
+        case double
+    }
+
+    /// How the value changes as time passes while the customer has no events. This determines the kind of timer.
+    package enum TimeBehaviour: Sendable {
+        /// Only events change the value, so it needs no timer.
+        case constant
+        /// The value changes when an order leaves the feature's window.
+        case windowed
+        /// The value grows by one with every calendar day or every millisecond.
+        case growing
+        /// The value falls exponentially.
+        case decaying
+    }
+
+    /// How a click changes the value. This determines which clicks can be counted without evaluating the rules.
+    package enum ClickEffect: Sendable {
+        case unaffected
+        /// A click sets the value back to 0.
+        case resets
+        /// A click raises the value.
+        case raises
+        /// A click raises the value if it is the customer's newest click. One that arrives late may lower it.
+        case raisesIfInOrder
+
+        /// True if a click can change the value.
+        var changesValue: Bool {
+            switch self {
+            case .unaffected: false
+            case .resets, .raises, .raisesIfInOrder: true
+            }
+        }
+
+        /// True if a click that arrives late can move the value in the opposite direction.
+        var dependsOnClickOrder: Bool {
+            switch self {
+            case .unaffected, .resets, .raises: false
+            case .raisesIfInOrder: true
+            }
+        }
+    }
+
+    /// The name by which rules refer to the feature.
+    package let name: String
+    package let argument: Argument
+    package let unit: FeatureUnit
+    package let type: ValueType
+    package let representation: Representation
+    package let timeBehaviour: TimeBehaviour
+    package let clickEffect: ClickEffect
+
+    /// True if the name must be followed by a duration in parentheses, which is a window or a half-life.
+    package var takesWindow: Bool {
+        switch argument {
+        case .absent: false
+        case .window, .halfLife: true
+        }
+    }
+
+    /// True if the value is an integer whenever it is present.
+    package var isInteger: Bool {
+        switch representation {
+        case .integer: true
+        case .fraction, .double: false
+        }
+    }
+}
