@@ -43,15 +43,25 @@ package final class EventEncoder: Sendable {
     /// Which ladder or warning of the version an effect is of: a number below `subjects`. All warnings that the version does not have, whose
     /// open episodes it resolves, share the last.
     package func subject(of effect: Effect) -> Int {
-        if effect.kind == .rungChanged {
-            for place in texts.ladders.indices where effect.name.equals(texts.ladders[place].name) { return place }
-            preconditionFailure("a version decides by its own ladders")
+        switch effect.kind {
+        case .rungChanged:
+            for index in texts.ladders.indices where effect.name.equals(texts.ladders[index].name) { return index }
+            preconditionFailure("the effect's ladder is not in this rules version")
+        case .warningRaised:
+            guard let index = warningIndex(of: effect) else {
+                preconditionFailure("the raised warning is not in this rules version")
+            }
+            return texts.ladders.count + index
+        case .warningResolved:
+            return texts.ladders.count + (warningIndex(of: effect) ?? texts.warnings.count)
         }
-        for place in texts.warnings.indices where effect.name.equals(texts.warnings[place].name) {
-            return texts.ladders.count + place
-        }
-        precondition(effect.kind == .warningResolved, "a version decides by its own warnings")
-        return texts.ladders.count + texts.warnings.count
+    }
+
+    /// Returns the index of the effect's warning, or nil if this rules version has no warning of that name.
+    @inline(__always)
+    private func warningIndex(of effect: Effect) -> Int? {
+        for index in texts.warnings.indices where effect.name.equals(texts.warnings[index].name) { return index }
+        return nil
     }
 
     package var subjects: Int { texts.ladders.count + texts.warnings.count + 1 }

@@ -49,22 +49,24 @@ struct EventText {
 
     /// The data from behind the customer on. `decidedAt`: where this instant stands already.
     private func appendRest(_ effect: Effect, _ subject: Int, decidedAt: Range<Int>?) {
-        if effect.kind == .rungChanged {
+        switch effect.kind {
+        case .rungChanged:
             out.append(contentsOf: ",\"from\":")
             if let from = effect.from { out.appendJSON(from) } else { out.append(contentsOf: "null") }
             out.append(contentsOf: ",\"to\":")
             out.appendJSON(effect.to)
             appendRule(ofRung: effect.from, encoder.texts.ladders[subject])
-        } else {
+        case .warningRaised, .warningResolved:
             append(encoder.texts.warnings[subject - encoder.texts.ladders.count].severity)
             out.appendJSON(effect.to)
             appendEpisode(effect)
         }
         appendValues(effect)
         appendCause(effect, decidedAt)
-        if effect.kind == .rungChanged {
+        switch effect.kind {
+        case .rungChanged:
             appendDistance(effect, encoder.texts.rungs[encoder.texts.ladders[subject].firstRung + Int(effect.rung)])
-        } else {
+        case .warningRaised, .warningResolved:
             append(encoder.texts.warnings[subject - encoder.texts.ladders.count].rule)
         }
         appendDecision(effect, decidedAt)
