@@ -20,10 +20,10 @@ let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
 func name(of path: String) -> String { String(path.split(separator: "/")[1]) }
 
 func library(
-    _ path: String, _ dependencies: [Target.Dependency], _ more: [SwiftSetting] = [], resources: [Resource]? = nil
+    _ path: String, _ dependencies: [Target.Dependency], _ more: [SwiftSetting] = [], assets: [String] = []
 ) -> Target {
     .target(
-        name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", resources: resources,
+        name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", exclude: assets,
         swiftSettings: strict + more)
 }
 
@@ -72,16 +72,17 @@ let package = Package(
         library("Serve/History", ["CSQLite"]),
         library(
             "Serve/Cockpit",
-            ["CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History"],
-            resources: [.embedInCode("Page"), .embedInCode("openapi.json")]),
+            ["CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets"],
+            assets: ["Page", "openapi.json"]),
 
-        // Support: logs, metrics and HTTP. It knows nothing about customers.
+        // Support: logs, metrics, HTTP and embedded files. It knows nothing about customers.
+        library("Support/Assets", ["CAssets"]),
         library("Support/Telemetry", ["CSystemd", "Model"]),
         library("Support/HTTPServer", ["CMicroHTTPD"]),
         library("Support/HTTPClient", ["CCurl", "Model"]),
 
         // App: the configuration, the commands and the executable.
-        library("App/Settings", ["CYAML", "Model"], resources: [.embedInCode("Formats")]),
+        library("App/Settings", ["CYAML", "Model", "Assets"], assets: ["Formats"]),
         library("App/Options", ["CGetopt", "Model"]),
         library("App/Demo", ["CRDKafka", "Model"]),
         library(
@@ -120,6 +121,7 @@ let package = Package(
         .systemLibrary(name: "CGetopt", path: "Sources/C/CGetopt"),
         .systemLibrary(name: "CMemory", path: "Sources/C/CMemory"),
         .systemLibrary(name: "CThread", path: "Sources/C/CThread"),
+        .target(name: "CAssets", path: "Sources/C/CAssets", cSettings: [.unsafeFlags(strictC + ["-std=c23"])]),
         .target(name: "CFiber", path: "Sources/C/CFiber", cSettings: [.unsafeFlags(strictC)]),
         .target(
             name: "CSimdJSON", path: "Sources/C/CSimdJSON", cxxSettings: [.unsafeFlags(strictC)],
@@ -144,6 +146,7 @@ let package = Package(
         .executableTarget(
             name: "rfmd-fuzz", dependencies: ["CFuzzer", "Fuzzing"], path: "Tests/rfmd-fuzz", swiftSettings: strict),
         tests("FuzzingTests", ["Fuzzing", "TestSupport"]),
+        tests("AssetsTests", ["Assets", "TestSupport"]),
         tests("ModelTests", ["Model", "TestSupport"]),
         tests(
             "SnapshotStoreTests",

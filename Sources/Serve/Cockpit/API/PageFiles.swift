@@ -1,32 +1,8 @@
-// The files of the page, which are part of the program: nothing is loaded from elsewhere.
+// Serves the cockpit's page from files that are embedded in the executable. The page loads nothing from other hosts.
+import Assets
 import HTTPServer
 
 enum PageFiles {
-    private static let files: [String: [UInt8]] = [
-        "api.js": PackageResources.api_js,
-        "changes.js": PackageResources.changes_js,
-        "charts.js": PackageResources.charts_js,
-        "cockpit.css": PackageResources.cockpit_css,
-        "customer.js": PackageResources.customer_js,
-        "customers.js": PackageResources.customers_js,
-        "en.json": PackageResources.en_json,
-        "entry.js": PackageResources.entry_js,
-        "figures.css": PackageResources.figures_css,
-        "follow-up.js": PackageResources.follow_up_js,
-        "icon.svg": PackageResources.icon_svg,
-        "index.html": PackageResources.index_html,
-        "main.js": PackageResources.main_js,
-        "meaning.js": PackageResources.meaning_js,
-        "operations.js": PackageResources.operations_js,
-        "overview.js": PackageResources.overview_js,
-        "rules.js": PackageResources.rules_js,
-        "states.js": PackageResources.states_js,
-        "tiers.js": PackageResources.tiers_js,
-        "ui.js": PackageResources.ui_js,
-        "why.js": PackageResources.why_js,
-        "zh-CN.json": PackageResources.zh_CN_json,
-    ]
-
     private static let types = [
         "html": "text/html; charset=utf-8", "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8",
         "json": "application/json", "svg": "image/svg+xml",
@@ -40,11 +16,11 @@ enum PageFiles {
         (name: "Referrer-Policy", value: "no-referrer"), (name: "Cache-Control", value: "no-cache"),
     ]
 
-    static func answer(_ question: HTTPRequest) -> HTTPResponse {
-        let name = question.path == "/" ? "index.html" : String(question.path.dropFirst())
-        let ending = name.split(separator: ".").last.map { String($0) } ?? ""
-        guard let file = files[name], let type = types[ending] else {
-            return HTTPResponse(404, "there is no \(question.path)\n", headers: headers)
+    static func answer(_ request: HTTPRequest) -> HTTPResponse {
+        let name = request.path == "/" ? "index.html" : String(request.path.dropFirst())
+        let suffix = name.split(separator: ".").last.map { String($0) } ?? ""
+        guard let file = Assets.file("Page/\(name)"), let type = types[suffix] else {
+            return HTTPResponse(404, "not found: \(request.path)\n", headers: headers)
         }
         return HTTPResponse(200, .whole(file), type: type, headers: headers)
     }

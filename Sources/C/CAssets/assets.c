@@ -1,0 +1,133 @@
+// The list of embedded files. Add a new file of the page or a new format here; AssetsTests fails until you do.
+//
+// C's #embed takes no measurable time to compile, and the build notices when a file changes. SwiftPM's `embedInCode`
+// writes a Swift array literal for each file, and those are very slow to compile.
+#include "assets.h"
+
+static const rfmd_asset assets[] = {
+    {"openapi.json", (const unsigned char[]){
+#embed "../../Serve/Cockpit/openapi.json"
+    , 0}},
+    {"Page/api.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/api.js"
+    , 0}},
+    {"Page/changes.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/changes.js"
+    , 0}},
+    {"Page/charts.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/charts.js"
+    , 0}},
+    {"Page/cockpit.css", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/cockpit.css"
+    , 0}},
+    {"Page/customer.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/customer.js"
+    , 0}},
+    {"Page/customers.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/customers.js"
+    , 0}},
+    {"Page/en.json", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/en.json"
+    , 0}},
+    {"Page/entry.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/entry.js"
+    , 0}},
+    {"Page/figures.css", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/figures.css"
+    , 0}},
+    {"Page/follow-up.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/follow-up.js"
+    , 0}},
+    {"Page/icon.svg", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/icon.svg"
+    , 0}},
+    {"Page/index.html", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/index.html"
+    , 0}},
+    {"Page/main.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/main.js"
+    , 0}},
+    {"Page/meaning.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/meaning.js"
+    , 0}},
+    {"Page/operations.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/operations.js"
+    , 0}},
+    {"Page/overview.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/overview.js"
+    , 0}},
+    {"Page/rules.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/rules.js"
+    , 0}},
+    {"Page/states.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/states.js"
+    , 0}},
+    {"Page/tiers.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/tiers.js"
+    , 0}},
+    {"Page/ui.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/ui.js"
+    , 0}},
+    {"Page/why.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/why.js"
+    , 0}},
+    {"Page/zh-CN.json", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/zh-CN.json"
+    , 0}},
+    {"Formats/adyen-captures.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/adyen-captures.yaml"
+    , 0}},
+    {"Formats/adyen.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/adyen.yaml"
+    , 0}},
+    {"Formats/cloudevents.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/cloudevents.yaml"
+    , 0}},
+    {"Formats/debezium-mongodb.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/debezium-mongodb.yaml"
+    , 0}},
+    {"Formats/debezium.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/debezium.yaml"
+    , 0}},
+    {"Formats/jdbc.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/jdbc.yaml"
+    , 0}},
+    {"Formats/magento.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/magento.yaml"
+    , 0}},
+    {"Formats/native.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/native.yaml"
+    , 0}},
+    {"Formats/segment.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/segment.yaml"
+    , 0}},
+    {"Formats/sensors.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/sensors.yaml"
+    , 0}},
+    {"Formats/shopify.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/shopify.yaml"
+    , 0}},
+    {"Formats/square.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/square.yaml"
+    , 0}},
+    {"Formats/stripe.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/stripe.yaml"
+    , 0}},
+    {"Formats/taobao.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/taobao.yaml"
+    , 0}},
+    {"Formats/wechat-shop.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/wechat-shop.yaml"
+    , 0}},
+    {"Formats/woocommerce.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/woocommerce.yaml"
+    , 0}},
+    {"Formats/youzan.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Formats/youzan.yaml"
+    , 0}},
+};
+
+const rfmd_asset *rfmd_assets(int *count) {
+    *count = sizeof assets / sizeof assets[0];
+    return assets;
+}

@@ -1,0 +1,24 @@
+// Checks that the embedded files are the files in the repository.
+import Assets
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct AssetsTests {
+    @Test(arguments: [("Sources/Serve/Cockpit", "Page"), ("Sources/App/Settings", "Formats")])
+    func everyFileIsEmbeddedUnchanged(target: String, folder: String) throws {
+        let directory = Repository.root.appending(path: "\(target)/\(folder)")
+        let names = try FileManager.default.contentsOfDirectory(atPath: directory.path()).filter { !$0.hasPrefix(".") }
+        #expect(Assets.names(in: folder).sorted() == names.sorted(), "Sources/C/CAssets/assets.c lists other files")
+        for name in names {
+            let isUnchanged =
+                try Assets.file("\(folder)/\(name)") == Array(Data(contentsOf: directory.appending(path: name)))
+            #expect(isUnchanged, "\(name)")
+        }
+    }
+
+    @Test(arguments: ["", "Page", "Page/", "Page/../openapi.json", "main.js"])
+    func otherNamesFindNothing(name: String) {
+        #expect(Assets.file(name) == nil)
+    }
+}
