@@ -1,4 +1,4 @@
-// When a number is more than usual, and when it is only chance.
+// Tests when a count is significantly above its baseline, and when the difference is only chance.
 import Testing
 
 @testable import Cockpit

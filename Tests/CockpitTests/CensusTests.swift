@@ -1,4 +1,4 @@
-// Figures that are counted in one pass, against the same counted day by day.
+// Compares the aggregates from a single pass with the same values counted day by day.
 import Model
 import Testing
 
@@ -45,10 +45,10 @@ import Testing
         let (least, cells) = grid.columns
         #expect(least == [0, 20_000, 40_000, 60_000, 80_000])
         #expect(cells.joined().reduce(0) { $0 + $1.customers } == 1_000)
-        // Eight of every hundred ordered 0 to 7 days ago.
+        // Eight in every hundred customers ordered 0 to 7 days ago.
         #expect(cells[0].map(\.customers) == [16, 16, 16, 16, 16])
         #expect(cells[0].first?.rung == 1 && cells[0].last?.rung == 0)
-        // All of one amount are one column.
+        // Customers who all spent the same amount form a single column.
         var same = ValueGrid(rungs: 0)
         for _ in 0..<10 { same.add(recency: 3, spend: 5_000, rung: nil) }
         #expect(same.columns.least == [0])

@@ -1,4 +1,4 @@
-// What the history keeps, against the same counted the slow way.
+// Compares the contents of the history store with the results of a naive computation.
 import FoundationEssentials
 import History
 import Model
@@ -17,10 +17,10 @@ import Testing
         try HistoryStore(path, .init(days: days, bytes: bytes))
     }
 
-    /// Customers who wander between three rungs for so many days.
+    /// Customers who move randomly between three rungs for a number of days.
     private struct Wandering {
         var changes: [Change] = []
-        /// By day: on which rung each customer is when it ends.
+        /// The rung of each customer at the end of each day.
         var ends: [[Int: String]] = []
 
         init(days: Int64, seed: UInt64) {
@@ -60,7 +60,7 @@ import Testing
         for (place, change) in wandering.changes.enumerated() {
             try store.write(chapter([change], next: Int64(place + 1)))
         }
-        // Of a day that is known already nothing is changed.
+        // Days that are already stored are not changed.
         try store.complete("tier", back: 30, from: 40, wandering.counts(39))
         try store.complete("tier", back: 0, from: 40, ["best": 1_000])
         let standing = try store.standing(on: "tier", Array(0..<40))
@@ -107,7 +107,7 @@ import Testing
         #expect(try again.changes(filter, limit: 5).allSatisfy { $0.to == "lost" })
     }
 
-    /// Changes go, the oldest first; figures by day stay.
+    /// Pruning deletes the oldest changes first and keeps the daily aggregates.
     @Test func limitsAreKept() throws {
         let wandering = Wandering(days: 60, seed: 7)
         let store = try store(days: 20)

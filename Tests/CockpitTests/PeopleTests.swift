@@ -1,4 +1,4 @@
-// Who may sign in to the cockpit, and who waits.
+// Tests the cockpit's user store: signing in, persistence and lockouts.
 import Foundation
 import TestSupport
 import Testing
@@ -20,7 +20,7 @@ import Testing
         #expect(people.signIn("小梅", password: "geheim geheim") == .welcome(Principal(name: "小梅", mayWork: true)))
         #expect(people.signIn("小梅", password: "geheim") == .wrong)
         #expect(people.signIn("nobody", password: "geheim geheim") == .wrong)
-        // The next process knows them, and no file has a password.
+        // The users survive a restart, and the file contains no password.
         let next = try self.people()
         #expect(next.all.map(\.name) == ["bo", "小梅"])
         #expect(next.signIn("bo", password: "nur schauen") == .welcome(Principal(name: "bo", mayWork: false)))
@@ -43,7 +43,7 @@ import Testing
             }
             #expect((55...60).contains(seconds))
         }
-        // A new password ends that.
+        // Setting a new password ends the lockout.
         try people.set("mei", password: "87654321", mayWork: true)
         #expect(people.signIn("mei", password: "87654321") != .wrong)
     }

@@ -1,4 +1,4 @@
-// Of those who were followed up, and of those who were not, who ordered within 14 days.
+// Tests how many customers ordered within 14 days, among those who were followed up and those who were not.
 import Codec
 import Engine
 import FoundationEssentials
@@ -26,7 +26,8 @@ import Testing
         }
     }
 
-    /// Thirty are warned of 40 days ago. The first 20 are ticked off a day later; of these eight order in time, one on the last day, and two too late.
+    /// Thirty customers got a warning 40 days ago, and the first 20 were marked as done a day later. Of those 20, eight
+    /// order in time, one orders on the last day, and two order too late.
     @Test func ordersWithinTwoWeeksCount() throws {
         let folder = try TemporaryFolder()
         let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
@@ -62,7 +63,7 @@ import Testing
         let effect = try #require(try FollowUpEffect(shards, ticks, history, now: TickEffectTests.now))
         #expect(effect.done == .init(customers: 20, ordered: 9))
         #expect(effect.others == .init(customers: 10, ordered: 0))
-        // Few say nothing.
+        // With too few marks there is no result.
         try ticks.remove(reason: "overdue", episode: warnedAt, of: Array("c0".utf8))
         #expect(try FollowUpEffect(shards, ticks, history, now: TickEffectTests.now) == nil)
     }

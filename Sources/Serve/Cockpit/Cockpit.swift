@@ -1,4 +1,4 @@
-// Answers questions about customers, under /v1/: for the page, for other programs, and for `rfmd query`.
+// The query API under /v1/, which serves the page, other programs and `rfmd query`.
 import Codec
 import Engine
 import HTTPServer
@@ -10,18 +10,18 @@ import Worker
 
 package final class Cockpit: Sendable {
     package struct Options: Sendable {
-        /// Leads to a customer in the shop's own system; `{customer_id}` stands for his id.
+        /// The URL of a customer in the shop's own system. `{customer_id}` is a placeholder for the customer's id.
         package var customerLink: String?
-        /// Who may stand on the list of those to follow up; nil: as usual.
+        /// The rule that decides who may appear on the follow-up list. If nil, the default rule applies.
         package var followUp: String?
         package var version: String
-        /// ms.
+        /// When the cockpit started, in milliseconds.
         package var startedAt: Int64
-        /// The machine's clock, ms.
+        /// Returns the wall-clock time in milliseconds.
         package var now: @Sendable () -> Int64 = { TrustedClock.machine().real }
-        /// The rules of a configuration, or all that is wrong with it.
+        /// Compiles the rules of a configuration, or returns all of its errors.
         package var rules: @Sendable ([UInt8]) -> Result<VersionSuccession.Rulebook, Refusal>
-        /// Asks the brokers where the topics of these ladders end, of warnings, and the journal.
+        /// Fetches the end offsets of the given ladders' topics, the warnings topic and the journal from the brokers.
         package var ends: Ends
 
         package typealias Ends = @Sendable (_ ladders: [String]) -> Result<TopicEnds, Refusal>
@@ -32,9 +32,9 @@ package final class Cockpit: Sendable {
             package init(text: String) { self.text = text }
         }
 
-        /// How the daemon on this machine is; nil: nobody can say.
+        /// Returns the status of the daemon on this machine. It is nil if there is no way to get that status.
         package var daemon: (@Sendable () -> DaemonReport)?
-        /// Told of each list that somebody takes away: who, the question, how many customers.
+        /// Called for each exported list with the user's name, the query and the number of customers.
         package var exported: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
 
         package init(
@@ -68,7 +68,7 @@ package final class Cockpit: Sendable {
         _ question: HTTPRequest, _ visitor: Principal = .local, hasPeople: Bool = false
     ) -> HTTPResponse {
         do throws(Problem) {
-            // On the machine itself nobody need sign in or out.
+            // Clients of the Unix socket do not need to sign in or out.
             if question.path == "/v1/session/end" || question.path == "/v1/session" && question.method == "POST" {
                 return HTTPResponse(204, "")
             }
@@ -88,7 +88,7 @@ package final class Cockpit: Sendable {
         }
     }
 
-    /// The history, once there is one.
+    /// Holds the history, which becomes available after the cockpit has started.
     private final class Keeper: Sendable {
         let past = Mutex<HistoryQueries?>(nil)
     }
@@ -98,7 +98,7 @@ package final class Cockpit: Sendable {
         set { keeper.past.withLock { $0 = newValue } }
     }
 
-    /// To be called every second: what a day leaves behind is kept whether somebody looks or not.
+    /// Saves the daily aggregates when they are due, even if no user requests them. Call it once a second.
     package func keepDays() {
         guard let past, past.isDue else { return }
         figures.refresh()
@@ -109,7 +109,7 @@ package final class Cockpit: Sendable {
         return isList || question.method == "POST" && question.path.hasPrefix("/v1/follow-up")
     }
 
-    /// A filter that is misspelled would give everybody.
+    /// Unknown parameters are rejected, because a misspelled filter would otherwise select all customers.
     private static let parameters: Set<String> = [
         "where", "q", "sort", "sum", "page", "limit", "moved", "on", "from", "to", "offsets", "period", "compare",
         "ladder",
@@ -145,7 +145,7 @@ package final class Cockpit: Sendable {
         case "/v1/follow-up": return try followUp(question, visitor, .json)
         case "/v1/follow-up.csv": return try followUp(question, visitor, .csv)
         case "/v1/follow-up.txt": return try followUp(question, visitor, .table)
-        // Browsers take `..` out of a path.
+        // The id is a parameter here because browsers remove `..` from a path.
         case "/v1/customer":
             return try customer(question.parameters["id"] ?? "", isText: question.parameters["as"] == "text")
         case let path where path.hasPrefix(Cockpit.onePrefix):
@@ -167,9 +167,9 @@ package final class Cockpit: Sendable {
 
     // MARK: Lists
 
-    /// Of an answer as many customers can be seen page by page.
+    /// The maximum number of customers that can be paged through.
     private static let mostKept = 10_000
-    /// As many can be had in their order as a file.
+    /// The maximum number of customers in a sorted export.
     private static let mostRanked = 100_000
 
     private func customers(
@@ -221,14 +221,15 @@ package final class Cockpit: Sendable {
         return try FirstLoad(shards: shards, ends: options.ends, isGone: question.isGone).answer()
     }
 
-    /// Whom a question goes through.
+    /// Returns the customers that a query has to scan.
     private func candidates(_ moved: MovementQuery?) throws(Problem) -> Candidates {
         guard let moved else { return .all }
         guard let past else { throw Cockpit.noHistory }
         return .listed(try moved.customers(past, try figures.current()))
     }
 
-    /// Lists for a terminal are read on the machine itself, where every command is noted anyhow.
+    /// Reports an export for the audit log. Lists in the terminal format are left out, because they are read on this
+    /// machine, where every command is logged anyway.
     private func note(_ question: HTTPRequest, _ visitor: Principal, rows: Int) {
         guard !question.path.hasSuffix(".txt") else { return }
         let asked = question.parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
@@ -270,7 +271,7 @@ package final class Cockpit: Sendable {
 
     func forgetFollowUps() { followUps.removeAll() }
 
-    /// nil where too little is known to say anything.
+    /// Returns the effect of follow-ups, or nil if there is too little data.
     private func effectOfTicks() -> FollowUpEffect? {
         guard let ticks, let past else { return nil }
         return effects.answer("", isNewWanted: true) { () throws(Never) in
@@ -278,7 +279,7 @@ package final class Cockpit: Sendable {
         }
     }
 
-    /// A table or lines: all that is kept, or the first `limit`.
+    /// Returns a table or NDJSON response with all of the given rows, or with the first `limit` rows.
     private func whole(
         _ format: RowFormat, _ head: [UInt8], _ rows: [[UInt8]], _ question: HTTPRequest, _ name: String
     ) -> HTTPResponse {
@@ -291,7 +292,7 @@ package final class Cockpit: Sendable {
         format == .csv ? [("Content-Disposition", "attachment; filename=\"\(name).csv\"")] : []
     }
 
-    /// How many there are, and what something comes to.
+    /// Responds with the number of matching customers and the requested sum.
     private func count(_ question: HTTPRequest, isText: Bool) throws(Problem) -> HTTPResponse {
         let wanted = CustomerQuery(question.parameters)
         let list = try CustomerSearch(
@@ -355,7 +356,7 @@ package final class Cockpit: Sendable {
         let bytes = Mutex<[UInt8]?>(nil)
     }
 
-    // MARK: Names and state
+    // MARK: Names and status
 
     private func names() throws(Problem) -> HTTPResponse {
         let known = Known()
@@ -428,7 +429,7 @@ package final class Cockpit: Sendable {
     }
 }
 
-/// Which part of a list is wanted.
+/// The requested page of a list.
 private struct Page {
     var number = 1
     var limit = 20
@@ -448,7 +449,7 @@ private struct Page {
     func write(total: Int, _ rows: [[UInt8]], to json: JSONWriter) {
         json.number("page", Int64(number))
         json.number("pages", Int64((total + limit - 1) / limit))
-        // Further ones can be had by another order, or as a table.
+        // Later pages are only available with a different sort order or in an export.
         json.number("pages_kept", Int64((rows.count + limit - 1) / limit))
         let (first, isBeyond) = (number - 1).multipliedReportingOverflow(by: limit)
         json.array("rows") { if !isBeyond { for row in rows.dropFirst(first).prefix(limit) { json.raw(nil, row) } } }

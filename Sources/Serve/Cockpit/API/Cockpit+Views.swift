@@ -1,4 +1,4 @@
-// Answers for the views that look at everybody, or back.
+// Handlers for the page's reporting views, which show aggregates over all customers or data from the history store.
 import Codec
 import HTTPServer
 import History
@@ -38,7 +38,7 @@ extension Cockpit {
         }
     }
 
-    /// Place of the ladder that `name` names; nil is the first.
+    /// Returns the index of the ladder called `name`. Without a name, it returns the index of the first ladder.
     private func ladder(_ name: String?, _ census: CustomerAggregates) throws(Problem) -> Int {
         let names = census.rules.ladders.map(\.source.name)
         guard let name, !name.isEmpty else {
@@ -64,11 +64,11 @@ extension Cockpit {
         }
     }
 
-    // MARK: Earlier days
+    // MARK: Trends and changes
 
     private static let mostDays: Int64 = 1_100
 
-    /// How many stood on each rung, a week at a time.
+    /// Responds with the number of customers on each rung, at intervals of one week.
     func trend(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
         let census = try figures.current()
         let place = try ladder(question.parameters["ladder"], census)

@@ -1,4 +1,5 @@
-// What the cockpit's server answers to whom: figures to whoever has a session, and everything to all on this machine who may open its socket.
+// The entry points of the cockpit's two listeners. TCP clients need a session to read data. Local users who may open
+// the Unix socket have full access.
 import HTTPServer
 import Intake
 
@@ -11,7 +12,7 @@ package struct CockpitServer: Sendable {
         (self.cockpit, self.gate, self.people) = (cockpit, gate, people)
     }
 
-    /// Of whoever comes by TCP.
+    /// Handles a request that arrived over TCP.
     package func answer(_ question: HTTPRequest) -> HTTPResponse {
         if let refusal = gate.refusal(question) { return refusal.answer }
         switch question.path {
@@ -57,9 +58,9 @@ package struct CockpitServer: Sendable {
         }
     }
 
-    // MARK: On the machine itself
+    // MARK: Unix socket
 
-    /// Of whoever may open the socket in the file system. `address` is where browsers come.
+    /// Handles a request that arrived on the Unix socket. `address` is the base URL that browsers use.
     package func answerLocally(_ question: HTTPRequest, address: String) -> HTTPResponse {
         switch question.path {
         case "/link": return HTTPResponse(200, address + gate.newLink() + "\n")
@@ -68,7 +69,8 @@ package struct CockpitServer: Sendable {
         }
     }
 
-    /// Lists people; a POST makes one, or gives him another password, or, with `remove`, lets him go.
+    /// Lists the users. A POST with a password creates the user or changes their password, and a POST without one
+    /// removes the user.
     private func change(_ question: HTTPRequest) -> HTTPResponse {
         if question.method != "POST" {
             let lines = people.all.map { "\($0.name ?? "")\t\($0.mayWork ? "work" : "look")\n" }

@@ -1,4 +1,4 @@
-// Writes JSON, and knows where commas go.
+// A JSON writer that inserts the commas between values.
 import Codec
 import Model
 
@@ -6,7 +6,7 @@ final class JSONWriter {
     let out = ByteBuffer(capacity: 4_096)
     private var isFirst = true
 
-    /// Begins a value: of an object with its key.
+    /// Starts a value. Inside an object, it also writes the key.
     private func begin(_ key: String?) {
         if !isFirst { out.append(contentsOf: ",") }
         isFirst = false
@@ -28,13 +28,13 @@ final class JSONWriter {
         isFirst = false
     }
 
-    /// A value that is JSON already.
+    /// Writes a value that is already encoded as JSON.
     func raw(_ key: String? = nil, _ bytes: some Collection<UInt8>) {
         begin(key)
         out.append(contentsOf: Array(bytes))
     }
 
-    /// Members of an object, without its brackets.
+    /// Writes object members that are already encoded as JSON, without the enclosing braces.
     func members(_ bytes: some Collection<UInt8>) { raw(nil, bytes) }
 
     func text(_ key: String? = nil, _ value: String?) {
@@ -57,14 +57,14 @@ final class JSONWriter {
         out.appendInstant(value)
     }
 
-    /// Of one customer: text, so that no reader rounds it.
+    /// Writes an amount of a single customer. The amount is a string, so that no JSON parser rounds it.
     func money(_ key: String? = nil, _ minorUnits: Int64?, exponent: Int) {
         begin(key)
         guard let minorUnits else { return out.append(contentsOf: "null") }
         out.appendMoney(minorUnits, exponent: exponent)
     }
 
-    /// A number with at most so many digits after its point, and no zeros at its end.
+    /// Writes a fixed-point number with at most `digits` decimal places and no trailing zeros.
     func decimal(_ key: String? = nil, _ value: Int128?, digits: Int) {
         begin(key)
         guard let value else { return out.append(contentsOf: "null") }
@@ -81,7 +81,7 @@ final class JSONWriter {
 }
 
 extension Standpoint {
-    /// What every answer with figures begins with.
+    /// Writes the fields that start every response with customer data.
     func write(to json: JSONWriter) {
         json.instant("as_of", asOf)
         json.text("rules_version", version?.short)

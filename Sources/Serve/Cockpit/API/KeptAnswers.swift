@@ -1,4 +1,4 @@
-// Answers that are kept for some minutes: somebody who turns a page sees the list that he saw before.
+// Caches query results for a few minutes, so that all pages of a list come from the same result.
 import Synchronization
 import Worker
 
@@ -11,16 +11,17 @@ final class KeptAnswers<Answer: Sendable>: Sendable {
 
     private let kept = Mutex<[Kept]>([])
     private static var most: Int { 8 }
-    /// ms.
+    /// How long a result stays available for paging, in milliseconds.
     private static var minutes: Int64 { 300_000 }
-    /// So young an answer is given again to who asks anew, ms.
+    /// The maximum age of a result that still counts as fresh, in milliseconds.
     private let moment: Int64
 
     init(moment: Int64 = 2_000) { self.moment = moment }
 
     func removeAll() { kept.withLock { $0 = [] } }
 
-    /// `isNewWanted`: no older one is given than of a moment ago.
+    /// Returns the cached result for `key`, or computes and caches it. If `requiresFresh` is true, a cached result is
+    /// only used if it is no older than `freshAge`.
     func answer<Failure: Error>(
         _ question: String, isNewWanted: Bool, _ make: () throws(Failure) -> Answer
     ) throws(Failure) -> Answer {

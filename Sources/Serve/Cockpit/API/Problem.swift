@@ -1,4 +1,4 @@
-// What is wrong with a question, as a problem document (RFC 9457).
+// An error response, encoded as a problem document (RFC 9457).
 import HTTPServer
 import Model
 
@@ -6,10 +6,10 @@ struct Problem: Error {
     var status: UInt32
     var title: String
     var detail: String?
-    /// The parameter that is meant, and where in it, in bytes from 0.
+    /// The parameter that caused the error, and the zero-based byte offset of the error in its value.
     var parameter: String?
     var offset: Int?
-    /// Further members, written by who knows them.
+    /// Writes additional members that are specific to this error.
     var more: (@Sendable (JSONWriter) -> Void)?
 
     init(
@@ -38,7 +38,8 @@ struct Problem: Error {
         return HTTPResponse(status, .whole(json.out.array), type: "application/problem+json")
     }
 
-    /// For people at a terminal: a mistake in what was asked is shown at its place.
+    /// Returns the error as plain text for a terminal. If the error has an offset, a caret marks it in the parameter's
+    /// value.
     func text(asked parameters: [String: String]) -> HTTPResponse {
         var lines = [([title] + [detail].compactMap(\.self)).joined(separator: ": ")]
         if let parameter, let offset, let asked = parameters[parameter] {

@@ -1,4 +1,5 @@
-// Who may ask over TCP: whoever signed in, or came by a link that somebody on this machine made; from a page of this server.
+// Authenticates TCP requests. A user gets a session by signing in, or by opening a sign-in link that was created on
+// this machine. Requests from pages of other sites are rejected.
 import HTTPServer
 import Model
 import Synchronization
@@ -11,7 +12,7 @@ package final class Authenticator: Sendable {
     }
 
     private struct State {
-        /// Until when each is good, ms.
+        /// The expiry time of each link token, in milliseconds on the monotonic clock.
         var links: [String: Int64] = [:]
         var sessions: [String: Session] = [:]
     }
@@ -19,12 +20,12 @@ package final class Authenticator: Sendable {
     private let state = Mutex(State())
     private let names: Set<String>
     private static let cookie = "rfmd"
-    /// ms.
+    /// The lifetimes of links and sessions, in milliseconds.
     private static let linkLife: Int64 = 15 * 60_000
     private static let sessionLife: Int64 = 12 * 3_600_000
     private static let mostOfEach = 1_000
 
-    /// `names`: besides this machine's own.
+    /// Creates an authenticator that accepts `hostNames` in the Host header, in addition to the loopback names.
     package init(names: [String]) {
         self.names = Set(["localhost", "127.0.0.1", "[::1]"] + names.map { $0.lowercased() })
     }
@@ -35,7 +36,7 @@ package final class Authenticator: Sendable {
             + Digest(high: source.next(), low: source.next()).description
     }
 
-    /// What a new link ends with. It is good for a quarter of an hour.
+    /// Creates a sign-in link and returns its path and query. The link is valid for 15 minutes.
     package func newLink() -> String {
         let token = Authenticator.random()
         let now = TrustedClock.monotonic()
@@ -47,7 +48,7 @@ package final class Authenticator: Sendable {
         return "/enter?token=\(token)"
     }
 
-    /// Answers `/enter`: whoever has a good link gets a session.
+    /// Handles `/enter`, which starts a session if the link's token is valid.
     func enter(_ question: HTTPRequest) -> HTTPResponse {
         let now = TrustedClock.monotonic()
         let isGood = state.withLock { state in
@@ -60,7 +61,7 @@ package final class Authenticator: Sendable {
         return HTTPResponse(303, "", headers: [("Location", "/"), ("Set-Cookie", begin(.local, question))])
     }
 
-    /// Begins a session, and gives its cookie.
+    /// Starts a session and returns the value of its Set-Cookie header.
     func begin(_ visitor: Principal, _ question: HTTPRequest) -> String {
         let now = TrustedClock.monotonic()
         let session = Authenticator.random()
@@ -73,25 +74,26 @@ package final class Authenticator: Sendable {
             }
             state.sessions[session] = Session(until: now + Authenticator.sessionLife, visitor: visitor)
         }
-        // Behind a proxy that speaks TLS the browser keeps it for TLS alone.
+        // Behind a proxy that terminates TLS, the browser must send the cookie over TLS only.
         let isSecure = question.headers["x-forwarded-proto"] == "https"
         return
             "\(Authenticator.cookie)=\(session); Path=/; Max-Age=\(Authenticator.sessionLife / 1_000); HttpOnly; SameSite=Lax"
             + (isSecure ? "; Secure" : "")
     }
 
-    /// Ends the session of whoever asks.
+    /// Ends the sessions that the request's cookies name.
     func end(_ question: HTTPRequest) {
         let sessions = Authenticator.sessions(question)
         state.withLock { state in for session in sessions { state.sessions[session] = nil } }
     }
 
-    /// Ends all sessions of a person: he has another password, or is gone.
+    /// Ends all sessions of a user. Call it after the user's password changes or the user is removed.
     package func endAll(of name: String) {
         state.withLock { state in state.sessions = state.sessions.filter { $0.value.visitor.name != name } }
     }
 
-    /// A page of somebody else's, or a name that he made lead here, is refused; nil: it comes from here.
+    /// Checks the Host and Origin headers, which guards against DNS rebinding and cross-site requests. Returns nil if
+    /// the request passes.
     func refusal(_ question: HTTPRequest) -> Problem? {
         let host = question.headers["host"]?.lowercased() ?? ""
         guard names.contains(Authenticator.name(ofHost: host)) else {
@@ -116,7 +118,7 @@ package final class Authenticator: Sendable {
         return cookies.filter { $0.hasPrefix(cookie + "=") }.map { String($0.dropFirst(cookie.count + 1)) }
     }
 
-    /// nil if he has no session.
+    /// Returns the principal of the request's session, or nil if the request has no valid session.
     func visitor(_ question: HTTPRequest) -> Principal? {
         let now = TrustedClock.monotonic()
         let sessions = Authenticator.sessions(question)

@@ -1,9 +1,9 @@
-// Who asks, and what he may do.
+// The identity and permissions of the user who sent a request.
 
 package struct Principal: Sendable, Equatable {
-    /// nil: he came by a link, or from the machine itself.
+    /// The user's name. It is nil for a user who opened a sign-in link or connected to the Unix socket.
     package var name: String?
-    /// Tick customers off, and take lists away.
+    /// Whether the user may mark follow-ups as done and export lists.
     package var mayWork: Bool
 
     package init(name: String?, mayWork: Bool) { (self.name, self.mayWork) = (name, mayWork) }

@@ -1,4 +1,5 @@
-// Who may sign in, and what he may do there. Of a password only a hash is kept, which libsodium makes and checks.
+// Stores the users who may sign in, and their roles. Only password hashes are stored, which libsodium computes and
+// verifies.
 import CSodium
 import Glibc
 import Synchronization
@@ -16,7 +17,8 @@ package final class UserStore: Sendable {
 
     private struct State {
         var people: [String: Person] = [:]
-        /// Wrong passwords in a row, and until when the name waits, ms.
+        /// For each name, the number of consecutive failed attempts and the time in milliseconds at which its lockout
+        /// ends.
         var mistakes: [String: (count: Int, until: Int64)] = [:]
     }
 
@@ -28,15 +30,16 @@ package final class UserStore: Sendable {
 
     private let path: String
     private let state = Mutex(State())
-    /// One hash takes 64 MiB for a moment: they are made one by one.
+    /// Serialises hashing, because each hash briefly needs 64 MiB.
     private let hashing = Mutex(())
     private static let mostMistakes = 5
-    /// ms.
+    /// The duration of a lockout, in milliseconds.
     private static let pause: Int64 = 60_000
     private static let mostNames = 10_000
     package static let (leastPassword, mostNameBytes) = (8, 64)
 
-    /// `path`: a file with a line a person, of this user alone. It need not be there.
+    /// Loads the users from the file at `path`, which need not exist. The file has one line per user, and only its
+    /// owner can read it.
     package init(_ path: String) throws(Failure) {
         guard sodium_init() >= 0 else { throw Failure(text: "libsodium cannot be used") }
         self.path = path
@@ -59,16 +62,16 @@ package final class UserStore: Sendable {
 
     package var isEmpty: Bool { state.withLock { $0.people.isEmpty } }
 
-    /// In order.
+    /// All users, sorted by name.
     package var all: [Principal] {
         state.withLock { state in
             state.people.sorted { $0.key < $1.key }.map { Principal(name: $0.key, mayWork: $0.value.mayWork) }
         }
     }
 
-    // MARK: Who is there
+    // MARK: Managing users
 
-    /// Makes a person, or gives him another password.
+    /// Creates a user, or replaces the password and role of an existing user.
     package func set(_ name: String, password: String, mayWork: Bool) throws(Failure) {
         guard !name.isEmpty, name.utf8.count <= UserStore.mostNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
@@ -90,7 +93,7 @@ package final class UserStore: Sendable {
         try change { $0.people[name] = nil }
     }
 
-    /// What was changed counts once it is on the disk.
+    /// Applies a change. The change takes effect only after it has been written to disk.
     private func change(_ body: (inout State) -> Void) throws(Failure) {
         try state.withLock { state throws(Failure) in
             var next = state
@@ -116,12 +119,13 @@ package final class UserStore: Sendable {
         }
     }
 
-    // MARK: Who comes in
+    // MARK: Signing in
 
-    /// After five wrong passwords a name waits a minute, whether it is known or not.
+    /// Checks a password. After five wrong passwords the name is locked out for a minute, whether or not the user
+    /// exists.
     package func signIn(_ name: String, password: String) -> Answer {
         let now = TrustedClock.monotonic()
-        // Counted before it is looked at: of many that come at once no more than these are.
+        // Count the attempt before checking the password, so that concurrent attempts cannot exceed the limit.
         let (person, wait) = state.withLock { state -> (Person?, Int64) in
             let known = state.mistakes[name] ?? (0, 0)
             if known.until > now { return (nil, known.until - now) }
@@ -133,14 +137,14 @@ package final class UserStore: Sendable {
             return (state.people[name], 0)
         }
         if wait > 0 { return .wait(seconds: (wait + 999) / 1_000) }
-        // Of an unknown name too, or the time would tell who is known.
+        // Verify a hash for unknown names too. Otherwise the response time would reveal which users exist.
         let isRight = isRight(password, person?.hash ?? UserStore.nobody)
         guard let person, isRight else { return .wrong }
         state.withLock { $0.mistakes[name] = nil }
         return .welcome(Principal(name: name, mayWork: person.mayWork))
     }
 
-    /// The hash of a password that nobody has.
+    /// A hash that no password matches. It stands in for the hash of an unknown user.
     private static let nobody =
         "$argon2id$v=19$m=65536,t=2,p=1$c29tZSBzYWx0IGhlcmUxMg$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 

@@ -1,4 +1,4 @@
-// Reads the daemon's own events back, structured or binary (docs/events.md).
+// Parses the daemon's own output events, in structured or binary mode (docs/events.md).
 import History
 import Intake
 import Model
@@ -10,7 +10,8 @@ final class EventReading {
 
     init(_ zone: ZoneTable) { self.zone = zone }
 
-    /// What an event tells, and the batch that it was decided in; nil if it is none of the daemon's.
+    /// Returns the change that an event describes and the batch that produced it, or nil if the record is not one of
+    /// the daemon's events.
     func read(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (change: Change, batch: UInt64)? {
         guard let value = record.value, let root = document.read(value) else { return nil }
         guard let data = root.member("data") else {
@@ -23,7 +24,7 @@ final class EventReading {
     }
 
     private func read(_ data: Intake.Node, type: String, id: String) -> (change: Change, batch: UInt64)? {
-        // GENESIS-SHARD-BATCH-POSITION.
+        // An event id has the form GENESIS-SHARD-BATCH-POSITION.
         let parts = id.split(separator: "-")
         guard type.hasPrefix("rfm."), parts.count == 4, let batch = UInt64(parts[2]),
             let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }),
@@ -45,7 +46,7 @@ final class EventReading {
 }
 
 extension Intake.Node {
-    /// nil if it is absent or no text.
+    /// Returns the string member called `name`, or nil if it is missing or not a string.
     func text(_ name: StaticString) -> String? {
         guard let member = member(name), member.isText else { return nil }
         return String(decoding: member.bytes, as: UTF8.self)

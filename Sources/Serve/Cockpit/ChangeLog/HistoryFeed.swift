@@ -1,4 +1,5 @@
-// Reads the output topics into the history, for as long as the cockpit runs: a thread with a client of its own, which joins no group.
+// Consumes the output topics into the history store while the cockpit runs. It has its own thread and its own Kafka
+// client, which joins no consumer group.
 import Glibc
 import History
 import Model
@@ -7,10 +8,10 @@ import Worker
 
 package final class HistoryFeed: Sendable {
     package struct Options: Sendable {
-        /// The events of all ladders and warnings.
+        /// The partitions that hold the events of all ladders and warnings.
         package var events: [TopicPartition]
         package var letters: [TopicPartition]
-        /// In which changes have their days.
+        /// The time zone that determines the day of each change.
         package var zone: ZoneTable
 
         package init(events: [TopicPartition], letters: [TopicPartition], zone: ZoneTable) {
@@ -22,7 +23,7 @@ package final class HistoryFeed: Sendable {
         package var source: @Sendable () throws(TransportFailure) -> any RecordSource
         package var reader: @Sendable () throws(TransportFailure) -> any LogReader
         package var clock: TrustedClock
-        /// Tells why it stands still.
+        /// Reports why the feed has stalled.
         package var observe: @Sendable (String) -> Void
 
         package init(
@@ -34,18 +35,18 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// A change that the followers may not have yet.
+    /// A rung change that the followers may not have applied yet.
     struct Recent: Sendable {
         var shard: Int32
         var batch: UInt64
         var ladder: String
         var move: HistoryStore.Move
-        /// When it was read, ms of the monotonic clock.
+        /// When the event was read, in milliseconds on the monotonic clock.
         var readAt: Int64
     }
 
     private struct State {
-        /// Everything that was committed before it has been written, ms.
+        /// Every event that was committed before this time has been written to the store, in milliseconds.
         var caughtUpAt: Int64?
         var firstCaughtUpAt: Int64?
         var recent: [Recent] = []
@@ -58,10 +59,10 @@ package final class HistoryFeed: Sendable {
     private let stops = Atomic(false)
     private let thread = Mutex<SystemThread?>(nil)
 
-    /// Between two transactions, ms.
+    /// The interval between two database transactions, in milliseconds.
     private static let pause: Int64 = 1_000
     private static let mostChanges = 50_000
-    /// For how long a change counts as recent, ms.
+    /// How long a change counts as recent, in milliseconds.
     private static let recently: Int64 = 60_000
 
     package init(_ options: Options, _ ports: Ports, _ store: HistoryStore) {
@@ -79,17 +80,18 @@ package final class HistoryFeed: Sendable {
         thread?.join()
     }
 
-    /// Since when all that was committed is written, at the latest; and when that was first so, ms.
+    /// The latest time up to which all committed events are in the store, and the first time at which the feed was
+    /// caught up, in milliseconds. It is nil until the feed has caught up, and again after a failure.
     var caughtUp: (at: Int64, first: Int64)? {
         state.withLock { state in state.caughtUpAt.map { ($0, state.firstCaughtUpAt ?? $0) } }
     }
 
-    /// Changes behind these batches.
+    /// Returns the recent changes that come from later batches than the given batch of each shard.
     func recent(behind batches: [Int32: UInt64]) -> [Recent] {
         state.withLock { $0.recent.filter { $0.batch > batches[$0.shard] ?? .max } }
     }
 
-    // MARK: The thread
+    // MARK: Consumer thread
 
     private func run() {
         SystemThread.giveWay()
@@ -103,7 +105,7 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// Why nothing can be read or written at the moment.
+    /// The reason why the feed cannot currently read from Kafka or write to the store.
     private struct Standstill: Error {
         var reason: String
 
@@ -116,7 +118,8 @@ package final class HistoryFeed: Sendable {
         var positions: [TopicPartition: Int64]
         do throws(TransportFailure) { source = try ports.source() } catch { throw Standstill(error) }
         defer { source.close() }
-        // Of these the first record tells since when there is a history.
+        // Older records of these partitions have been deleted, so their first record shows when the complete history
+        // starts.
         var begun: Set<TopicPartition> = []
         (positions, begun) = try beginnings()
         do throws(TransportFailure) { try source.assign(positions) } catch { throw Standstill(error) }
@@ -151,7 +154,8 @@ package final class HistoryFeed: Sendable {
         }
     }
 
-    /// Where reading begins: where it stopped, or where the topic does. And the partitions of which records are gone.
+    /// Returns the offset at which to start each partition, which is the stored offset if it is still valid and the log
+    /// start offset otherwise. Also returns the event partitions that lost records before the feed could read them.
     private func beginnings() throws(Standstill) -> ([TopicPartition: Int64], Set<TopicPartition>) {
         let known: [Chapter.Place: Int64]
         do throws(DatabaseFailure) { known = try store.positions() } catch { throw Standstill(error) }
@@ -171,12 +175,12 @@ package final class HistoryFeed: Sendable {
                 if range.first > 0 && options.events.contains(partition) { begun.insert(partition) }
             }
         } catch { throw Standstill(error) }
-        // A partition that lost all of its records tells nothing of the time before today.
+        // A partition that has lost all of its records provides no information about earlier days.
         if begun.contains(where: { positions[$0] == 0 }) { try tellBeginning(nil) }
         return (positions, begun)
     }
 
-    /// Of what lies before it records are missing.
+    /// Records that events before `timestamp` are missing. A nil timestamp means now.
     private func tellBeginning(_ instant: Int64?) throws(Standstill) {
         let day = options.zone.day(of: instant ?? ports.clock.now()) + 1
         do throws(DatabaseFailure) {
@@ -185,7 +189,7 @@ package final class HistoryFeed: Sendable {
         } catch { throw Standstill(error) }
     }
 
-    /// The first day of which all changes are known, if some are gone.
+    /// The key of the first day for which all changes are known. It is only stored if some events are missing.
     static let firstDay = "first day"
 
     private func take(
@@ -194,7 +198,7 @@ package final class HistoryFeed: Sendable {
     ) {
         let instant = record.timestamp ?? ports.clock.now()
         if options.letters.contains(partition) {
-            // The others say that a letter was sent again.
+            // Records without a reason header only mark a dead letter as replayed.
             let reason = source.headers(of: record).last { $0.name == HistoryFeed.reasonHeader }?.value
             if let reason { chapter.count(String(decoding: reason, as: UTF8.self), isReason: true, at: instant) }
             return
@@ -205,7 +209,7 @@ package final class HistoryFeed: Sendable {
         guard change.kind == .rung, let to = change.to else { return }
         let now = ports.clock.elapsed()
         state.withLock { state in
-            // Before all was read once nobody asks for them.
+            // Nothing uses recent changes until the feed has caught up for the first time.
             guard state.firstCaughtUpAt != nil else { return }
             state.recent.append(
                 Recent(
@@ -216,7 +220,8 @@ package final class HistoryFeed: Sendable {
 
     private static let reasonHeader = "__rfmd.errors.reason"
 
-    /// Whether everything is read that brokers said was there, and of which moment that was.
+    /// Checks whether every partition has been read up to the end offset that its broker reported. If so, it records
+    /// the earliest time at which those end offsets were requested.
     private func noteEnds(_ positions: [TopicPartition: Int64], _ source: any RecordSource) {
         var earliest = Int64.max
         for (partition, position) in positions {

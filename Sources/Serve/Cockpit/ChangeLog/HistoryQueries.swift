@@ -1,4 +1,5 @@
-// What is known of earlier days: from the history, and from orders that the state still holds.
+// Maintains the daily aggregates of past days. They come from the history store and from the orders that the state
+// still holds.
 import Glibc
 import History
 import Model
@@ -10,27 +11,29 @@ package final class HistoryQueries: Sendable {
     let store: HistoryStore
     private let feed: HistoryFeed
     private struct State {
-        /// The day whose beginning is kept already, and the hour in which all days of orders were written.
+        /// The day whose starting rung counts have been saved, and the hour in which the order aggregates of all days
+        /// were last written.
         var day: Int64 = .min
         var hour: Int64 = .min
         var prunedDay: Int64 = .min
         var problem: String?
         var askedAt: Int64 = .min / 2
-        /// Everything was written last time.
+        /// Whether the last attempt saved everything.
         var isKept = false
     }
     private let state = Mutex(State())
     private let counted = Mutex<[String: (value: Int64, until: Int64)]>([:])
     private let observe: @Sendable (String) -> Void
 
-    /// Behind the daemon by more, ms, no followers' figures are kept for a day.
+    /// Aggregates are not saved if the followers lag the daemon by this many milliseconds or more.
     private static let mostBehind: Int64 = 2_000
 
     package init(_ store: HistoryStore, _ feed: HistoryFeed, observe: @escaping @Sendable (String) -> Void) {
         (self.store, self.feed, self.observe) = (store, feed, observe)
     }
 
-    /// Whether it is time for another count: often until this day's beginning is kept, and then a few times an hour.
+    /// Whether it is time for another scan. Scans are frequent until today's starting counts are saved, and then run a
+    /// few times an hour. Reading true restarts the interval.
     var isDue: Bool {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
@@ -41,7 +44,7 @@ package final class HistoryQueries: Sendable {
         }
     }
 
-    /// A number that takes its time to count: again only after ten times as long.
+    /// Returns a count that is expensive to compute. The result is cached for ten times as long as it took to compute.
     func remembered(
         _ name: String, _ count: () throws(DatabaseFailure) -> Int64
     ) throws(DatabaseFailure) -> Int64 {
@@ -53,9 +56,10 @@ package final class HistoryQueries: Sendable {
         return value
     }
 
-    /// Writes what a count tells of this day and of earlier ones. Whatever fails is tried again with the next.
+    /// Saves the aggregates of today and of earlier days from a scan. Anything that fails is retried after the next
+    /// scan.
     func keep(_ census: CustomerAggregates) {
-        // A follower that still catches up stands in the past.
+        // A follower that is still catching up has outdated state.
         guard census.standpoint.answering == census.standpoint.all, census.behind < HistoryQueries.mostBehind else {
             return
         }
@@ -76,7 +80,7 @@ package final class HistoryQueries: Sendable {
         }
     }
 
-    // MARK: Orders by day
+    // MARK: Daily order aggregates
 
     static func revenue(_ currency: String) -> String { "revenue \(currency)" }
     static func atRisk(_ currency: String) -> String { "at risk \(currency)" }
@@ -85,7 +89,7 @@ package final class HistoryQueries: Sendable {
 
     private func keepOrders(_ census: CustomerAggregates) throws(DatabaseFailure) {
         let hour = TrustedClock.machine().real / 3_600_000
-        // Refunds change days that are long over; once an hour is enough for them.
+        // Refunds can change days far in the past. Rewriting those days once an hour is enough.
         let isAll = state.withLock { state in
             defer { state.hour = hour }
             return state.hour != hour
@@ -108,12 +112,14 @@ package final class HistoryQueries: Sendable {
         }
     }
 
-    // MARK: Who stood where
+    // MARK: Daily rung counts
 
-    /// How many stood on each rung when earlier days ended, counted back from this count. Both sides must speak of the same batches.
+    /// Saves how many customers were on each rung at the end of earlier days, by working backwards from this scan. The
+    /// scan and the stored changes must cover the same batches.
     private func keepStanding(_ census: CustomerAggregates) throws(DatabaseFailure) {
         guard state.withLock({ $0.day != census.today }) else { return }
-        // What the followers have was committed before the count: the feed must have read that far, and once before.
+        // The followers' batches were committed before the scan started. The feed must have read that far, and must
+        // have caught up once before the scan.
         let deadline = TrustedClock.monotonic() + 5_000
         while (feed.caughtUp?.at ?? .min) < census.countedAt {
             if TrustedClock.monotonic() > deadline { return }
@@ -141,9 +147,9 @@ package final class HistoryQueries: Sendable {
         state.withLock { $0.day = census.today }
     }
 
-    // MARK: Who came and went
+    // MARK: Arrivals and departures
 
-    /// The rung on which customers are lost, if the rules have one by that name.
+    /// Returns the rung for lost customers, if the rules have a rung called `lost` or `churned`.
     static func lost(_ census: CustomerAggregates) -> (ladder: String, rung: String)? {
         for name in ["lost", "churned"] {
             for ladder in census.rules.ladders where ladder.source.rungs.contains(where: { $0.name == name }) {
@@ -153,7 +159,7 @@ package final class HistoryQueries: Sendable {
         return nil
     }
 
-    /// The first rung of the first ladder.
+    /// Returns the first rung of the first ladder.
     static func best(_ census: CustomerAggregates) -> (ladder: String, rung: String)? {
         guard let ladder = census.rules.ladders.first?.source, let rung = ladder.rungs.first else { return nil }
         return (ladder.name, rung.name)
@@ -165,10 +171,10 @@ package final class HistoryQueries: Sendable {
 
     static func leftFigure(_ at: (ladder: String, rung: String)) -> String { "from \(at.ladder)/\(at.rung) 7d" }
 
-    /// Weeks that charts look back.
+    /// The number of weeks that charts cover.
     static let weeks: Int64 = 12
 
-    /// Arrivals and departures of the periods that ended on earlier days: each is counted once.
+    /// Saves the arrivals and departures of periods that ended on earlier days. Each period is counted only once.
     private func keepRates(_ census: CustomerAggregates) throws(DatabaseFailure) {
         let zone = census.rules.zone
         func fill(
@@ -176,7 +182,7 @@ package final class HistoryQueries: Sendable {
             _ count: (_ after: Int64, _ until: Int64) throws(DatabaseFailure) -> Int
         ) throws(DatabaseFailure) {
             guard let begins = try store.firstStanding(on: ladder) else { return }
-            // Weeks are for charts; with the others this period is compared.
+            // The weekly values feed the charts. The other two days are those that the current period is compared with.
             let days =
                 (1...HistoryQueries.weeks).map { census.today - 7 * $0 } + [census.today - period, census.today - 365]
             let known = try store.figures(name, from: days.min() ?? 0, to: census.today)
@@ -210,9 +216,9 @@ package final class HistoryQueries: Sendable {
 }
 
 extension ZoneTable {
-    /// The first instant of a day, ms.
+    /// Returns the first millisecond of a day.
     func start(of day: Int64) -> Int64 { instant(ofLocal: day * CivilTime.millisecondsPerDay) }
 
-    /// The last.
+    /// Returns the last millisecond of a day.
     func end(of day: Int64) -> Int64 { start(of: day + 1) - 1 }
 }

@@ -1,4 +1,4 @@
-// Lines of a table, in which texts of customers stay texts: no cell ends early, and none is a formula.
+// Writes table rows. Customer data is escaped, so that it can neither end a cell early nor be run as a formula.
 import Codec
 import Model
 
@@ -7,14 +7,14 @@ struct CellWriter {
         case id(UnsafeRawBufferPointer)
         case text(String)
         case number(Int64?)
-        /// Minor units, and digits after the point.
+        /// An amount in minor units, and its number of decimal places.
         case money(Int64?, Int)
         case instant(Int64?)
     }
 
-    /// Commas and quotes (RFC 4180); else tabs.
+    /// If true, rows are CSV (RFC 4180). Otherwise cells are separated by tabs.
     let isForSpreadsheet: Bool
-    /// In which times are written, as spreadsheets read them.
+    /// The time zone of timestamps, which are written in a format that spreadsheets recognise.
     let zone: ZoneTable
 
     func append(_ cells: [Cell], to out: ByteBuffer) {
@@ -41,11 +41,11 @@ struct CellWriter {
 
     private func append(text: [UInt8], to out: ByteBuffer) {
         guard isForSpreadsheet else {
-            // A tab, an end of line, and whatever else moves the cursor.
+            // Replace tabs, line breaks and all other control characters with spaces.
             return out.append(contentsOf: text.map { $0 < 0x20 || $0 == 0x7F ? 0x20 : $0 })
         }
         var text = text
-        // A spreadsheet runs what begins so.
+        // A spreadsheet would run a cell that starts with one of these characters as a formula.
         if let first = text.first, Array("=+-@\t\r".utf8).contains(first) { text.insert(0x27, at: 0) }
         if !text.contains(where: { [0x22, 0x2C, 0x0A, 0x0D, 0x3B].contains($0) }) {
             return out.append(contentsOf: text)

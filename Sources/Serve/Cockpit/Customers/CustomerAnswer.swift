@@ -1,4 +1,5 @@
-// One customer: where he stands, which conditions hold and by how much, and what happens if he stays silent.
+// The details of one customer: their rungs, which conditions hold and by what margin, and what happens if they stay
+// inactive.
 import Codec
 import Engine
 import Model
@@ -6,15 +7,15 @@ import Rules
 import Synchronization
 import Worker
 
-/// What is told of a customer beyond his row; worked out by the rule language.
+/// Values that are reported for a customer in addition to their row. The rule language computes them.
 struct CustomerFigures {
-    /// Of a question's values, in this order.
+    /// The expressions that the query must have as its first values, in this order.
     static let values = ["typical_gap", "activity_trend"]
 
-    /// ms, and millionths.
+    /// The typical gap is in milliseconds, and the activity trend in millionths.
     let typicalGap: Int64?
     let activityTrend: Int64?
-    /// Minor units.
+    /// In minor units.
     let valueAtRisk: Int64?
 
     init(_ features: Features, _ question: Query) {
@@ -25,19 +26,20 @@ struct CustomerFigures {
 
     private static let quarter: Int64 = 90 * CivilTime.millisecondsPerDay
 
-    /// What he spends in 90 days if he goes on as usual: average order, times 90 days, divided by the usual days between orders. Of a single order of the
-    /// last 90 days, that.
+    /// Estimates what the customer would spend in 90 days at their usual rate: the average order times 90 days, divided
+    /// by the usual number of days between orders. For a customer with a single order, it is that order's amount if the
+    /// order is from the last 90 days.
     static func valueAtRisk(_ features: Features) -> Int64? {
         let orders = features.ordersTotal
         if orders == 0 { return nil }
         if orders == 1 { return features.recency < 90 ? features.spendTotal : 0 }
-        // Two orders within a week say little of a quarter: it is never more than all that he has spent.
+        // Two orders within a week say little about a quarter, so the estimate is capped at the customer's total spend.
         let span = max(features.lastOrder - features.firstOrder, quarter * (orders - 1) / orders)
         let value = Int128(features.spendTotal) * Int128(quarter) * Int128(orders - 1) / (Int128(orders) * Int128(span))
         return Int64(clamping: value)
     }
 
-    /// In tenths of a day, which are enough for people.
+    /// The typical gap in tenths of a day, which is precise enough for display.
     var typicalGapTenths: Int64? { typicalGap.map { ($0 * 10 + 43_200_000) / CivilTime.millisecondsPerDay } }
 
     func write(to json: JSONWriter, exponent: Int) {
@@ -47,11 +49,11 @@ struct CustomerFigures {
     }
 }
 
-/// Writes one customer, on the thread of his shard's follower.
+/// Writes the details of one customer. It runs on the thread of the shard's follower.
 struct CustomerAnswer {
     private static let mostChanges = 20
     private static let mostOrders = 100
-    /// How far ahead silence is looked at, ms.
+    /// How far ahead changes are forecast for an inactive customer, in milliseconds.
     private static let horizon: Int64 = 1_100 * CivilTime.millisecondsPerDay
 
     let shard: AskedShard
@@ -60,7 +62,7 @@ struct CustomerAnswer {
 
     var rules: Ruleset { reader.question.rules }
 
-    /// nil if the shard does not know him.
+    /// Returns nil if the shard does not have the customer.
     init?(_ id: [UInt8], _ shard: AskedShard) {
         guard let question = try? Query(.init(values: CustomerFigures.values), to: shard.engine.rules) else {
             return nil
@@ -97,7 +99,7 @@ struct CustomerAnswer {
         }
     }
 
-    // MARK: Why
+    // MARK: Rule evaluation
 
     private func write(_ place: Int, _ features: Features, to json: JSONWriter) {
         let ladder = rules.ladders[place]
@@ -116,7 +118,7 @@ struct CustomerAnswer {
         }
     }
 
-    /// A rule with its conditions. The last rung has none, and always holds.
+    /// Writes a rule and its conditions. The last rung has no rule and always holds.
     private func write(_ text: String?, _ rule: CompiledRule?, _ features: Features, to json: JSONWriter) {
         json.text("rule", text)
         json.flag("holds", rule?.holds(features, rules.constants) ?? true)
@@ -156,9 +158,9 @@ struct CustomerAnswer {
         }
     }
 
-    // MARK: What happens next
+    // MARK: Upcoming changes
 
-    /// A change of rung, or of a warning: then `from` is nil.
+    /// A change of a rung or a warning. For a warning, `from` is nil.
     struct Change {
         var at: Int64
         var name: String

@@ -1,22 +1,22 @@
-// Customers whom a question selects: how many there are, what something comes to, and the first of them.
+// Finds the customers that match a query, and returns their count, the requested sum and the first rows.
 import Engine
 import HTTPServer
 import Model
 import Rules
 import Worker
 
-/// An answer that pages are taken from.
+/// A query result from which pages are served.
 struct CustomerList: Sendable {
     var standpoint: Standpoint
     var total = 0
     var sum: Int128?
-    /// Digits of the sum behind its point.
+    /// The number of decimal places in the sum.
     var sumDigits = 0
     var rows: [[UInt8]] = []
     var head: [UInt8] = []
 }
 
-/// Goes through all shards for one question.
+/// Runs one query on all shards.
 final class CustomerSearch: @unchecked Sendable {
     private let wanted: CustomerQuery
     private let format: RowFormat
@@ -24,15 +24,16 @@ final class CustomerSearch: @unchecked Sendable {
     private let isGone: @Sendable () -> Bool
     private let ranking: Ranking
     private let candidates: Candidates
-    // Guarded by the lock.
+    // The lock guards the properties below.
     private let lock = ConditionLock()
     private var total = 0
     private var sum: Int128 = 0
     private var refusal: Problem?
-    /// Of one of the shards; the others' are the same, but while a new version comes into force.
+    /// The query as compiled for one of the shards. It is the same for all shards, except while a new rules version is
+    /// taking effect.
     private var question: Query?
 
-    /// `most`: of the first so many the rows are kept.
+    /// Creates a search that keeps the rows of the first `limit` customers.
     init(
         _ wanted: CustomerQuery, of candidates: Candidates, _ format: RowFormat, most: Int,
         isGone: @escaping @Sendable () -> Bool
@@ -41,7 +42,7 @@ final class CustomerSearch: @unchecked Sendable {
         ranking = Ranking(most: most, wanted.isByID && wanted.isDescending ? .descending : .ascending)
     }
 
-    /// Customers between two looks whether somebody still waits.
+    /// The number of customers to scan between two checks for a disconnected client.
     private static let stride = 8_192
 
     func run(_ shards: FollowedShards) throws(Problem) -> CustomerList {
@@ -75,7 +76,7 @@ final class CustomerSearch: @unchecked Sendable {
         }
     }
 
-    /// On the thread of the shard's follower.
+    /// Scans one shard. It runs on the thread of the shard's follower.
     private func search(_ shard: AskedShard) {
         guard let question = question(for: shard.engine.rules) else { return }
         let reader = CustomerReader(shard.engine, question, at: shard.instant ?? 0)
@@ -107,7 +108,7 @@ final class CustomerSearch: @unchecked Sendable {
 }
 
 extension Query.Value {
-    /// Digits behind the point of what it measures.
+    /// Returns the number of decimal places in this value.
     func digits(_ rules: Ruleset) -> Int {
         switch unit {
         case .number: 6
@@ -118,7 +119,7 @@ extension Query.Value {
 }
 
 extension Problem {
-    /// No shard is there yet.
+    /// Returns the error for a request that arrives before any shard is available.
     static func nobodyAnswers(_ shards: FollowedShards) -> Problem {
         let all = shards.status.flatMap(\.shards)
         return Problem(503, "recovering", shards.problem) { json in

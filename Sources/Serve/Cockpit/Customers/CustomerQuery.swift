@@ -1,4 +1,4 @@
-// Which customers somebody wants to see: a rule, a part of an id, an order and a sum.
+// The parameters of a customer query: a rule, a substring of the id, a sort order and a sum.
 import Engine
 import HTTPServer
 import Model
@@ -6,13 +6,13 @@ import Rules
 
 struct CustomerQuery: Sendable, Hashable {
     var source = Query.Source()
-    /// A part of the id, in lower case; nil: any.
+    /// A lower-case substring that the id must contain. If nil, any id matches.
     var idPart: [UInt8]?
     var isDescending = false
-    /// By id, whatever `source` says.
+    /// Whether to sort by id, regardless of `source`.
     var isByID = true
 
-    /// Reads `where`, `q`, `sort` and `sum`.
+    /// Parses the parameters `where`, `q`, `sort` and `sum`.
     init(_ parameters: [String: String]) {
         source.condition = CustomerQuery.filled(parameters["where"])
         source.sum = CustomerQuery.filled(parameters["sum"])
@@ -26,7 +26,7 @@ struct CustomerQuery: Sendable, Hashable {
         (source.order, isByID) = (order, false)
     }
 
-    /// nil for blanks alone.
+    /// Returns the string without surrounding whitespace, or nil if nothing is left.
     private static func filled(_ text: String?) -> String? {
         guard let text else { return nil }
         var rest = Substring(text)
@@ -37,7 +37,7 @@ struct CustomerQuery: Sendable, Hashable {
 
     private static func lower(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
 
-    /// The rules to which it is put may refuse it.
+    /// Compiles the query. Throws if the query is not valid for these rules.
     func compiled(for rules: Ruleset) throws(Problem) -> Query {
         do throws(Query.Problem) { return try Query(source, to: rules) } catch {
             let parameter = ["condition": "where", "order": "sort"][error.part.rawValue] ?? error.part.rawValue
@@ -56,7 +56,7 @@ struct CustomerQuery: Sendable, Hashable {
         return false
     }
 
-    /// The smaller, the earlier; those without a value are last.
+    /// Returns the customer's sort key. Smaller keys come first, and customers without a value come last.
     func key(_ question: Query, _ features: Features) -> Int64 {
         guard let value = question.order?.measure(features, question.constants) else { return isByID ? 0 : .max }
         return isDescending ? -max(value, -.max) : min(value, .max - 1)

@@ -1,24 +1,25 @@
-// All customers whom a question selects, however many: some at a time, between the batches of their shards, and in no order.
+// Streams any number of matching customers, unsorted. It reads them in chunks, between the batches of their shards.
 import Engine
 import HTTPServer
 import Model
 import Rules
 import Worker
 
-/// Used by one thread at a time, that which sends the answer.
+/// A stream is used by one thread at a time, which is the thread that sends the response.
 final class CustomerStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let wanted: CustomerQuery
     private let candidates: Candidates
     private let format: RowFormat
-    /// Its reader goes on with the events, and has to know which warnings none of them will end.
+    /// Whether the client will consume the events afterwards. Such a client needs to know which warnings no event will
+    /// resolve.
     private let isFirstLoad: Bool
-    /// Shards that are still to be gone through, and whom of the first of them is next.
+    /// The shards that remain to be scanned, and the index of the next candidate in the first of them.
     private var left: [Int32]
     private var next = 0
     private var head: [UInt8]?
 
-    /// Customers who are looked at in one go.
+    /// The number of customers that are scanned for one chunk.
     private static let stride = 50_000
 
     init(
@@ -31,7 +32,7 @@ final class CustomerStream: @unchecked Sendable {
         left = shards.status.flatMap(\.shards).map(\.index).sorted()
     }
 
-    /// What one shard answered. It is asked once, and read when all have answered.
+    /// The output of one shard. It is written once, and read only after all shards have responded.
     private final class Piece: @unchecked Sendable {
         var bytes: [UInt8]?
         var isLast = false

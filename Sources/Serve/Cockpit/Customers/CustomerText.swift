@@ -1,11 +1,11 @@
-// One customer explained in words, for a terminal.
+// Explains one customer in plain text, for a terminal.
 import Codec
 import Engine
 import Model
 import Rules
 
 extension CustomerAnswer {
-    /// Lines of text.
+    /// Returns the explanation as lines of text.
     func text() -> String {
         var lines: [String] = []
         let features = reader.features(ordinal)
@@ -78,7 +78,7 @@ extension CustomerAnswer {
         return String(decoding: out.bytes, as: UTF8.self)
     }
 
-    /// In the zone of the rules.
+    /// Formats a timestamp as a date in the time zone of the rules.
     private func day(_ instant: Int64) -> String {
         let out = ByteBuffer(capacity: 32)
         CivilTime.append(rules.constants.zone.day(of: instant) * CivilTime.millisecondsPerDay, to: out)

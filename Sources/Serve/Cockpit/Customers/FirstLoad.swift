@@ -1,15 +1,17 @@
-// All customers for a system that goes on with the daemon's events: first where to go on in their topics, then everybody.
+// The initial load for a system that then consumes the daemon's events. It sends the offsets at which to start
+// consuming, followed by all customers.
 import Engine
 import HTTPServer
 import Model
 import Rules
 import Worker
 
-/// How far the topics that the daemon writes reached at a moment.
+/// The end offsets of the daemon's output topics at one point in time.
 package struct TopicEnds: Sendable {
-    /// Of each topic of events by partition: every transaction before it had ended.
+    /// The end offsets of each event topic, by partition. Every transaction before these offsets had completed.
     package var events: [(topic: String, offsets: [Int64])]
-    /// Of the journal by partition, asked after these: it holds the batch of every event before them.
+    /// The end offsets of the journal, by partition. They are fetched after `events`, so they cover the batch of every
+    /// event before those offsets.
     package var journal: [Int64]
 
     package init(events: [(topic: String, offsets: [Int64])], journal: [Int64]) {
@@ -17,14 +19,18 @@ package struct TopicEnds: Sendable {
     }
 }
 
-/// Events may be heard that the customers' lines already tell; none is missed. For that the order matters: where the events ended is asked first, then
-/// the journal's end, and no shard is read before it has the state of all that the journal held then.
+/// Guarantees that the client misses no event, although it may receive events that the customer rows already reflect.
+/// This depends on the order of three steps:
+///
+/// 1. Fetch the end offsets of the event topics.
+/// 2. Fetch the end offsets of the journal.
+/// 3. Read the shards, but only after they have applied the journal up to those offsets.
 struct FirstLoad {
     let shards: FollowedShards
     let ends: Cockpit.Options.Ends
     let isGone: @Sendable () -> Bool
 
-    /// How long shards may take to get there, ms.
+    /// How long the shards may take to catch up, in milliseconds.
     private static let patience: Int64 = 60_000
     private static let pause: Int64 = 50
 
@@ -73,7 +79,7 @@ struct FirstLoad {
         private let lock = ConditionLock()
         private var found: [String]?
 
-        /// While a new version comes into force, shards may have different ones.
+        /// Adds the ladders of one shard. Shards can have different ladders while a new rules version is taking effect.
         func note(_ names: [String]) {
             lock.withLock { found = (found ?? []) + names.filter { !(found ?? []).contains($0) } }
         }

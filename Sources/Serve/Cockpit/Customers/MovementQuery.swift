@@ -1,4 +1,4 @@
-// Who changed his rung within some days, from where and to where.
+// Selects the customers who changed rung in the last few days, by origin and destination.
 import Engine
 import History
 import Model
@@ -6,22 +6,22 @@ import Rules
 
 struct MovementQuery: Hashable, Sendable {
     var days: Int64
-    /// nil: the first.
+    /// The ladder's name. If nil, the first ladder is used.
     var ladder: String?
     var from: HistoryStore.Origin
-    /// nil: any.
+    /// The destination rung. If nil, any rung matches.
     var to: String?
 
-    /// How far back it may be asked.
+    /// The maximum number of days that a query can look back.
     private static let mostDays: Int64 = 400
-    /// Words for origins that are no rung.
+    /// The values of `from` that do not name a rung.
     private static let (newcomers, others) = ("none", "any")
 
     init(days: Int64, ladder: String?, from: HistoryStore.Origin, to: String?) {
         (self.days, self.ladder, self.from, self.to) = (days, ladder, from, to)
     }
 
-    /// nil if nobody asks for it. Reads `moved`, `on`, `from` and `to`.
+    /// Parses the parameters `moved`, `on`, `from` and `to`. Returns nil if the request has none of them.
     init?(_ parameters: [String: String]) throws(Problem) {
         func given(_ name: String) -> String? { parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
         guard let text = given("moved") else {
@@ -45,7 +45,7 @@ struct MovementQuery: Hashable, Sendable {
         self.init(days: days, ladder: given("on"), from: from, to: given("to"))
     }
 
-    /// As its parameters.
+    /// Writes the query as an object of its request parameters.
     static func write(_ question: MovementQuery?, to json: JSONWriter) {
         guard let question else { return json.text("moved", nil) }
         json.object("moved") {
@@ -61,7 +61,7 @@ struct MovementQuery: Hashable, Sendable {
         }
     }
 
-    /// Their ids, in order.
+    /// Returns the sorted ids of the matching customers.
     func customers(_ past: HistoryQueries, _ census: CustomerAggregates) throws(Problem) -> [[UInt8]] {
         let names = census.rules.ladders.map(\.source.name)
         guard let ladder = ladder ?? names.first else { throw Problem(404, "there is no ladder") }
@@ -73,12 +73,12 @@ struct MovementQuery: Hashable, Sendable {
     }
 }
 
-/// Whom a question goes through.
+/// The customers that a query has to scan.
 enum Candidates: Sendable {
     case all
     case listed([[UInt8]])
 
-    /// Places to go through in one shard.
+    /// Returns the number of candidates to scan in one shard.
     func count(_ reader: CustomerReader) -> Int {
         switch self {
         case .all: reader.customerCount
@@ -86,7 +86,7 @@ enum Candidates: Sendable {
         }
     }
 
-    /// nil: he is of another shard.
+    /// Returns the ordinal of the candidate at `index`, or nil if that customer belongs to another shard.
     @inline(__always)
     func ordinal(_ place: Int, _ reader: CustomerReader) -> Int? {
         switch self {

@@ -1,9 +1,10 @@
-// The first customers of an answer, in its order, from all shards: exact, and with no more memory than these take.
+// Selects the top rows of a result across all shards. The selection is exact, and its memory use is proportional to the
+// number of rows that it keeps.
 import Engine
 import Model
 import Worker
 
-/// In which order customers stand whose keys are equal.
+/// The order of customers whose sort keys are equal.
 enum IDOrder: Sendable {
     case ascending, descending
 
@@ -13,7 +14,7 @@ enum IDOrder: Sendable {
     }
 }
 
-/// The best customers of one shard while it is gone through. The smaller a key, the better.
+/// Collects the top customers of one shard during a scan. A smaller key ranks higher.
 struct ShardRanking {
     private struct Place {
         var key: Int64
@@ -24,10 +25,11 @@ struct ShardRanking {
     private let most: Int
     private let ids: IDOrder
     private var places: [Place] = []
-    /// Nobody behind it can be among the first any more.
+    /// A customer whose key is greater than this can no longer be among the top rows.
     private var worst: Int64
 
-    /// `worst`: the last key that can still count, as far as other shards have shown.
+    /// Creates a ranking. `cutoff` is the greatest key that can still qualify, given the shards that were already
+    /// scanned.
     init(_ reader: CustomerReader, most: Int, _ ids: IDOrder, worst: Int64) {
         (self.reader, self.most, self.ids, self.worst) = (reader, most, ids, worst)
     }
@@ -35,7 +37,7 @@ struct ShardRanking {
     mutating func add(_ ordinal: Int, key: Int64) {
         if key > worst { return }
         places.append(Place(key: key, ordinal: UInt32(ordinal)))
-        // Sorted now and then, so that each costs little.
+        // Sort only occasionally, which keeps the amortised cost per customer low.
         if places.count >= 2 * most + 1_024 { cut() }
     }
 
@@ -52,23 +54,23 @@ struct ShardRanking {
         }
     }
 
-    /// In order.
+    /// Returns the top customers in sorted order.
     mutating func finish() -> [(key: Int64, ordinal: Int)] {
         cut()
         return places.map { ($0.key, Int($0.ordinal)) }
     }
 }
 
-/// What all shards have in common; filled on the followers' threads.
+/// The combined ranking of all shards. The followers' threads merge their rows into it.
 final class Ranking: @unchecked Sendable {
     struct Row {
         var key: Int64
         var id: [UInt8]
-        /// As it is written into the answer.
+        /// The row as it appears in the response.
         var text: [UInt8]
     }
 
-    // Guarded by the lock.
+    // The lock guards `topRows`.
     private let lock = ConditionLock()
     private var best: [Row] = []
     let most: Int
@@ -76,7 +78,7 @@ final class Ranking: @unchecked Sendable {
 
     init(most: Int, _ ids: IDOrder = .ascending) { (self.most, self.ids) = (most, ids) }
 
-    /// The last key that can still be among the first.
+    /// The greatest key that can still be among the top rows.
     var worst: Int64 { lock.withLock { best.count < most ? .max : best.last?.key ?? .max } }
 
     func merge(_ rows: [Row]) {
@@ -87,6 +89,6 @@ final class Ranking: @unchecked Sendable {
         }
     }
 
-    /// Once all shards have answered.
+    /// The top rows. Read them after all shards have responded.
     var rows: [Row] { lock.withLock { best } }
 }

@@ -1,4 +1,4 @@
-// How a customer is written into a list: as JSON, or as a line of a table.
+// Formats a customer as a row of a list, either as JSON or as a line of a table.
 import Codec
 import Engine
 import Model
@@ -6,7 +6,7 @@ import Rules
 
 enum RowFormat: String, Sendable {
     case json, ndjson, csv
-    /// For a terminal: tabs between cells, and none inside.
+    /// Tab-separated text for a terminal. Cells never contain tabs.
     case table
 
     var type: String {
@@ -19,7 +19,7 @@ enum RowFormat: String, Sendable {
     }
 }
 
-/// Writes customers of one version.
+/// Writes customer rows for one rules version.
 struct RowWriter {
     private let format: RowFormat
     private let rules: Ruleset
@@ -32,12 +32,12 @@ struct RowWriter {
         cells = CellWriter(isForSpreadsheet: format == .csv, zone: rules.zone)
     }
 
-    /// Windows as people read them, the shortest first.
+    /// The windows in display order, shortest first.
     private var windows: [(number: Int, days: Int)] {
         rules.windows.enumerated().map { ($0.offset, $0.element) }.sorted { $0.days < $1.days }
     }
 
-    /// Names of the columns; empty where there are none. `more` stand behind the id.
+    /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id.
     func head(_ more: [String] = []) -> [UInt8] {
         guard format == .csv || format == .table else { return [] }
         let names =
@@ -45,13 +45,13 @@ struct RowWriter {
             + windows.flatMap { ["orders_\($0.days)d", "spend_\($0.days)d"] }
             + ["first_seen", "last_order", "last_event", "warnings"]
         let out = ByteBuffer(capacity: 512)
-        // Excel takes a file without this mark for one in Windows' own encoding.
+        // Without a byte order mark, Excel assumes the Windows code page instead of UTF-8.
         if format == .csv { out.append(contentsOf: [0xEF, 0xBB, 0xBF]) }
         cells.append(names.map { .text($0) }, to: out)
         return out.array
     }
 
-    /// `more` are further fields: of JSON with their keys, of a table their cells.
+    /// Appends a customer's row. `fields` adds members to a JSON row, and `cells` adds cells to a table row.
     func append(
         _ customer: CustomerView, to out: ByteBuffer, fields: ((JSONWriter) -> Void)? = nil,
         cells more: [CellWriter.Cell] = []

@@ -1,4 +1,5 @@
-// Who would move from which rung to which under other rules, and how many events that would send. Nothing is changed.
+// Computes which customers would change rung under different rules, and how many events that would emit. It changes no
+// state.
 import Codec
 import Engine
 import Model
@@ -8,7 +9,7 @@ import Worker
 final class WhatIfSearch: @unchecked Sendable {
     private struct Move: Hashable {
         var ladder: Int
-        /// nil: a ladder that was not there.
+        /// The current rung, or nil if the ladder is new.
         var before: String?
         var after: String
     }
@@ -18,7 +19,7 @@ final class WhatIfSearch: @unchecked Sendable {
     private let question: Query
     private let currency: String?
     private let isGone: @Sendable () -> Bool
-    // Guarded by the lock.
+    // The lock guards the properties below.
     private let lock = ConditionLock()
     private var moves: [Move: Int] = [:]
     private var samples: [Move: [[UInt8]]] = [:]
@@ -27,7 +28,7 @@ final class WhatIfSearch: @unchecked Sendable {
     private var events = 0
     private var refusal: Problem?
 
-    /// `currency`: of a whole configuration.
+    /// Creates a search. Pass `currency` when the rules come from a complete configuration.
     init(_ rules: Ruleset, currency: String? = nil, isGone: @escaping @Sendable () -> Bool) {
         question = Query(to: rules)
         self.currency = currency
@@ -60,7 +61,7 @@ final class WhatIfSearch: @unchecked Sendable {
             sent += change.warnings
             var hasMoved = false
             for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
-                // A rung that these rules do not have goes by its old name.
+                // If the new rules lack the customer's current rung, use its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
                 found[move, default: 0] += 1
@@ -89,7 +90,7 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    // Once all shards have answered.
+    // The members below may only be used after all shards have responded.
 
     private var sorted: [(key: Move, value: Int)] {
         lock.withLock { moves }.sorted {
@@ -97,7 +98,8 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    /// `areNamed`: each move says which rule selects its customers. That needs the zone and the money of the rules in force.
+    /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. That
+    /// is only valid if the new rules have the same time zone and money settings as the current ones.
     func write(to json: JSONWriter, areNamed: Bool = false) {
         let (customers, moved, events, samples) = lock.withLock {
             (self.customers, self.moved, self.events, self.samples)
@@ -121,7 +123,8 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    /// nil where a rule asks for a rung: that may be another one by then.
+    /// Returns a rule that selects the customers of a move. Returns nil if one of the rules involved refers to a
+    /// ladder, because the customer's rung on that ladder may change too.
     private func condition(_ move: Move) -> String? {
         let ladder = question.rules.ladders[move.ladder].source
         guard let place = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
@@ -135,7 +138,7 @@ final class WhatIfSearch: @unchecked Sendable {
         return ([now] + above.map { "!(\($0))" } + [own.map { "(\($0))" }]).compactMap(\.self).joined(separator: " && ")
     }
 
-    /// For a terminal: a line for each move, with tabs, and one that sums up.
+    /// Returns the result for a terminal: one tab-separated line per move, and a summary line.
     func text() -> String {
         let (customers, moved, events) = lock.withLock { (self.customers, self.moved, self.events) }
         let lines = sorted.map { move, count in

@@ -1,4 +1,4 @@
-// Whom to follow up, and why: who was warned of, and whose best days end within a week.
+// Builds the follow-up list: customers who have an open warning, or who will leave the top rung within a week.
 import Codec
 import Engine
 import HTTPServer
@@ -8,11 +8,11 @@ import Rules
 import Worker
 
 struct FollowUpQuery: Sendable, Hashable {
-    /// `falling`, or the name of a warning; nil: any.
+    /// `falling` or the name of a warning. If nil, any reason matches.
     var reason: String?
-    /// Only those who move to another rung within seven days.
+    /// Whether to include only customers who move to another rung within seven days.
     var isDueThisWeek: Bool
-    /// Who moves first; else by revenue at risk.
+    /// Whether to sort by the time of the move instead of by revenue at risk.
     var isByDue: Bool
 
     init(_ parameters: [String: String]) throws(Problem) {
@@ -30,10 +30,10 @@ struct FollowUpQuery: Sendable, Hashable {
     }
 }
 
-/// Customers and what they are likely to spend in 90 days.
+/// A number of customers, and the amount that they are likely to spend in 90 days.
 struct FollowUpSum: Sendable {
     var customers = 0
-    /// Minor units.
+    /// In minor units.
     var value: Int128 = 0
 
     mutating func add(_ other: FollowUpSum) {
@@ -43,35 +43,36 @@ struct FollowUpSum: Sendable {
 }
 
 struct FollowUpList: Sendable {
-    /// The reason by which those are asked for whom somebody ticked off.
+    /// The value of `reason` that selects the customers who were marked as done.
     static let done = "done"
 
     var standpoint: Standpoint
     var all = FollowUpSum()
     var shown = FollowUpSum()
     var dueThisWeek = FollowUpSum()
-    /// Falling first, then the warnings in the order of the configuration.
+    /// The totals by reason. `falling` comes first, followed by the warnings in configuration order.
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
     var rows: [[UInt8]] = []
     var head: [UInt8] = []
 }
 
-/// Goes through all shards for the list.
+/// Scans all shards to build the follow-up list.
 final class FollowUpSearch: @unchecked Sendable {
     private let wanted: FollowUpQuery
     private let condition: String?
     private let format: RowFormat
     private let isGone: @Sendable () -> Bool
     private let ranking: Ranking
-    /// Who was ticked off, by id.
+    /// The follow-up marks, by customer id.
     private let ticks: [[UInt8]: [FollowUpMark]]
-    // Guarded by the lock.
+    // The lock guards the properties below.
     private let lock = ConditionLock()
     private var list: FollowUpList?
     private var refusal: Problem?
 
-    /// `condition` says who is on the list at all; nil: as usual.
+    /// Creates a search. `condition` is the rule that decides who may appear on the list. If it is nil, the default
+    /// rule applies.
     init(
         _ wanted: FollowUpQuery, _ condition: String?, _ format: RowFormat, most: Int, ticks: [[UInt8]: [FollowUpMark]],
         isGone: @escaping @Sendable () -> Bool
@@ -92,7 +93,7 @@ final class FollowUpSearch: @unchecked Sendable {
         }.get()
     }
 
-    /// On the thread of the shard's follower.
+    /// Scans one shard. It runs on the thread of the shard's follower.
     private func search(_ shard: AskedShard) {
         let question: Query
         do throws(Problem) { question = try FollowUpEntries.question(condition, to: shard.engine.rules) } catch {
@@ -139,7 +140,7 @@ final class FollowUpSearch: @unchecked Sendable {
         add(found)
     }
 
-    /// Who ticked him off for this very reason; nil: nobody.
+    /// Returns the customer's follow-up mark for this reason and episode, or nil if there is none.
     private func tick(_ ordinal: Int, _ entry: FollowUpEntry, _ reader: CustomerReader) -> FollowUpMark? {
         if ticks.isEmpty { return nil }
         return ticks[reader.withID(ordinal) { [UInt8]($0) }]?.first {
@@ -163,7 +164,8 @@ final class FollowUpSearch: @unchecked Sendable {
         }
     }
 
-    /// First those whose last day is today or tomorrow, then who moves within seven days; of each by revenue at risk.
+    /// Returns the sort key. By default, customers whose last day is today or tomorrow come first, followed by those
+    /// who move within seven days. Each group is sorted by revenue at risk.
     private func key(_ entry: FollowUpEntry, _ urgency: FollowUpEntries.Urgency) -> Int64 {
         if wanted.isByDue { return entry.due?.at ?? .max }
         let value = min(max(0, entry.valueAtRisk), 1 << 60)
@@ -199,7 +201,7 @@ final class FollowUpSearch: @unchecked Sendable {
                     .text(reason), .instant(entry.due?.at), .text(then ?? ""),
                     .money(figures.valueAtRisk, rules.currencyExponent),
                     .money(figures.typicalGapTenths, 1),
-                    // The last day on which an order keeps him where he is.
+                    // The last day on which an order would keep the customer on their rung.
                     .text(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
                 ])
         }

@@ -1,40 +1,42 @@
-// Who is on the list of those to follow up, why, and since when.
+// Decides whether a customer is on the follow-up list, for which reason, and since when.
 import Engine
 import Model
 import Rules
 
 struct FollowUpEntry {
-    /// Place among the names of reasons.
+    /// An index into the list of reasons.
     var reason: Int
-    /// Tells this reason from an earlier one of the same name: when the warning was raised, or when he would leave the highest rung, ms.
+    /// Distinguishes this occurrence of the reason from earlier ones. It is the time in milliseconds at which the
+    /// warning was raised, or at which the customer would leave the top rung.
     var episode: Int64
     var due: (at: Int64, rung: Int)?
-    /// Minor units.
+    /// In minor units.
     var valueAtRisk: Int64
 }
 
-/// Of one shard, while it is asked.
+/// Computes the follow-up entries of one shard. It is only valid while that shard is being queried.
 struct FollowUpEntries {
-    /// Who leaves the highest rung within a week.
+    /// The reason for customers who will leave the top rung within a week.
     static let falling = "falling"
     static let week: Int64 = 7 * CivilTime.millisecondsPerDay
-    /// How far ahead it is looked when somebody moves, ms.
+    /// How far ahead to look for a customer's next move, in milliseconds.
     private static let horizon: Int64 = 180 * CivilTime.millisecondsPerDay
 
     let reasons: [String]
     private let reader: CustomerReader
     private let now: Int64
-    /// The graver first.
+    /// The indices of the warnings, most severe first.
     private let warnings: [Int]
 
-    /// Those who are left in peace: they have just ordered, or are lost.
+    /// Returns the default rule, which excludes customers who ordered recently or are already lost.
     private static func usualCondition(_ rules: Ruleset) -> String {
         let hasLost = rules.ladders.first?.source.rungs.contains { $0.name == "lost" } ?? false
         let tier = rules.ladders.first?.source.name ?? ""
         return "recency >= 7" + (hasLost ? " && \(tier) != \"lost\"" : "")
     }
 
-    /// What a reader must ask. `condition` says who is on the list at all; nil: as usual.
+    /// Compiles the query that the `CustomerReader` must use. `condition` is the rule that decides who may appear on
+    /// the list. If it is nil, the default rule applies.
     static func question(_ condition: String?, to rules: Ruleset) throws(Problem) -> Query {
         let source = Query.Source(
             condition: condition ?? usualCondition(rules), values: CustomerFigures.values)
@@ -54,13 +56,16 @@ struct FollowUpEntries {
         warnings = rules.warnings.indices.sorted { rules.warnings[$0].rank > rules.warnings[$1].rank }
     }
 
-    /// nil if he is not on the list. `features` are what the reader said of him last. Who only counts does not look further ahead than a week: `due` is
-    /// nil then for whoever moves later.
+    /// Returns the customer's entry, or nil if they are not on the list. `features` must be the reader's most recent
+    /// result, for this customer.
+    ///
+    /// A caller that only counts can set `usesFullHorizon` to false to look just one week ahead. `due` is then nil for
+    /// customers who move later.
     func entry(_ ordinal: Int, _ features: Features, looksFar: Bool = true) -> FollowUpEntry? {
         guard features.ordersTotal > 0, let ladder = reader.question.rules.ladders.first else { return nil }
         let isBest = features.ladderTexts[0] == ladder.code.text(ofRung: 0)
         let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
-        // His deadline is that of whatever changes first.
+        // The customer's timer is set to their earliest change of any kind.
         let changesSoon = (reader.due(ordinal) ?? .max) < now + FollowUpEntries.week
         guard warning != nil || isBest && changesSoon, reader.question.selects(features) else { return nil }
         let value = CustomerFigures.valueAtRisk(features) ?? 0
@@ -75,9 +80,9 @@ struct FollowUpEntries {
     }
 
     enum Urgency {
-        /// The last day on which an order keeps him where he is, is today or tomorrow.
+        /// The last day on which an order would keep the customer on their rung is today or tomorrow.
         case now
-        /// He moves within a week.
+        /// The customer moves within a week.
         case soon
         case later
     }

@@ -1,4 +1,4 @@
-// Somebody ticks a customer off the list of those to follow up, or takes that back; and what came of those who were ticked off.
+// Marks follow-ups as done or undoes that, and measures whether the customers who were followed up ordered again.
 import Engine
 import HTTPServer
 import History
@@ -9,7 +9,8 @@ import Synchronization
 import Worker
 
 extension Cockpit {
-    /// A tick is for the reason of this moment: a new one brings the customer back.
+    /// Sets or removes a follow-up mark. A mark applies to the customer's current reason only, so a new reason puts the
+    /// customer back on the list.
     func tick(_ id: String, _ question: HTTPRequest, _ visitor: Principal) throws(Problem) -> HTTPResponse {
         guard let ticks else {
             throw Problem(404, "no ticks are taken here", "cockpit.ticks is false, or its folder cannot be written")
@@ -56,7 +57,8 @@ extension Cockpit {
     }
 }
 
-/// How many ordered within two weeks: of those who were ticked off, and of those who were warned of and were not. A hint, no proof.
+/// Compares how many customers ordered within two weeks in two groups: those who were marked as done, and those who had
+/// a warning but were not marked. The result is an indication and does not prove an effect.
 struct FollowUpEffect: Sendable {
     struct Group: Sendable, Equatable {
         var customers = 0
@@ -64,9 +66,9 @@ struct FollowUpEffect: Sendable {
     }
 
     static let days: Int64 = 14
-    /// Orders are kept for 90 days at least.
+    /// The range of ages to evaluate, in days. It relies on orders being retained for at least 90 days.
     private static let (first, last): (Int64, Int64) = (90 - days, days)
-    /// Fewer say nothing.
+    /// With fewer marks than this, the result is meaningless.
     private static let least = 20
     private static let mostOthers = 20_000
 
@@ -77,7 +79,7 @@ struct FollowUpEffect: Sendable {
         let groups = Mutex((done: Group(), others: Group()))
     }
 
-    /// nil where too few were ticked off.
+    /// Returns nil if too few customers were marked as done.
     init?(
         _ shards: FollowedShards, _ ticks: FollowUpStore, _ history: HistoryStore, now: Int64
     ) throws(DatabaseFailure) {
@@ -90,7 +92,7 @@ struct FollowUpEffect: Sendable {
         guard ticked.count >= FollowUpEffect.least else { return nil }
         let warned = try history.warned(from: span.lowerBound, to: span.upperBound, limit: FollowUpEffect.mostOthers)
         let untouched = warned.filter { one in
-            // Whoever was ticked off for that reason is of the others no more.
+            // A customer who was marked as done for this warning does not belong to the comparison group.
             !(all[one.customer] ?? []).contains { $0.episode == one.at }
         }
         let counting = Counting()

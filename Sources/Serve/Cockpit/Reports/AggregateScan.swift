@@ -1,4 +1,4 @@
-// Goes through all shards once, and counts.
+// Computes the aggregates over all customers in a single scan of all shards.
 import Codec
 import Engine
 import Model
@@ -6,9 +6,9 @@ import Rules
 import Worker
 
 final class AggregateScan: @unchecked Sendable {
-    /// As for the list of those to follow up.
+    /// The rule that decides who may appear on the follow-up list.
     private let condition: String?
-    // Guarded by the lock.
+    // The lock guards the properties below.
     private let lock = ConditionLock()
     private var census: CustomerAggregates?
     private var refusal: Problem?
@@ -27,7 +27,7 @@ final class AggregateScan: @unchecked Sendable {
         return census
     }
 
-    /// On the thread of the shard's follower.
+    /// Scans one shard. It runs on the thread of the shard's follower.
     private func visit(_ shard: AskedShard) {
         let rules = shard.engine.rules
         let question: Query
@@ -42,7 +42,8 @@ final class AggregateScan: @unchecked Sendable {
         sheet.behind = shard.behind
         sheet.toldFrom = shard.toldFrom
         lock.withLock {
-            // While a new version comes into force, or a day begins, the first shard decides; the others are counted next time.
+            // Shards can disagree while a new rules version takes effect or a new day starts. The first shard wins, and
+            // those that differ are counted by the next scan.
             guard let known = census else {
                 census = sheet
                 return
@@ -55,7 +56,8 @@ final class AggregateScan: @unchecked Sendable {
 }
 
 extension Ruleset {
-    /// The same rungs, warnings and days.
+    /// Returns true if both rulesets have the same ladders, warnings and longest window, so that their aggregates can
+    /// be added.
     fileprivate func isCounted(as other: Ruleset) -> Bool {
         ladders.map(\.source) == other.ladders.map(\.source) && warnings.map(\.source) == other.warnings.map(\.source)
             && longestWindow == other.longestWindow
@@ -65,7 +67,7 @@ extension Ruleset {
 extension CustomerAggregates {
     fileprivate mutating func count(_ reader: CustomerReader) {
         let followUps = FollowUpEntries(reader)
-        // The place of a rung on its ladder, by the number of its text.
+        // For each ladder, maps the number of a rung's name in `rules.texts` to the rung's index.
         let places = rules.ladders.map { ladder in
             var places = [Int?](repeating: nil, count: rules.texts.count)
             for (place, rung) in ladder.source.rungs.enumerated() {

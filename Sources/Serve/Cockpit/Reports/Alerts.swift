@@ -1,4 +1,5 @@
-// What is otherwise than usual. "Usual" is taken from the history, and nothing is said where that is too short.
+// Detects unusual values for the overview. The baseline comes from the history store, and no alert is raised if the
+// history is too short.
 import Glibc
 import History
 import Model
@@ -11,7 +12,7 @@ struct Alerts {
 
         var id: String
         var severity: Severity
-        /// The first day that counts.
+        /// The first day that the value covers.
         var since: Int64?
         var value: Double
         var usual: Double?
@@ -39,9 +40,9 @@ struct Alerts {
         }
     }
 
-    /// Place of the 30 days over which it is looked whether more are lost.
+    /// The index of the 30-day period, over which the churn rate is checked.
     static let period = 1
-    /// Weeks that say what is usual, and how many of them must be known.
+    /// The past weeks that form the baseline, and how many of them must have data.
     private static let (weeks, leastWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
 
     private(set) var found: [Alert] = []
@@ -55,7 +56,8 @@ struct Alerts {
         addAlmostBest(census)
     }
 
-    /// A number is more than usual if chance alone hardly makes it so: three times the spread of a count, and five at least.
+    /// Returns true if a count exceeds the baseline by more than chance is likely to explain: by three standard
+    /// deviations of a Poisson count, and by at least five.
     static func isMore(_ value: Double, than usual: Double) -> Bool {
         value >= usual + max(5, 3 * usual.squareRoot())
     }
@@ -109,7 +111,7 @@ struct Alerts {
         }
         let value = try count(now - day, .max)
         guard value > 0 else { return }
-        // Where nothing was ever rejected, there is nothing to remember: a day without is known as one.
+        // Days without rejections have no rows in the store, so they count as zero.
         var days: [Double] = []
         for back in 1...Int64(14) { days.append(try count(now - (back + 1) * day, now - back * day)) }
         let usual = Alerts.median(days) ?? 0
@@ -126,7 +128,8 @@ struct Alerts {
                 id: "one_order_short", severity: .opportunity, value: Double(census.almostBest), condition: condition))
     }
 
-    /// Selects those whom one order would bring to the highest rung; nil if its rule wants no number of orders.
+    /// Returns a rule that selects the customers who are one order short of the top rung. Returns nil if that rung's
+    /// rule does not require a number of orders.
     static func almostBest(_ rules: Ruleset) -> String? {
         guard let ladder = rules.ladders.first?.source, let rung = ladder.rungs.first, let rule = rung.rule else {
             return nil

@@ -1,19 +1,19 @@
-// One count of everybody, from which all views take their figures.
+// The aggregates from one scan of all customers, which all views share.
 import Model
 import Rules
 
 struct CustomerAggregates: Sendable {
-    /// Days that views look back.
+    /// The lengths of the reporting periods, in days.
     static let periods = [7, 30, 90]
 
-    /// Customers on one rung.
+    /// The aggregates of the customers on one rung.
     struct Rung: Sendable {
         var customers = 0
-        /// What they spent in each period, minor units.
+        /// Their spend in each period, in minor units.
         var spend = [Int128](repeating: 0, count: CustomerAggregates.periods.count)
-        /// Orders that count, of the last 90 days.
+        /// The number of their counted orders in the last 90 days.
         var orders = 0
-        /// Of those who ordered: how many, and the sum of their days since.
+        /// The number of customers who have ordered, and the sum of their days since the last order.
         var buyers = 0
         var recency: Int64 = 0
 
@@ -28,32 +28,32 @@ struct CustomerAggregates: Sendable {
 
     var standpoint = Standpoint(all: 0)
     let rules: Ruleset
-    /// The day of the zone on which it was taken.
+    /// The day of the scan, in the time zone of the rules.
     let today: Int64
     var ladders: [[Rung]]
-    /// How many warnings of each kind are open.
+    /// The number of open warnings of each kind.
     var warnings: [Int]
     var customers = 0
     var ordered = 0
     var orderedAgain = 0
-    /// Whom one order would bring to the highest rung.
+    /// The number of customers who are one order short of the top rung.
     var almostBest = 0
     var followUp = FollowUpSum()
     var days: OrderDays
     var grid: ValueGrid
-    /// The last batch of each shard that it has.
+    /// The last batch of each shard that the aggregates include.
     var batches: [Int32: UInt64] = [:]
-    /// Of the shard that is furthest behind the daemon, ms.
+    /// The lag of the shard that is furthest behind the daemon, in milliseconds.
     var behind: Int64 = 0
-    /// Before it nobody was told of anything, ms.
+    /// No events were emitted for changes before this time, in milliseconds.
     var toldFrom: Int64 = .min
-    /// When it was begun, ms of the monotonic clock, and how long it took.
+    /// When the scan started, in milliseconds on the monotonic clock, and how long it took.
     var takenAt: Int64 = 0
     var milliseconds: Int64 = 0
-    /// When it was begun by the machine's clock, ms.
+    /// When the scan started, in milliseconds on the wall clock.
     var countedAt: Int64 = 0
 
-    /// Of all amounts.
+    /// The currency of all amounts.
     let currency: String
 
     init(_ rules: Ruleset, currency: String, today: Int64) {
@@ -64,7 +64,7 @@ struct CustomerAggregates: Sendable {
         grid = ValueGrid(rungs: rules.ladders.first?.source.rungs.count ?? 0)
     }
 
-    /// `other` was taken by the same rules.
+    /// Adds the aggregates of another shard, which must have been computed with the same rules.
     mutating func add(_ other: CustomerAggregates) {
         for ladder in ladders.indices {
             for rung in ladders[ladder].indices { ladders[ladder][rung].add(other.ladders[ladder][rung]) }
@@ -82,21 +82,22 @@ struct CustomerAggregates: Sendable {
         toldFrom = max(toldFrom, other.toldFrom)
     }
 
-    /// How many are on each rung of a ladder, by name.
+    /// Returns the number of customers on each rung of a ladder, by rung name.
     func counts(_ ladder: Int) -> [String: Int64] {
         let rungs = rules.ladders[ladder].source.rungs
         return Dictionary(uniqueKeysWithValues: zip(rungs, ladders[ladder]).map { ($0.name, Int64($1.customers)) })
     }
 }
 
-/// Orders by day, as far back as they are kept.
+/// Daily order aggregates, for as many days as orders are retained.
 struct OrderDays: Sendable {
-    /// The last of them.
+    /// The last day that is covered.
     let today: Int64
     var orders: [Int64]
-    /// Less refunds, minor units.
+    /// Revenue net of refunds, in minor units.
     var revenue: [Int64]
-    /// By period: who ordered in the period that ends on a day, and who did so twice. As steps: a day's number is the sum up to it.
+    /// For each period length, the number of customers with at least one order, and with at least two, in the period
+    /// that ends on each day. Both are difference arrays: a day's count is the sum of the elements up to that day.
     private var buyers: [[Int64]]
     private var repeaters: [[Int64]]
 
@@ -130,12 +131,12 @@ struct OrderDays: Sendable {
         if isCounted { orders[place] += 1 }
     }
 
-    /// The days of one customer's orders that count, in order.
+    /// Adds one customer, given the sorted days of their counted orders.
     mutating func addBuyer(_ days: [Int64]) {
         let end = orders.count
         func place(_ day: Int64) -> Int { Int(min(max(day - first, 0), Int64(end))) }
         for (period, length) in CustomerAggregates.periods.enumerated() {
-            // Periods that end on one of `length` days from an order on have it.
+            // An order belongs to every period that ends within `length` days, starting with the day of the order.
             var (isBuyer, isRepeater) = (Int64.min, Int64.min)
             for (number, day) in days.enumerated() {
                 let over = day + Int64(length)
@@ -151,7 +152,8 @@ struct OrderDays: Sendable {
         }
     }
 
-    /// Of the period that ends on each day, by its place in `CustomerAggregates.periods`; from the first day on which all of it is known.
+    /// Returns the buyers and repeat buyers of the period that ends on each day, starting with the first day whose
+    /// period is fully covered. `period` is an index into `CustomerAggregates.periods`.
     func repeats(_ period: Int) -> [(day: Int64, buyers: Int64, repeaters: Int64)] {
         var (buying, repeating) = (Int64(0), Int64(0))
         var found: [(day: Int64, buyers: Int64, repeaters: Int64)] = []
@@ -166,17 +168,17 @@ struct OrderDays: Sendable {
     }
 }
 
-/// Customers who ordered, by the days since and by all that they spent.
+/// A histogram of the customers who have ordered, by days since the last order and by total spend.
 struct ValueGrid: Sendable {
-    /// First and last day of each band; the last has no end.
+    /// The first and last day of each recency band. The last band is open-ended.
     static let recency: [(first: Int64, last: Int64?)] = [(0, 7), (8, 30), (31, 60), (61, 90), (91, nil)]
 
-    /// A step holds the amounts with the same first two digits.
+    /// A bucket holds the amounts of one order of magnitude that share their first two digits.
     private static let stepsPerDigit = 90
     private static let steps = 10 + 18 * stepsPerDigit
 
     private let rungs: Int
-    /// By band and step; and the same by rung of the first ladder.
+    /// Indexed by band and bucket. `customersByRung` is also indexed by the rung on the first ladder.
     private var customers: [Int32]
     private var value: [Int128]
     private var onRungs: [Int32]
@@ -206,14 +208,14 @@ struct ValueGrid: Sendable {
         return 10 + digits * stepsPerDigit + Int(rest - 10)
     }
 
-    /// The least amount of a step, minor units.
+    /// Returns the smallest amount in a bucket, in minor units.
     static func least(_ step: Int) -> Int64 {
         if step < 10 { return Int64(step) }
         let (digits, rest) = (step - 10).quotientAndRemainder(dividingBy: stepsPerDigit)
         return (0..<digits).reduce(Int64(rest + 10)) { amount, _ in amount * 10 }
     }
 
-    /// `rung`: nil for one that the rules do not have.
+    /// Adds one customer. `rung` is nil if the rules do not have the customer's rung.
     mutating func add(recency: Int64, spend: Int64, rung: Int?) {
         let band = ValueGrid.recency.lastIndex { recency >= $0.first } ?? 0
         let place = band * ValueGrid.steps + ValueGrid.step(spend)
@@ -225,11 +227,12 @@ struct ValueGrid: Sendable {
     struct Cell: Sendable, Equatable {
         var customers = 0
         var value: Int128 = 0
-        /// On which most of them are.
+        /// The most common rung among the cell's customers.
         var rung: Int?
     }
 
-    /// Steps that begin a column: fifths of the customers, as nearly as amounts allow. The first is 0.
+    /// The first bucket of each column, starting with 0. The columns are quintiles of the customers, as closely as the
+    /// buckets allow.
     private var cuts: [Int] {
         let bands = ValueGrid.recency.indices
         let counts = (0..<ValueGrid.steps).map { step in
@@ -244,7 +247,7 @@ struct ValueGrid: Sendable {
         return cuts
     }
 
-    /// What a customer of each column has spent at least, minor units; and by band the cells of the columns.
+    /// The minimum spend of each column in minor units, and the cells by band and column.
     var columns: (least: [Int64], cells: [[Cell]]) {
         let cuts = cuts
         let ends = cuts.dropFirst() + [ValueGrid.steps]

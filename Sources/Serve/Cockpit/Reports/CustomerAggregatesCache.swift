@@ -1,4 +1,5 @@
-// The figures that all views share. They are counted again when somebody looks, and never for more than a tenth of the time.
+// Caches the aggregates that all views share. Requests trigger a new scan, but scanning never takes more than a tenth
+// of the time.
 import Glibc
 import Synchronization
 import Worker
@@ -7,7 +8,7 @@ final class CustomerAggregatesCache: Sendable {
     private struct State {
         var census: CustomerAggregates?
         var problem: Problem?
-        /// Counts how often it was tried.
+        /// The number of finished scans, including those that failed.
         var tries = 0
         var isCounting = false
         var isKeeping = false
@@ -15,12 +16,12 @@ final class CustomerAggregatesCache: Sendable {
 
     private let shards: FollowedShards
     private let condition: String?
-    /// Gets each count, on the thread that made it.
+    /// Receives the result of each scan, on the thread that ran the scan.
     private let keep: @Sendable (CustomerAggregates) -> Void
     private let state = Mutex(State())
-    /// ms.
+    /// The minimum interval between scans, in milliseconds.
     private static let leastRest: Int64 = 1_000
-    /// Who asks waits so long for new figures, if there are some already, ms.
+    /// How long a request waits for a new scan if older aggregates are available, in milliseconds.
     private static let patience: Int64 = 800
 
     init(_ shards: FollowedShards, followUp condition: String?, keep: @escaping @Sendable (CustomerAggregates) -> Void)
@@ -28,7 +29,7 @@ final class CustomerAggregatesCache: Sendable {
         (self.shards, self.condition, self.keep) = (shards, condition, keep)
     }
 
-    /// The newest, or those of a moment ago while new ones are counted.
+    /// Returns the latest aggregates. If a new scan takes too long, it returns the previous ones.
     func current() throws(Problem) -> CustomerAggregates {
         let asked = TrustedClock.monotonic()
         let (known, tries, mayCount) = state.withLock { state in
@@ -50,7 +51,7 @@ final class CustomerAggregatesCache: Sendable {
         }
     }
 
-    /// Counts anew without anybody waiting for it.
+    /// Starts a new scan in the background and does not wait for it.
     func refresh() {
         let mayCount = state.withLock { state in
             defer { state.isCounting = true }

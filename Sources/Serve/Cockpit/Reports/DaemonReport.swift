@@ -1,4 +1,4 @@
-// How the daemon on this machine is, as it says itself; and what the cockpit makes of it for those who look after it.
+// The status that the daemon on this machine reports about itself, as the cockpit presents it to operators.
 import History
 import Model
 
@@ -6,7 +6,7 @@ package struct DaemonReport: Sendable {
     package struct Shard: Sendable {
         package var lagRecords: Double?
         package var lagSeconds: Double?
-        /// Since its last snapshot.
+        /// The age of the shard's last snapshot.
         package var snapshotSeconds: Double?
 
         package init(lagRecords: Double?, lagSeconds: Double?, snapshotSeconds: Double?) {
@@ -15,7 +15,7 @@ package struct DaemonReport: Sendable {
     }
 
     package struct Minute: Sendable {
-        /// ms.
+        /// The sample's timestamp, in milliseconds.
         package var at: Int64
         package var recordsPerSecond: Double
         package var lagSeconds: Double?
@@ -25,12 +25,12 @@ package struct DaemonReport: Sendable {
         }
     }
 
-    /// Why nothing is known of it.
+    /// The reason why the daemon's status is unavailable.
     package var problem: String?
     package var address = ""
     package var version = ""
     package var problems: [String] = []
-    /// By the names under which they are told.
+    /// The daemon's metrics, under the names that they have in the response.
     package var figures: [(name: String, value: Double?)] = []
     package var records: [(result: String, count: Double?)] = []
     package var shards: [Int32: Shard] = [:]
@@ -65,7 +65,7 @@ package struct DaemonReport: Sendable {
 }
 
 extension JSONWriter {
-    /// With three digits behind its point at most.
+    /// Writes a measurement with at most three decimal places.
     func measure(_ key: String, _ value: Double?) {
         decimal(key, value.flatMap { Int128(exactly: ($0 * 1_000).rounded()) }, digits: 3)
     }

@@ -1,4 +1,5 @@
-// Figures of today and of earlier days, as far as they are known: from the count, and before it from the history.
+// Daily aggregates for today and for the earlier days that have data. Recent days come from the scan, and older ones
+// from the history store.
 import History
 import Model
 import Rules
@@ -7,18 +8,19 @@ struct KnownDays {
     private let census: CustomerAggregates
     private var revenue: [Int64: Int64]
     private var atRisk: [Int64: Int64]
-    /// By place among the periods.
+    /// Indexed by period, and then keyed by day.
     private var buyers: [[Int64: Int64]] = []
     private var repeaters: [[Int64: Int64]] = []
-    /// Who came to the rung of those who are lost, by place among the periods; only of those that were asked for.
+    /// The number of customers who arrived on the lost rung, by period index and day. Only the requested periods are
+    /// loaded.
     private var lost: [Int: [Int64: Int64]] = [:]
-    /// By ladder and day.
+    /// The number of customers on each rung, by ladder and day.
     private(set) var standing: [[Int64: HistoryStore.Counts]]
     let firstRevenue: Int64
     let firstStanding: Int64?
     private static let year: Int64 = 365
 
-    /// `lostIn`: places of the periods of which `lostRate` is wanted.
+    /// Loads the aggregates. `churnPeriods` holds the indices of the periods for which `churnRate` will be called.
     init(_ census: CustomerAggregates, _ past: HistoryQueries?, lostIn places: Set<Int>) throws(DatabaseFailure) {
         self.census = census
         let (today, days) = (census.today, census.days)
@@ -46,7 +48,7 @@ struct KnownDays {
             buyers.append(ordered)
             repeaters.append(again)
         }
-        // Every day that a figure or a chart begins or ends with.
+        // Collect every day on which a KPI's period or a chart's period starts or ends.
         let weeks = (0..<HistoryQueries.weeks).map { today - 7 * $0 }
         let ends = weeks + [today - KnownDays.year] + CustomerAggregates.periods.map { today - Int64($0) }
         let wanted = Set(ends + CustomerAggregates.periods.flatMap { length in ends.map { $0 - Int64(length) } })
@@ -74,7 +76,7 @@ struct KnownDays {
         }
     }
 
-    /// Of so many days that end with `day`, minor units.
+    /// Returns the revenue of the `length` days that end with `day`, in minor units.
     func revenue(_ length: Int64, until day: Int64) -> Double? {
         guard day - length + 1 >= firstRevenue else { return nil }
         return (day - length + 1...day).reduce(0.0) { $0 + Double(revenue[$1] ?? 0) }
@@ -82,7 +84,7 @@ struct KnownDays {
 
     func atRisk(_ day: Int64) -> Double? { atRisk[day].map { Double($0) } }
 
-    /// Of those who ordered in the period that ends with `day`, who did so twice.
+    /// Returns the share of buyers who ordered at least twice in the period that ends with `day`.
     func repeatRate(_ place: Int, until day: Int64) -> Double? {
         guard let ordered = buyers[place][day], let again = repeaters[place][day], ordered > 0 else { return nil }
         return Double(again) / Double(ordered)
@@ -92,7 +94,7 @@ struct KnownDays {
         standing[ladder][day].map { Double($0[rung] ?? 0) }
     }
 
-    /// Of those who were not lost when the period began, who is at its end.
+    /// Returns the share of customers who were not lost at the start of the period and are lost at its end.
     func lostRate(_ place: Int, until day: Int64) -> Double? {
         guard let at = HistoryQueries.lost(census), let came = lost[place]?[day],
             let ladder = census.rules.ladders.firstIndex(where: { $0.source.name == at.ladder }),

@@ -1,4 +1,4 @@
-// How are we doing, and what needs us: the figures that managers look at each morning.
+// The overview report, which holds the KPIs and alerts that managers check each morning.
 import History
 import Model
 import Rules
@@ -6,17 +6,17 @@ import Rules
 struct Overview {
     let census: CustomerAggregates
     let period: Period
-    /// nil: there is no history.
+    /// The history, or nil if this cockpit has none.
     let past: HistoryQueries?
 
-    /// A figure with its past.
+    /// A KPI and its past values.
     private struct Figure {
         enum Unit: String { case money, count, share }
 
         var id: String
         var unit: Unit
         var better: String
-        /// Of the period that ends on a day; nil: not known.
+        /// Returns the value for the period that ends on a day, or nil if it is unknown.
         var value: (Int64) -> Double?
         var condition: String?
         var moved: MovementQuery?
@@ -56,7 +56,7 @@ struct Overview {
         }
     }
 
-    // MARK: The five figures
+    // MARK: The five KPIs
 
     private func figures(_ known: KnownDays) -> [Figure] {
         let days = period.days
@@ -107,8 +107,9 @@ struct Overview {
     }
 }
 
-/// Conditions that are put together here.
+/// Builds rule expressions that select customers.
 enum Condition {
-    /// Names of ladders and rungs are plain words.
+    /// Returns a rule that selects the customers on a rung. Ladder and rung names are plain words, so they need no
+    /// escaping.
     static func isOn(_ ladder: String, _ rung: String) -> String { "\(ladder) == \"\(rung)\"" }
 }

@@ -1,10 +1,10 @@
-// Over how many days a view looks back, and with which earlier time it compares.
+// The reporting period of a view, and the earlier period that it is compared with.
 import Model
 
 struct Period: Hashable, Sendable {
-    /// One of `CustomerAggregates.periods`.
+    /// The length of the period, which is one of `CustomerAggregates.periods`.
     var days: Int64 = 30
-    /// By how many days the time lies earlier with which it is compared.
+    /// How many days earlier the comparison period lies.
     var back: Int64 = 30
 
     init(_ parameters: [String: String]) throws(Problem) {
@@ -21,9 +21,9 @@ struct Period: Hashable, Sendable {
         }
     }
 
-    /// Its place among them.
+    /// The index of this period in `CustomerAggregates.periods`.
     var place: Int { CustomerAggregates.periods.firstIndex(of: Int(days)) ?? 0 }
 }
 
-/// A day as people write it in programs: 2026-02-04.
+/// Formats a day as an ISO 8601 date, such as 2026-02-04.
 func dayText(_ day: Int64) -> String { String(CivilTime.text(day * CivilTime.millisecondsPerDay).prefix(10)) }

@@ -1,4 +1,4 @@
-// What the rules mean, how many customers each holds for, and what a draft of other rules would do.
+// The rules report, which lists each rule with the number of customers that it matches, and drafts of changed rules.
 import Codec
 import History
 import Intake
@@ -52,7 +52,7 @@ struct RuleFigures {
         }
     }
 
-    /// A rule, and the same cut at its numbers.
+    /// Writes a rule, both as a whole and split at its numeric literals.
     private func write(_ rule: String?, to json: JSONWriter) {
         json.text("expression", rule)
         guard let rule else { return json.text("parts", nil) }
@@ -75,14 +75,14 @@ struct RuleFigures {
     }
 }
 
-/// Other texts for some rules of a version.
+/// A rules version in which some rules have been replaced.
 struct RuleDraft {
     private var version: Version
-    /// Names of what is changed.
+    /// The names of the changed ladders and warnings.
     private var ladders: [String] = []
     private var warnings: [String] = []
 
-    /// `body` is `{"ladders": {LADDER: {RUNG: TEXT}}, "warnings": {NAME: TEXT}}`.
+    /// Parses a draft. `body` has the form `{"ladders": {LADDER: {RUNG: TEXT}}, "warnings": {NAME: TEXT}}`.
     init(_ body: [UInt8], of version: Version) throws(Problem) {
         self.version = version
         let document = Document()
@@ -136,9 +136,9 @@ struct RuleDraft {
         }
     }
 
-    // MARK: What is put into the configuration
+    // MARK: Configuration snippet
 
-    /// The ladders and warnings that are changed, whole, as the configuration wants them.
+    /// The complete definitions of the changed ladders and warnings, as YAML for the configuration file.
     var configuration: String {
         var lines: [String] = []
         let changed = version.ladders.filter { ladders.contains($0.name) }
@@ -163,7 +163,8 @@ struct RuleDraft {
         return lines.map { $0 + "\n" }.joined()
     }
 
-    /// A YAML text on one line. Between single quotes nothing has a meaning but the quote itself; rules may be written over several lines.
+    /// Returns a YAML string on a single line. Rules can span several lines, so their lines are joined. Inside single
+    /// quotes, only the quote itself needs escaping.
     private static func quoted(_ text: String) -> String {
         let line = text.split(whereSeparator: \.isNewline).joined(separator: " ")
         return "'" + line.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "''") + "'"
@@ -171,6 +172,6 @@ struct RuleDraft {
 }
 
 extension Intake.Node {
-    /// The members of an object that are texts or objects.
+    /// The members of an object whose values are strings or objects.
     fileprivate var objects: [Intake.Node] { isObject ? children.filter { $0.isText || $0.isObject } : [] }
 }

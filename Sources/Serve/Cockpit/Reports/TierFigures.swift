@@ -1,4 +1,4 @@
-// Who brings the money, and who moves: one ladder over a period.
+// The tiers report, which shows the revenue of each rung of one ladder and the moves between rungs over a period.
 import History
 import Model
 import Rules
@@ -6,7 +6,7 @@ import Rules
 struct TierFigures {
     let census: CustomerAggregates
     let period: Period
-    /// Place of the ladder.
+    /// The index of the ladder.
     let ladder: Int
     let past: HistoryQueries?
 
@@ -69,7 +69,7 @@ struct TierFigures {
         }
     }
 
-    // MARK: Recency and value
+    // MARK: Recency and spend matrix
 
     private func writeMatrix(to json: JSONWriter) {
         let (least, cells) = census.grid.columns

@@ -1,4 +1,4 @@
-// All shards that this process follows, and how they are asked together.
+// The set of shards that this process follows. It runs a query on all of them and waits for the results.
 import Codec
 import Model
 import Synchronization
@@ -6,12 +6,12 @@ import Worker
 
 package final class FollowedShards: Sendable {
     private let known = Mutex<[any ShardKeeper]>([])
-    /// Why there are none yet.
+    /// The reason why there are no followers yet.
     private let obstacle = Mutex<String?>(nil)
 
     package init() {}
 
-    /// `followers` have all shards between them. Once.
+    /// Starts the followers, which together must cover all shards. Call it only once.
     package func begin(_ followers: [any ShardKeeper]) {
         known.withLock { $0 = followers }
         for follower in followers { follower.start() }
@@ -25,29 +25,30 @@ package final class FollowedShards: Sendable {
 
     package var status: [FollowerStatus] { followers.map(\.status) }
 
-    /// Why nobody answers, as far as that is known.
+    /// The reason why shards are unavailable, if one is known.
     var problem: String? {
         let status = status
         if status.isEmpty { return obstacle.withLock { $0 } }
         return status.compactMap(\.connectionProblem).first ?? status.flatMap(\.shards).compactMap(\.problem).first
     }
 
-    /// The same, but for a state that is only not made yet.
+    /// The same as `problem`, but nil if the state is merely still being restored.
     package var lastingProblem: String? { problem == FollowerStatus.Shard.beginning ? nil : problem }
 
-    /// Every shard is there, and nowhere further behind than so many ms.
+    /// Returns true if every shard is available and none lags the daemon by more than `milliseconds`.
     package func isCaughtUp(within milliseconds: Int64) -> Bool {
         let shards = status.flatMap(\.shards)
         return !shards.isEmpty && shards.allSatisfy { $0.problem == nil && ($0.behind ?? .max) <= milliseconds }
     }
 
-    /// Every shard has all that the daemon told. Of one that was stopped that is the last of it, however long ago.
+    /// Whether every shard has applied the whole journal. This also holds if the daemon has stopped, however long ago
+    /// that was.
     package var haveJournal: Bool {
         let shards = status.flatMap(\.shards)
         return !shards.isEmpty && shards.allSatisfy { $0.problem == nil && ($0.sinceJournal ?? .max) <= 1_000 }
     }
 
-    /// Asks each shard on its follower's thread, and waits until all have answered.
+    /// Runs `body` for each shard on the thread of its follower, and waits until all followers have finished.
     @discardableResult
     package func ask(_ body: @escaping @Sendable (AskedShard) -> Void) -> Standpoint {
         let followers = followers
@@ -62,7 +63,7 @@ package final class FollowedShards: Sendable {
         return gathering.wait()
     }
 
-    /// Guarded by its lock.
+    /// Collects the followers' responses. Its lock guards its state.
     private final class Gathering: @unchecked Sendable {
         private let lock = ConditionLock()
         private var standpoint: Standpoint
@@ -91,14 +92,14 @@ package final class FollowedShards: Sendable {
     }
 }
 
-/// What an answer says of its moment, and of who answered.
+/// Describes a query result: the time that it reflects, the rules version and the shards that responded.
 package struct Standpoint: Sendable {
-    /// A shard that is further behind the daemon is named, ms.
+    /// A shard is reported as stale if it lags the daemon by more than this.
     private static let staleMilliseconds: Int64 = 10_000
 
-    /// The earliest instant at which a shard was asked, ms; nil without a customer.
+    /// The earliest time at which a shard was evaluated, in milliseconds. It is nil if there are no customers.
     package private(set) var asOf: Int64?
-    /// The version in force; while a new one comes into force, that of any shard.
+    /// The active rules version. While a new version is taking effect, it is the version of an arbitrary shard.
     package private(set) var version: Digest?
     package let all: Int
     package private(set) var answering = 0
@@ -115,7 +116,7 @@ package struct Standpoint: Sendable {
 }
 
 extension FollowedShards {
-    /// How it goes, in a line for the service manager.
+    /// A one-line status for the service manager.
     package var statusLine: String {
         if let problem, status.isEmpty { return problem }
         let shards = status.flatMap(\.shards)

@@ -1,4 +1,4 @@
-// Who has shards, and lets them be asked: a follower, or whoever holds a state that does not change.
+// A source of shards that can be queried: either a follower or a fixed state.
 import Codec
 import Engine
 import Model
@@ -9,7 +9,8 @@ package protocol ShardKeeper: Sendable {
     var status: FollowerStatus { get }
     func start()
     func stop()
-    /// Calls `each` once with every shard that is there, and then `finally` with the indexes of those that are not. Does not wait.
+    /// Calls `each` once for every available shard, and then calls `finally` with the indices of the unavailable ones.
+    /// It returns without waiting.
     func ask(_ each: @escaping @Sendable (AskedShard) -> Void, finally: @escaping @Sendable ([Int32]) -> Void)
 }
 
@@ -17,17 +18,17 @@ extension Follower: ShardKeeper {
     package var shardCount: Int { options.shards.count }
 }
 
-/// A shard to which nothing comes any more. Questions wait for one another.
+/// A shard that receives no more input. Its queries run one at a time.
 package final class RestingShard: ShardKeeper, @unchecked Sendable {
     private let index: Int32
-    // Touched with the lock held alone.
+    // Access the engine only while holding the lock.
     private let engine: Engine
     private let version: Version
     private let digest: Digest
     private let lock = ConditionLock()
     package let status: FollowerStatus
 
-    /// The engine is not touched by anybody else from here on.
+    /// Takes ownership of the engine. The caller must not use it afterwards.
     package init(_ engine: Engine, _ version: Version, index: Int32 = 0) {
         (self.engine, self.version, self.index) = (engine, version, index)
         digest = version.digest
@@ -43,7 +44,7 @@ package final class RestingShard: ShardKeeper, @unchecked Sendable {
     package func start() {}
     package func stop() {}
 
-    /// On a thread of its own, so that several shards are asked at once.
+    /// Runs the query on a new thread, so that several shards can be queried in parallel.
     package func ask(
         _ each: @escaping @Sendable (AskedShard) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
     ) {
