@@ -1,4 +1,4 @@
-// The command line as GNU users expect it, and texts that cover every verb.
+// Tests that the command line follows GNU conventions, and that help, the man page and completions cover every command.
 import Foundation
 import Options
 import TestSupport
@@ -16,7 +16,7 @@ private func usage(_ arguments: String...) -> String {
     return String(text.prefix { $0 != "\n" })
 }
 
-/// Serialized: getopt_long has global state.
+/// The suite is serialised because getopt_long has global state.
 @Suite(.serialized) struct CommandLineTests {
     @Test func takesValuesEitherWay() throws {
         for invocation in [
@@ -71,7 +71,7 @@ private func usage(_ arguments: String...) -> String {
         #expect(usage() == String(Help.overview.prefix { $0 != "\n" }))
     }
 
-    /// A value that looks like an option belongs to the option before it.
+    /// An argument that follows an option with a value is that value, even if it looks like an option.
     @Test func aValueIsNotMistakenForAnOption() throws {
         #expect(try run("replay", "--config", "--input", "f").value("config") == "--input")
         #expect(try run("run", "--config", "--weird-file").value("config") == "--weird-file")
@@ -116,7 +116,7 @@ private func usage(_ arguments: String...) -> String {
         #expect(Set(OptionTable.verbs.map(\.name)).count == OptionTable.verbs.count)
     }
 
-    /// roff breaks a line that begins with a blank.
+    /// roff starts a new output line at a leading space, so no line may have one.
     @Test func theManualPageHasADateAndUnbrokenLines() {
         let manual = Help.manual(version: "1.2.3", date: "2026-11-30")
         #expect(manual.hasPrefix(".TH RFMD 8 \"2026-11-30\" \"rfmd 1.2.3\" "))
@@ -127,7 +127,7 @@ private func usage(_ arguments: String...) -> String {
         for line in manual.split(separator: "\n") { #expect(!line.hasPrefix(" "), "\(line)") }
     }
 
-    /// What bash offers behind `rfmd …`.
+    /// Returns the completions that bash offers for the last word of `rfmd WORDS`.
     private func offered(_ words: String...) throws -> Set<String> {
         let script = try #require(Completions.text("bash"))
         let list = (["rfmd"] + words).map { "'\($0)'" }.joined(separator: " ")

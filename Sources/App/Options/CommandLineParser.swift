@@ -1,22 +1,22 @@
-// Reads the command line with getopt_long by the option table.
+// Parses the command line with getopt_long, driven by the option table.
 import CGetopt
 import Glibc
 import Model
 
 package struct Invocation: Sendable {
     package var verb: String
-    /// Of options that were given more than once, the last.
+    /// The value of each option. If an option was given more than once, this is its last value.
     package var values: [String: String] = [:]
     package var repeated: [String: [String]] = [:]
     package var flags: Set<String> = []
     package var operands: [String] = []
 
-    /// Names of the options that were given.
+    /// The names of all options that were given.
     package var given: Set<String> { flags.union(values.keys) }
 
     package func value(_ option: String) -> String? { values[option] }
 
-    /// All values of an option, in their order.
+    /// Returns all values of an option, in command-line order.
     package func all(_ option: String) -> [String] { repeated[option] ?? [] }
 
     fileprivate mutating func add(_ value: String, of option: String) {
@@ -27,14 +27,14 @@ package struct Invocation: Sendable {
 
 package enum ParseResult: Sendable {
     case run(Invocation)
-    /// Print to standard output, exit 0.
+    /// Text to print to standard output before exiting with status 0.
     case help(String)
-    /// Print to standard error, exit 64.
+    /// Text to print to standard error before exiting with status 64.
     case usage(String)
 }
 
 package enum CommandLineParser {
-    /// `arguments` are those after the program's name. Not for two threads at once (getopt_long has global state).
+    /// Parses the arguments that follow the program name. It is not thread-safe, because getopt_long has global state.
     package static func parse(_ arguments: [String]) -> ParseResult {
         guard let name = arguments.first else { return .usage(Help.overview) }
         if name == "--help" || name == "-h" { return .help(Help.overview) }
@@ -49,7 +49,8 @@ package enum CommandLineParser {
 
     private static func parse(_ verb: CommandSpec, _ arguments: [String]) -> ParseResult {
         let options = verb.options
-        // A prefix is not guessed: getopt_long would, so the names are checked first.
+        // getopt_long would accept abbreviated long options. Check the names first, so that only full names are
+        // accepted.
         var isValue = false
         for argument in arguments {
             if isValue {
@@ -125,7 +126,7 @@ package enum CommandLineParser {
         .usage("rfmd \(verb.name): \(message)\n\(Help.usageLine(verb))Try 'rfmd \(verb.name) --help'.\n")
     }
 
-    /// ms of `20s`, `2m`, `500ms`, `1h`; nil if it is no duration.
+    /// Parses a duration such as `20s`, `2m`, `500ms` or `1h` into milliseconds. Returns nil if the text is invalid.
     package static func duration(_ text: String) -> Int64? {
         let digits = text.prefix { $0.isASCII && $0.isNumber }
         let units: [Substring: Int64] = ["ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000]

@@ -1,7 +1,7 @@
-// Shell completions, made from the option table.
+// Generates shell completion scripts from the option table.
 
 package enum Completions {
-    /// nil for a shell that is not known.
+    /// Returns the completion script for a shell, or nil if the shell is not supported.
     package static func text(_ shell: String) -> String? {
         switch shell {
         case "bash": bash
@@ -55,7 +55,7 @@ package enum Completions {
         var text = "#compdef rfmd\n_rfmd() {\n    if (( CURRENT == 2 )); then\n        local -a verbs=(\n"
         for verb in OptionTable.verbs { text += "            '\(verb.name):\(quoted(verb.summary))'\n" }
         text += "        )\n        _describe verb verbs\n        return\n    fi\n"
-        // The verb takes the program's place, so that what follows counts from one.
+        // Drop the program name, so that `_arguments` numbers the command's operands from one.
         text += "    shift words\n    (( CURRENT-- ))\n    case $words[1] in\n"
         for verb in OptionTable.verbs {
             var arguments = verb.options.map { option in

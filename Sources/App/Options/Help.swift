@@ -1,4 +1,4 @@
-// Text for people, made from the option table: help, manual page, completions.
+// Generates the help texts and the man page from the option table.
 
 package enum Help {
     package static var overview: String {
@@ -36,9 +36,9 @@ package enum Help {
 
     private static func capitalized(_ text: String) -> String { text.prefix(1).uppercased() + text.dropFirst() }
 
-    // MARK: Manual page
+    // MARK: Man page
 
-    /// `date` is that of the version, as 2026-11-30.
+    /// Returns the man page in roff. `date` is the release date, such as 2026-11-30.
     package static func manual(version: String, date: String) -> String {
         var text = """
             .TH RFMD 8 "\(date)" "rfmd \(version)" "System Administration"
@@ -48,7 +48,7 @@ package enum Help {
 
             """
         for verb in OptionTable.verbs {
-            // A line that begins with a blank would break.
+            // roff starts a new output line at a leading space, so drop it.
             let operands = usageLine(verb).dropFirst("Usage: rfmd \(verb.name)".count).drop { $0 == " " }
             text += ".B rfmd \(verb.name)\n\(operands == "\n" ? "" : roff(String(operands))).br\n"
         }

@@ -1,12 +1,12 @@
-// The one table of verbs and options; parsing, --help, man page and completions are made from it.
+// The table of all commands and options. The parser, --help, the man page and the completions are built from it.
 
 package struct Option: Sendable {
     package var name: String
-    /// The letter that may stand for the name: `-c` for `--config`.
+    /// The short form of the option, such as `-c` for `--config`.
     package var letter: Character?
-    /// What the argument is called; nil for a flag.
+    /// The placeholder for the option's value, such as `FILE`. It is nil for a flag.
     package var argument: String?
-    /// Shown in help.
+    /// The default value as help shows it. The parser does not apply it.
     package var fallback: String?
     package var help: String
     package var isRequired: Bool
@@ -32,7 +32,7 @@ package struct CommandSpec: Sendable {
     package var summary: String
     package var details: String
     package var options: [Option]
-    /// How operands are written in the usage line; empty if there are none.
+    /// The operands as the usage line shows them. It is empty if the command takes none.
     package var operands: String
     package var operandCount: ClosedRange<Int>
 
@@ -50,7 +50,7 @@ package struct CommandSpec: Sendable {
 
     var takesFiles: Bool { operands.hasPrefix("FILE") || operands.hasPrefix("[FILE") }
 
-    /// What its first operand may be, if that is a choice.
+    /// The words to offer when completing the first operand. It is empty unless that operand is a fixed choice.
     var operandWords: [String] {
         if operands == "[VERB]" { return OptionTable.verbs.map(\.name) }
         if operands.hasPrefix("[") { return [] }

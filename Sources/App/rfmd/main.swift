@@ -1,4 +1,4 @@
-// The binary: everything is in Daemon, so that tests can call it.
+// The entry point of the executable. All logic is in the Daemon target, so that tests can call it.
 import Daemon
 
 rfmdMain()

@@ -1,4 +1,4 @@
-// `rfmd bench`: reads what is to be measured, and prints it.
+// `rfmd bench` runs the selected benchmarks and prints their results.
 import Bench
 import Glibc
 import Options
@@ -30,7 +30,7 @@ enum BenchCommand {
         do throws(Bench.Problem) {
             try bench.measure(parts) { measured in
                 figures += measured
-                // A part takes a while: what is known is told.
+                // Each benchmark takes a while, so print its results as soon as they are available.
                 if !isJSON { printOut(Figure.table(measured)) }
             }
         } catch {

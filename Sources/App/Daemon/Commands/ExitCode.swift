@@ -1,4 +1,4 @@
-// How the program ends: sysexits.h for what people and service managers tell apart.
+// The exit codes. Those that users and service managers need to distinguish follow sysexits.h.
 
 enum ExitCode {
     static let done: Int32 = 0

@@ -1,4 +1,4 @@
-// `rfmd formats`: the ready formats of inputs, as files to be read, copied and changed.
+// `rfmd formats` lists the built-in input formats, or prints one so that it can be copied and customised.
 import Options
 import Settings
 

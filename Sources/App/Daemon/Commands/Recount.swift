@@ -1,4 +1,5 @@
-// `rfmd recount`: forgets what was counted, so that the next start counts anew from what the inputs hold, and calls nobody.
+// `rfmd recount` deletes all state, so that the next start rebuilds it from the inputs as backfill, without emitting
+// events.
 import Codec
 import Glibc
 import KafkaTransport
@@ -44,7 +45,8 @@ struct Recount {
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(client)
             defer { admin.close() }
-            // First, for a group that is at work cannot be deleted. If this ends early, it can be run again.
+            // Delete the groups first: Kafka refuses while they have members, which protects a running daemon. If a
+            // later step fails, the command can safely be run again.
             try forgetPositions(admin)
             try forgetTopics(admin)
         } catch { throw LiveTopics.failure(error, client.bootstrap) }
@@ -57,7 +59,7 @@ struct Recount {
         )
     }
 
-    // MARK: What is left to count
+    // MARK: Checking the inputs
 
     private func lookAtInputs() throws(FileFailure) {
         let live = try LiveTopics(configuration)
@@ -85,12 +87,12 @@ struct Recount {
         for line in lost { printOut("\(line)\n") }
     }
 
-    // MARK: What is forgotten
+    // MARK: Deleting the state
 
     private func forgetPositions(_ admin: KafkaAdmin) throws(TransportFailure) {
         let groups = [client.group, Service.intakeGroup(client.group)]
         let session = configuration.settings.kafka.properties.last { $0.name == "session.timeout.ms" }
-        // Kafka holds the place of a member that has stopped until its session is over.
+        // A stopped static member remains in its group until its session times out.
         let until = TrustedClock.monotonic() + (session.flatMap { Int64($0.value.value) } ?? 45_000) + 15_000
         var isTold = false
         for group in groups {
@@ -111,11 +113,11 @@ struct Recount {
     private func forgetTopics(_ admin: KafkaAdmin) throws(TransportFailure) {
         let existing = try admin.topics()
         let topics = [outputs.journal, outputs.events, outputs.intake].filter { name in
-            // Without an intake these names are anybody's.
+            // Without an intake, topics with these names may belong to another application.
             existing[name] != nil && (name == outputs.journal || !configuration.sources.isEmpty)
         }
         try admin.delete(topics)
-        // The next start would take one that is still there for its own.
+        // Wait until the topics are gone. Otherwise the next start would reuse a topic that is still being deleted.
         let until = TrustedClock.monotonic() + 60_000
         while try admin.topics().contains(where: { topics.contains($0.key) }) {
             if TrustedClock.monotonic() > until {

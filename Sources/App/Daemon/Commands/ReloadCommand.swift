@@ -1,24 +1,25 @@
-// `rfmd reload`: what systemd runs to have a new configuration taken over. It ends when that is done, or refused.
+// `rfmd reload` is run by systemd to apply a new configuration. It exits once the daemon has applied or rejected it.
 import Glibc
 import Options
 import Telemetry
 import Worker
 
-/// How the daemon tells the process that sent it SIGHUP what came of it.
+/// The daemon's response to the process that sent it SIGHUP, which reports the result of the reload.
 enum ReloadAnswer {
     static let taken = "taken"
     private static let mostBytes = 32_000
 
     static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
 
-    /// Nobody hears it where the signal came from another program, such as kill.
+    /// Sends the response. It is dropped if the signal came from a program that is not listening, such as kill.
     static func send(_ text: String, to process: pid_t) {
         _ = LocalDatagram.send(String(decoding: text.utf8.prefix(mostBytes), as: UTF8.self), to: address(of: process))
     }
 }
 
 enum ReloadCommand {
-    /// Longer than the daemon itself waits for brokers, and less than systemd waits for this, ms.
+    /// The timeout in milliseconds. It is longer than the daemon's timeout for brokers, and shorter than systemd's
+    /// timeout for this command.
     private static let patience: Int64 = 50_000
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -26,14 +27,14 @@ enum ReloadCommand {
             printError("rfmd reload: '\(invocation.operands[0])' is no process id\n")
             return ExitCode.usage
         }
-        // Many programs end when they get this signal.
+        // SIGHUP terminates many programs, so make sure that the process is rfmd.
         if let name = MemoryLimit.text(of: "/proc/\(process)/comm"), name != "rfmd\n" {
             return fail("the process \(process) is no rfmd")
         }
         guard let answers = LocalMailbox(at: ReloadAnswer.address(of: getpid())) else {
             return fail("cannot listen for an answer: \(String(cString: strerror(errno)))")
         }
-        // Queued, so that the daemon can tell it from the end of its terminal.
+        // Use sigqueue, so that the daemon can distinguish this signal from a terminal hangup.
         guard sigqueue(process, SIGHUP, sigval()) == 0 else {
             return fail("the process \(process): \(String(cString: strerror(errno)))")
         }

@@ -1,4 +1,5 @@
-// `rfmd cockpit user`: who may sign in. The running cockpit keeps the names, so that a new password counts at once.
+// `rfmd cockpit user` manages who can sign in. It goes through the running cockpit, so that a new password takes effect
+// at once.
 import Codec
 import Glibc
 import HTTPServer
@@ -36,7 +37,8 @@ enum UserCommand {
         }
     }
 
-    /// From a terminal twice, and unseen; from a program its first line. nil, and a message, if there is none.
+    /// Reads a password. On a terminal it prompts twice without echo, and otherwise it reads the first line of standard
+    /// input. On failure it prints an error and returns nil.
     private static func password(for name: String) -> String? {
         guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? missing() }
         var saved = termios()

@@ -1,11 +1,11 @@
-// Reads the command line and runs one verb.
+// Parses the command line and runs the command that it names.
 import Engine
 import Glibc
 import Options
 import Settings
 import Telemetry
 
-/// The version of the program, and its day.
+/// The version of the program. `programDate` is its release date.
 package let programVersion = "0.1.0"
 private let programDate = "2026-11-26"
 
@@ -15,10 +15,11 @@ public func rfmdMain() -> Never {
     signal(SIGPIPE, SIG_IGN)
     let code = runVerb(Array(CommandLine.arguments.dropFirst()))
     #if COUNTED
-        // In a build of `make profile` the counts are written to their file by `exit`.
+        // A `make profile` build writes its counters to a file in an exit handler, so it needs `exit`.
         exit(code)
     #else
-        // Not `exit`, which would destroy global objects under threads that are still at work. Nothing waits in a buffer.
+        // `exit` would destroy global objects that other threads are still using. `_exit` loses no output, because
+        // nothing is buffered at this point.
         _exit(code)
     #endif
 }
@@ -82,14 +83,14 @@ private func run(_ invocation: Invocation) -> Int32 {
     }
 }
 
-/// nil after everything that is wrong was printed.
+/// Loads a configuration. If it is invalid, prints all of its problems and returns nil.
 func loadConfiguration(
     _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all
 ) -> Configuration? {
     do throws(SettingsProblems) {
         return try Configuration.load(path, isForKafka: isForKafka, secrets: secrets)
     } catch {
-        // systemd's journal reads a line's priority from its beginning: <3> is an error.
+        // The systemd journal reads the priority of a line from its prefix, and <3> means error.
         let level = [.journal, .priority].contains(LogFormat.ofStandardError()) ? "<3>" : ""
         let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
         printError(lines.map { "\(level)\($0)\n" }.joined())

@@ -1,4 +1,4 @@
-// `rfmd dlq list|show|replay`: what was rejected, and sending it again after the reason is gone.
+// `rfmd dlq list|show|replay` inspects dead letters, and resends them once the cause of their rejection is fixed.
 import Codec
 import Glibc
 import KafkaTransport
@@ -19,7 +19,7 @@ struct DLQ {
         var message: String
     }
 
-    /// Options beside --config and --json, by action.
+    /// The options that each action accepts in addition to --config and --json.
     private static let options: [String: Set<String>] = [
         "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run"],
     ]
@@ -101,7 +101,7 @@ struct DLQ {
 
     // MARK: Kafka
 
-    /// Does `body` with the queue and the partition counts of all topics.
+    /// Opens the dead-letter queue, and calls `body` with it and with the partition counts of all topics.
     private func withQueue(_ body: (DeadLetterQueue, [String: Int32]) throws(TransportFailure) -> Void) throws(Failure)
     {
         let topic = configuration.outputs.deadLetters
@@ -128,7 +128,7 @@ struct DLQ {
         }
     }
 
-    /// The selected letters, in their order.
+    /// Calls `body` with each selected dead letter, in order.
     private func selected(_ queue: DeadLetterQueue, _ body: (StoredDeadLetter) throws(TransportFailure) -> Void)
         throws(TransportFailure)
     {
@@ -146,7 +146,7 @@ struct DLQ {
         }
     }
 
-    // MARK: Verbs
+    // MARK: Actions
 
     private func list() throws(Failure) {
         var counts: [String: Int] = [:]
@@ -192,13 +192,14 @@ struct DLQ {
         let producer: TransactionalProducer?
         do throws(TransportFailure) { producer = isDry ? nil : try fence() } catch { throw failure(error) }
         defer { producer?.close() }
-        // Made only when the queue is open, so after the producer has fenced an earlier replay: else letters that this one still sends would be sent
-        // twice.
+        // The replay is created once the queue is open, which is after the producer has fenced any earlier replay.
+        // Otherwise dead letters that the earlier replay is still sending would be sent twice.
         var begun: DeadLetterReplay?
         do throws(Failure) {
             try withQueue { (queue, topics) throws(TransportFailure) in
                 let replay = DeadLetterReplay(producer, queue, inputs: topics.filter { known.contains($0.key) }) {
-                    // Letters that were replayed before are not named: there may be very many, and nothing is to be done about them.
+                    // Do not list dead letters that were already replayed. There may be very many, and they need no
+                    // action.
                     if $1 != .replayedBefore { printError("rfmd dlq: \($0.place) is left: \($1.rawValue)\n") }
                 }
                 begun = replay
@@ -215,7 +216,7 @@ struct DLQ {
         if let begun { summarize(begun.replayed, begun.skipped, isDry) }
     }
 
-    /// The producer of this group's replays: an earlier one can commit nothing any more.
+    /// Creates this group's replay producer, which fences any earlier replay so that it can no longer commit.
     private func fence() throws(TransportFailure) -> TransactionalProducer {
         let producer = try TransactionalProducer(client, name: "dlq", messageBytes: DLQ.messageBytes)
         var until = TrustedClock.monotonic() + DLQ.patience
@@ -223,14 +224,14 @@ struct DLQ {
             producer.close()
             throw error
         }
-        // From here on nobody gives it up.
+        // The producer keeps the closure. Disable the timeout, which applies only to initialisation.
         until = .max
         return producer
     }
 
-    /// What a record may have is the topic's to say.
+    /// Use the highest client limit, so that the topic's own limit decides whether a record is too large.
     private static let messageBytes = ClientOptions.mostMessageBytes
-    /// How long the brokers are waited for, ms.
+    /// How long to wait for the brokers, in milliseconds.
     private static let patience: Int64 = 30_000
 
     private func summarize(_ done: Int, _ skipped: [DeadLetterReplay.Skipped: Int], _ isDry: Bool) {

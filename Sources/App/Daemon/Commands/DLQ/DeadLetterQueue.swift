@@ -1,9 +1,9 @@
-// The dead-letter topic as it is read back: letters, and the marks of those that were sent to their input again.
+// Reads the dead-letter topic, which holds dead letters and the markers of those that were replayed.
 import KafkaTransport
 import Model
 import Worker
 
-/// Names a letter: PARTITION:OFFSET in the dead-letter topic.
+/// Identifies a dead letter by its PARTITION:OFFSET in the dead-letter topic.
 package struct DeadLetterID: Hashable, CustomStringConvertible {
     var partition: Int32
     var offset: Int64
@@ -24,7 +24,7 @@ package struct DeadLetterID: Hashable, CustomStringConvertible {
     package var description: String { "\(partition):\(offset)" }
 }
 
-/// A record as it lies in a topic.
+/// A copy of a Kafka record that owns its bytes.
 package struct KeptRecord {
     var timestamp: Int64?
     var key: [UInt8]?
@@ -38,13 +38,16 @@ package struct KeptRecord {
         self.headers = headers
     }
 
-    /// The last of that name: rfmd's own stand behind those of the record.
+    /// Returns the value of the last header with this name, because rfmd appends its headers after those of the
+    /// original record.
     func header(_ name: String, from begin: Int = 0) -> String? {
         headers[begin...].last { $0.name == name }?.value.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// The value of a header that rfmd added to this letter. If the rejected record came from a dead-letter topic itself, it has headers of the same
-    /// names, and they stand first: so only those from the last `topic` on count, with which rfmd's own begin.
+    /// Returns the value of a header that rfmd added to this dead letter.
+    ///
+    /// If the rejected record itself came from a dead-letter topic, it already has headers with the same names, and
+    /// those come first. rfmd's own headers start with `topic`, so the search starts at the last such header.
     func error(_ name: String) -> String? {
         let begin = headers.lastIndex { $0.name == DeadLetter.headerPrefix + "topic" } ?? 0
         return header(DeadLetter.headerPrefix + name, from: begin)
@@ -54,13 +57,13 @@ package struct KeptRecord {
 package struct StoredDeadLetter {
     var place: DeadLetterID
     var record: KeptRecord
-    /// Where the rejected record was read.
+    /// The partition and offset of the rejected record.
     var source: TopicPartition
     var offset: Int64
-    /// It was sent to its input again.
+    /// Whether the record has been resent to its input.
     var isReplayed: Bool
 
-    /// nil if the record is no letter of rfmd.
+    /// Returns nil if the record is not one of rfmd's dead letters.
     package init?(_ record: KeptRecord, at place: DeadLetterID, isReplayed: Bool) {
         guard record.error("reason") != nil, let topic = record.error("topic"),
             let partition = record.error("partition").flatMap({ Int32($0) }),
@@ -75,11 +78,11 @@ package struct StoredDeadLetter {
 
     package var reason: String { record.error("reason") ?? "" }
     var message: String { record.error("exception.message") ?? "" }
-    /// Of the rejected record; nil if it had none.
+    /// The timestamp of the rejected record, or nil if it had none.
     var timestamp: Int64? { record.error("timestamp").flatMap { Int64($0) } }
-    /// The value is a note in place of the record's own.
+    /// Whether the original value was replaced by a short note.
     var isTruncated: Bool { record.error("truncated") == "true" }
-    /// The record's own.
+    /// The headers of the rejected record, without those that rfmd added.
     var ownHeaders: [RecordHeader] { StoredDeadLetter.ownHeaders(record.headers) }
 
     static func ownHeaders(_ headers: [RecordHeader]) -> [RecordHeader] {
@@ -87,21 +90,23 @@ package struct StoredDeadLetter {
     }
 }
 
-/// What the topic held when it was opened. Reading waits for transactions that were open then.
+/// The contents of the dead-letter topic at the time it was opened. Reads wait for transactions that were open at that
+/// time.
 final class DeadLetterQueue {
-    /// Header of a mark, whose value is the offset of the letter that was sent again, in the same partition.
+    /// The header of a replay marker. Its value is the offset of the replayed dead letter, which is in the same
+    /// partition.
     static let replayedHeader = DeadLetter.headerPrefix + "replayed"
 
     let topic: String
     private let reader: PartitionReader
-    /// Reads single records, also while `reader` reads letters.
+    /// Reads single records, which may be needed while `reader` is scanning dead letters.
     private let picker: PartitionReader
-    /// Of each partition.
+    /// The end offset of each partition.
     private var ends: [Int64] = []
     private(set) var replayed: Set<DeadLetterID> = []
     private let waiting: (String) -> Void
 
-    /// `waiting` is called when an answer takes long.
+    /// Opens the topic and loads its replay markers. `onWait` is called with a message when a read takes long.
     init(_ client: ClientOptions, topic: String, partitions: Int32, waiting: @escaping (String) -> Void)
         throws(TransportFailure)
     {
@@ -127,7 +132,7 @@ final class DeadLetterQueue {
         picker.close()
     }
 
-    /// Calls `body` with every letter, partition by partition, until it answers false.
+    /// Calls `body` with each dead letter, partition by partition, until it returns false.
     func letters(_ body: (StoredDeadLetter) throws(TransportFailure) -> Bool) throws(TransportFailure) {
         var goesOn = true
         for partition in ends.indices.map(Int32.init) where goesOn {
@@ -141,7 +146,7 @@ final class DeadLetterQueue {
         }
     }
 
-    /// nil if there is none at this place.
+    /// Returns the dead letter with this id, or nil if there is none.
     func letter(at place: DeadLetterID) throws(TransportFailure) -> StoredDeadLetter? {
         guard Int(place.partition) < ends.count, place.offset < ends[Int(place.partition)] else { return nil }
         let partition = TopicPartition(topic: topic, partition: place.partition)
@@ -149,7 +154,7 @@ final class DeadLetterQueue {
         return StoredDeadLetter(record, at: place, isReplayed: replayed.contains(place))
     }
 
-    /// The record at one place of any topic; nil if it is gone.
+    /// Returns the record at an offset of any topic, or nil if it has been deleted.
     func record(of partition: TopicPartition, at offset: Int64) throws(TransportFailure) -> KeptRecord? {
         var found: KeptRecord?
         try read(picker, partition, from: offset, end: offset + 1) { (at, record) throws(TransportFailure) in

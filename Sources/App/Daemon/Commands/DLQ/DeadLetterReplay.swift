@@ -1,7 +1,8 @@
-// Sends dead letters to their inputs again, each exactly once: with the record goes a mark into the dead-letter topic, in one transaction.
+// Resends dead letters to their input topics, exactly once each.
 //
-// A replay first fences the one before it and then reads which letters have a mark, so that neither a replay that was killed nor two at
-// a time send a letter twice (docs/development/decisions/0014).
+// One transaction writes the record to its input and a replay marker to the dead-letter topic. A replay first fences
+// the previous one, and only then reads the markers. So neither a killed replay nor two concurrent replays can send a
+// dead letter twice (docs/development/decisions/0014).
 import KafkaTransport
 import Model
 import Worker
@@ -15,15 +16,15 @@ final class DeadLetterReplay {
         case tooLarge = "its input takes no record of its size"
     }
 
-    /// Letters and bytes of one transaction.
+    /// The maximum number of dead letters, and of bytes, in one transaction.
     private static let mostLetters = 1_000
     private static let mostBytes = 8 << 20
-    /// Header of what is sent again: where the letter lies.
+    /// The header on a resent record that holds the topic, partition and offset of its dead letter.
     private static let sourceHeader = "rfmd-replayed-from"
 
     private let producer: TransactionalProducer?
     private let queue: DeadLetterQueue
-    /// Partitions of each input.
+    /// The partition count of each input topic.
     private let inputs: [String: Int32]
     private var pending: [(letter: StoredDeadLetter, record: KeptRecord)] = []
     private var pendingBytes = 0
@@ -31,8 +32,8 @@ final class DeadLetterReplay {
     private(set) var skipped: [Skipped: Int] = [:]
     private let tell: (StoredDeadLetter, Skipped) -> Void
 
-    /// `queue` was opened after `producer` was initialized: what an earlier replay committed is known. Without a producer letters are counted
-    /// as if they were sent.
+    /// `queue` must be opened after `producer` is initialised, so that it has every marker that an earlier replay
+    /// committed. Without a producer this is a dry run, which counts dead letters as if they were sent.
     init(
         _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32],
         tell: @escaping (StoredDeadLetter, Skipped) -> Void
@@ -85,7 +86,7 @@ final class DeadLetterReplay {
         tell(letter, reason)
     }
 
-    /// Sends what was added.
+    /// Sends the pending dead letters.
     func flush() throws(TransportFailure) {
         let letters = pending
         (pending, pendingBytes) = ([], 0)
@@ -98,14 +99,16 @@ final class DeadLetterReplay {
             replayed += letters.count
             return
         }
-        // The broker refuses a whole batch of messages for one of them: one by one, only that one is left.
+        // One oversized record makes the broker reject a whole batch. Retry one by one, so that only that record is
+        // skipped.
         for letter in letters {
             if try isCommitted([letter], producer) { replayed += 1 } else { skip(letter.letter, .tooLarge) }
         }
         try producer.abortGivenUp()
     }
 
-    /// False if a broker refuses some of them for their size.
+    /// Commits the dead letters in one transaction, retrying if needed. Returns false if a broker rejects one as too
+    /// large.
     private func isCommitted(
         _ letters: [(letter: StoredDeadLetter, record: KeptRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> Bool {

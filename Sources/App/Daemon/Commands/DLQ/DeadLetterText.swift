@@ -1,10 +1,11 @@
-// A dead letter as people and programs read it. What came from outside is escaped: it may hold anything, and ends on a terminal.
+// Formats dead letters as text or JSON. Their contents are untrusted and may be printed to a terminal, so they are
+// escaped.
 import Codec
 import Model
 import Worker
 
 package enum DeadLetterText {
-    /// One line of `list`.
+    /// Appends one line of `rfmd dlq list`.
     package static func appendLine(_ letter: StoredDeadLetter, to buffer: ByteBuffer) {
         let place = pad("\(letter.place)", 12)
         let time = letter.timestamp.map { CivilTime.text($0) } ?? "-"
@@ -15,7 +16,7 @@ package enum DeadLetterText {
                 "\(place) \(pad(time, 24)) \(source) \(escaped(letter.reason)): \(escaped(letter.message))\(mark)\n")
     }
 
-    /// The last line of `list`: how many letters there are of each reason.
+    /// Appends the last line of `rfmd dlq list`, which counts the dead letters by reason.
     package static func appendTotals(_ counts: [String: Int], replayed: Int, to buffer: ByteBuffer) {
         let reasons = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { "\($0.value) \(escaped($0.key))" }
         let total = counts.values.reduce(0, +)
@@ -30,7 +31,7 @@ package enum DeadLetterText {
         text + String(repeating: " ", count: max(0, width - text.count))
     }
 
-    /// Everything of one letter.
+    /// Appends all details of one dead letter.
     package static func appendWhole(_ letter: StoredDeadLetter, to buffer: ByteBuffer) {
         func line(_ name: String, _ value: String) { buffer.append(text: "\(pad(name, 10)) \(value)\n") }
         line("letter", "\(letter.place)\(letter.isReplayed ? " (replayed)" : "")")
@@ -46,7 +47,7 @@ package enum DeadLetterText {
         buffer.append(contentsOf: "\n")
     }
 
-    /// `whole`: with headers and value.
+    /// Appends a dead letter as one line of JSON. If `whole` is set, it includes the headers and the value.
     package static func appendJSON(_ letter: StoredDeadLetter, whole: Bool, to buffer: ByteBuffer) {
         buffer.append(text: "{\"letter\":\"\(letter.place)\",\"topic\":")
         buffer.appendJSON(letter.source.topic)
@@ -73,7 +74,7 @@ package enum DeadLetterText {
         buffer.append(contentsOf: "}\n")
     }
 
-    /// As text if it is UTF-8, else in hexadecimal under NAME_hex.
+    /// Appends a JSON member. Valid UTF-8 becomes a string, and other bytes are written in hexadecimal under NAME_hex.
     private static func append(_ name: String, _ bytes: [UInt8]?, to buffer: ByteBuffer) {
         guard let bytes else { return buffer.append(text: ",\"\(name)\":null") }
         if let text = String(validating: bytes, as: UTF8.self) {
@@ -88,7 +89,7 @@ package enum DeadLetterText {
 
     private static func text(_ bytes: [UInt8]) -> String { escaped(String(decoding: bytes, as: UTF8.self)) }
 
-    /// What steers a terminal, as \u{…}.
+    /// Replaces terminal control characters with \u{…} escapes.
     static func escaped(_ text: String) -> String {
         var result = String.UnicodeScalarView()
         for scalar in text.unicodeScalars {

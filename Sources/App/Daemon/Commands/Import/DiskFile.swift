@@ -1,15 +1,15 @@
-// A file that `rfmd import` reads, from any place of it.
+// Gives `rfmd import` random access to an input file.
 import Glibc
 import Import
 import Model
 
-/// A file on disk; what can be read only once, such as a pipe, is kept in a file without a name.
+/// A file on disk. Input that can be read only once, such as a pipe, is first copied to an anonymous temporary file.
 final class DiskFile: ImportFile {
     let name: String
     let size: Int
     private let descriptor: Int32
 
-    /// The path itself, or of a folder the tables in it.
+    /// Returns the importable files in a folder, or the path itself if it is not a folder.
     static func paths(at path: String) throws(FileFailure) -> [String] {
         var status = stat()
         guard path != "-", stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return [path] }
@@ -23,7 +23,7 @@ final class DiskFile: ImportFile {
                 $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
             }
             let isTable = [".csv", ".tsv", ".txt", ".xlsx", ".zip"].contains { name.lowercased().hasSuffix($0) }
-            // `~$orders.xlsx` says that somebody has that workbook open.
+            // A name such as `~$orders.xlsx` is the lock file of an open workbook.
             if isTable && !name.hasPrefix(".") && !name.hasPrefix("~$") { names.append(name) }
         }
         if names.isEmpty {

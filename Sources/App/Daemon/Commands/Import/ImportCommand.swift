@@ -1,4 +1,4 @@
-// `rfmd import`: what the user said, the files, and what is told and written.
+// `rfmd import` parses its options, imports the files, prints a report, and writes or sends the events.
 import Codec
 import Glibc
 import Import
@@ -19,7 +19,7 @@ enum ImportCommand {
         var surroundings = ImportSurroundings(
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.tell($0, $1) })
         var configuration: Configuration?
-        // The default one need not be there, nor be readable for everybody.
+        // The default configuration is optional. It may be missing, or unreadable for this user.
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
             configuration = loadConfiguration(path, isForKafka: invocation.flags.contains("send"))
@@ -110,7 +110,7 @@ enum ImportCommand {
             throw FileFailure(message: error.message)
         }
         progress.end()
-        // Events and what is told of them do not mix.
+        // If the events go to standard output, print the report to standard error so that the two do not mix.
         let tell = isStream || target == "/dev/stdout" ? printError : printOut
         tell(importer.report)
         if importer.isEmpty {
@@ -151,14 +151,15 @@ enum ImportCommand {
 }
 
 extension Configuration {
-    /// What it says of zone and currency; its defaults say nothing of a shop's files.
+    /// Passes the time zone and the currency to the import if the configuration sets them explicitly. Their defaults
+    /// say nothing about a shop's files.
     fileprivate func help(_ surroundings: inout ImportSurroundings) {
         let isSaid = { (place: FileLocation) in place != FileLocation(line: 1, column: 1) }
         if isSaid(settings.time.zone.place) { surroundings.zone = version.zone }
         if isSaid(settings.money.currency.place) { surroundings.currency = version.money.currency }
     }
 
-    /// Those whose history is not taken for theirs by itself.
+    /// The shops for which an import needs --shop, because otherwise its orders would not be attributed to them.
     fileprivate var shopsToName: [String] {
         let shops = Dictionary(grouping: sources, by: \.shop)
         return shops.filter {

@@ -1,8 +1,8 @@
-// How far a long import is.
+// Shows the progress of a long import.
 import Glibc
 import Model
 
-/// A line on the terminal that says how far a long import is.
+/// A progress line on the terminal, updated at most once a second.
 final class ImportProgress {
     private let isShown = isatty(STDERR_FILENO) == 1
     private let clock = ContinuousClock()

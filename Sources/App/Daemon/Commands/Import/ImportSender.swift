@@ -1,4 +1,5 @@
-// Sends imported orders to a running rfmd: to the topic of its own events, each under its customer's id, as history that calls nobody.
+// Sends imported orders to the native events topic of a running rfmd. They are keyed by customer id and marked as
+// backfill, so they emit no events.
 import Codec
 import Import
 import KafkaTransport
@@ -10,7 +11,7 @@ struct ImportSender {
     private let configuration: Configuration
     private let client: ClientOptions
     private let progress: ImportProgress
-    /// As the user named it.
+    /// The value of --shop.
     private let shop: String?
 
     private var hasIntake: Bool { !configuration.sources.isEmpty }
@@ -20,10 +21,10 @@ struct ImportSender {
         client = ClientOptions(configuration, instance: "import")
     }
 
-    /// What is to be told when all is sent.
+    /// Sends all events, and returns a report for the user.
     func send(_ importer: Importer) throws(FileFailure) -> String {
         let mappings = configuration.version.mappings
-        // The intake's events are kept for ever.
+        // Prefer the intake's events topic, because its retention is unlimited.
         let native = mappings.first { $0 == .native(topic: $0.topic) }?.topic
         guard let topic = hasIntake ? configuration.outputs.events : native else {
             throw FileFailure(
@@ -55,7 +56,8 @@ struct ImportSender {
                     + "events to a file (--output), and send them with such a producer, with the header rfm-backfill")
         }
         do throws(TransportFailure) {
-            // Before the orders themselves: one that the shop changes meanwhile would be two people's.
+            // Register the customers before sending the orders. Otherwise an order that the shop updates in between
+            // could be attributed to two customers.
             let isTold = try ImportedOwners(configuration, shop: shop, client).tell(importer)
             let count = try write(importer, to: topic, partitions, placement)
             let hint =
@@ -83,8 +85,9 @@ struct ImportSender {
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
             let index = key.withUnsafeBytes { placement.partition(of: $0, among: partitions) }
-            // Beside live sources history must not look as if it were of today: deadlines would fire before the sources are read. Other topics
-            // may delete what is old.
+            // With an intake, use the event time as the Kafka timestamp. If backfill looked current, timers would fire
+            // before the live sources were read. Other topics get the current time, because their retention may delete
+            // old records.
             let timestamp = hasIntake ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,

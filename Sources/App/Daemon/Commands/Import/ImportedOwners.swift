@@ -1,4 +1,5 @@
-// Tells the intake who placed the orders of an import: what the shop says of them later, or gives back by their number alone, is the same customer's.
+// Registers the customer of each imported order with the intake. Later updates, and refunds that carry only an order
+// id, then go to the same customer.
 import Codec
 import Import
 import Intake
@@ -9,7 +10,8 @@ import Worker
 struct ImportedOwners {
     private let topic: String
     private let client: ClientOptions
-    /// Whose orders they are; nil if no input asks who placed one, or there are several shops and none was named.
+    /// The shop that the orders belong to. It is nil if no input looks up the customer of an order, or if there are
+    /// several shops and none was named.
     private let shop: String?
     private static let patience: Int64 = 30_000
     private static let messageBytes = 1 << 20
@@ -22,7 +24,8 @@ struct ImportedOwners {
         shop = shops.count == 1 && sources.contains(where: \.asksForOwners) ? shops.first : nil
     }
 
-    /// False if this user may not: then all is as if nobody had told it.
+    /// Writes the customer of each recent order to the intake's topic. Returns false if the user lacks the ACLs, in
+    /// which case the intake does not learn about the orders.
     func tell(_ importer: Importer) throws(TransportFailure) -> Bool {
         guard let shop else { return true }
         do throws(TransportFailure) {
@@ -49,7 +52,8 @@ struct ImportedOwners {
         }
     }
 
-    /// A producer of the intake's name ends its turn. The next one, which begins at once, reads everything that is written down.
+    /// Fences the intake by initialising a producer with its transactional id. The intake restarts at once and reloads
+    /// its topic, including the new records.
     private func beginAnew() throws(TransportFailure) {
         let producer = try TransactionalProducer(client, name: "intake", messageBytes: ImportedOwners.messageBytes)
         defer { producer.close() }

@@ -1,4 +1,4 @@
-// Whether the intake has read what its inputs hold, as its group tells: before that nobody knows how they name customers.
+// Checks the intake's committed offsets for lag. The live customer ids are not known until the intake has caught up.
 import Glibc
 import Intake
 import KafkaTransport
@@ -8,12 +8,13 @@ import Worker
 
 struct IntakeReach {
     private let configuration: Configuration
-    /// ms that it may take for what has just come.
+    /// How long to wait for the intake to read records that have just arrived, in milliseconds.
     private static let patience: Int64 = 5_000
 
     init(_ configuration: Configuration) { self.configuration = configuration }
 
-    /// Records that the intake has yet to read, and an input that holds some of them; nil if there are none.
+    /// Returns the total number of records that the intake has not read, and one input that has some. Returns nil if
+    /// there is no lag.
     func missing(in live: LiveTopics) throws(FileFailure) -> (topic: String, count: Int64)? {
         do throws(TransportFailure) { return try ask(live) } catch {
             throw LiveTopics.failure(error, configuration.settings.kafka.bootstrap)

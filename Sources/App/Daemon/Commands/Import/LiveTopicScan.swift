@@ -1,4 +1,5 @@
-// Looks through the live topics before history is sent: whether customers and orders are the same there, and where they lie.
+// Scans the live topics before an import is sent. It checks that they use the same customer and order ids as the files,
+// and detects their partitioner.
 import Codec
 import Import
 import KafkaTransport
@@ -6,7 +7,7 @@ import Model
 import Worker
 
 final class LiveTopicScan {
-    /// An order as both sides know it, whatever its number.
+    /// Identifies an order without its id, so that it can be matched between the files and the live topics.
     private struct Purchase: Hashable {
         var customer: String
         var day: Int64
@@ -17,10 +18,10 @@ final class LiveTopicScan {
     private let money: MoneyRules
     private let records: LiveRecords
     private var keys: [(id: [UInt8], partition: Int32)] = []
-    /// Live orders that the files do not have: one number of each.
+    /// The live orders that are not in the files, with one order id for each.
     private var others: [Purchase: String] = [:]
 
-    /// Of each partition: enough to see how producers place customers.
+    /// The number of keys to sample per partition, which is enough to detect the producers' partitioner.
     private static let mostKeys = 1_000
     private static let mostOthers = 100_000
 
@@ -28,7 +29,7 @@ final class LiveTopicScan {
         (self.importer, self.money, records) = (importer, money, LiveRecords(importer))
     }
 
-    /// All that the topic holds. `progress` hears how many records were read.
+    /// Scans the whole topic. `progress` is called with the number of records read so far.
     func read(_ topic: String, of live: LiveTopics, by mapping: Mapping, _ progress: (Int) -> Void) throws(FileFailure)
     {
         let decoder = RecordDecoder(mapping, money: money)
@@ -78,8 +79,8 @@ final class LiveTopicScan {
         return (Purchase(customer: customer, day: day, amount: amount), String(decoding: event.order, as: UTF8.self))
     }
 
-    /// Names the customers of the files as the live records do, and returns what is to be told of that. Fails where one person, or one order,
-    /// would become two.
+    /// Gives the customers in the files their live ids, and returns a report for the user. Throws if the import would
+    /// duplicate a customer or an order.
     func join() throws(FileFailure) -> String {
         let told: String
         do throws(Refusal) { told = try records.join() } catch {
@@ -89,7 +90,8 @@ final class LiveTopicScan {
         return told
     }
 
-    /// Orders that live records have under other numbers; nil if nothing speaks for it.
+    /// Returns an error message if the live topics appear to hold the files' orders under different ids, and otherwise
+    /// nil.
     private func renumbered() -> String? {
         if others.isEmpty { return nil }
         let decoder = RecordDecoder(.native(topic: ""), money: money)
@@ -108,7 +110,8 @@ final class LiveTopicScan {
             + "the files do (order_id, docs/mapping.md), and count anew (rfmd recount)"
     }
 
-    /// Whoever is there already must stay on his partition: his state lies there. nil if it is neither way.
+    /// Returns the partitioner that matches all sampled keys, or nil if none does. An existing customer must stay on
+    /// the partition that holds their state.
     func placement(among partitions: Int32) -> KeyPlacement? {
         KeyPlacement.allCases.first { placement in
             keys.allSatisfy { key in

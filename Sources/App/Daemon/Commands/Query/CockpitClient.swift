@@ -1,4 +1,4 @@
-// Asks the running cockpit on this machine, or, where none runs, makes the state and answers itself.
+// Sends HTTP requests to the cockpit on this machine through its Unix socket.
 import Cockpit
 import HTTPClient
 import HTTPServer
@@ -21,17 +21,17 @@ struct CockpitClient {
 
     private let configuration: Configuration
     private static let mostBytes = 1 << 30
-    /// ms.
+    /// The timeout of one request, in milliseconds.
     private static let patience = 120_000
 
     init(_ configuration: Configuration) { self.configuration = configuration }
 
     private var socket: String { configuration.settings.cockpit.socket.value }
 
-    /// True if a cockpit runs.
+    /// Whether a cockpit accepts connections on the socket.
     var isAnswered: Bool { LocalSocket.isAnswered(socket) }
 
-    /// Why none does.
+    /// Explains why the cockpit cannot be reached.
     var whyNot: String {
         LocalSocket.isForbidden(socket) ? "this user may not open \(socket)" : "no cockpit runs on this machine"
     }

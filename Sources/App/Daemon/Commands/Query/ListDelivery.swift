@@ -1,4 +1,4 @@
-// A list with a name goes where the configuration says: into a folder as CSV, and by mail through the machine's own sendmail.
+// Delivers a named customer list as CSV, to a folder or by mail through the local sendmail, as configured.
 import Glibc
 import Model
 import Settings
@@ -13,7 +13,7 @@ struct ListDelivery {
         var text: String
     }
 
-    /// Says where it went.
+    /// Delivers the list and returns its destinations.
     func run() throws(Failure) -> [String] {
         var places: [String] = []
         if let folder = list.folder?.value { places.append(try write(into: folder)) }
@@ -24,7 +24,8 @@ struct ListDelivery {
         return places
     }
 
-    /// By the machine's clock; who reads lists by day wants his own.
+    /// The file name. It contains the date in the machine's time zone, because recipients of a daily list expect their
+    /// local date.
     private var fileName: String {
         var (now, local) = (time(nil), tm())
         localtime_r(&now, &local)
@@ -32,7 +33,7 @@ struct ListDelivery {
         return "\(list.name)-\(1900 + local.tm_year)-\(two(local.tm_mon + 1))-\(two(local.tm_mday)).csv"
     }
 
-    /// Whoever looks into the folder sees whole files alone.
+    /// Writes to a temporary file and renames it, so that readers of the folder never see a partial file.
     private func write(into folder: String) throws(Failure) -> String {
         let path = "\(folder)/\(fileName)"
         let new = "\(folder)/.\(fileName).new"
@@ -60,7 +61,7 @@ struct ListDelivery {
         return true
     }
 
-    // MARK: By mail
+    // MARK: Mail
 
     private static let programs = ["/usr/sbin/sendmail", "/usr/lib/sendmail"]
 
@@ -79,7 +80,8 @@ struct ListDelivery {
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
         posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO)
-        // A line with a single dot is no end, and behind -- nothing is an option.
+        // `-i` stops a line with a single dot from ending the message. `--` stops an address from being read as an
+        // option.
         let arguments = [program, "-i", "--"] + addresses
         var pointers = arguments.map { strdup($0) } + [nil]
         defer { for pointer in pointers { free(pointer) } }
@@ -103,7 +105,8 @@ struct ListDelivery {
         return folders.map { "\($0)/\(name)" }.first { access($0, X_OK) == 0 }
     }
 
-    /// Names and addresses were checked by the configuration: nothing in a header comes from customers.
+    /// Builds the MIME message. Its headers contain no customer data, only the list name and the addresses, which were
+    /// validated with the configuration.
     private func message(to addresses: [String]) -> [UInt8] {
         let boundary = "rfmd-\(Digest(of: table).description)"
         let head = [
@@ -120,10 +123,10 @@ struct ListDelivery {
 
 enum Base64 {
     private static let signs = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
-    /// Bytes that make one line of 76.
+    /// The number of bytes that encode to one line of 76 characters.
     private static let bytesPerLine = 57
 
-    /// As mail has it (RFC 2045).
+    /// Encodes bytes as Base64 with the line breaks that MIME requires (RFC 2045).
     static func lines(_ bytes: [UInt8]) -> [UInt8] {
         var out: [UInt8] = []
         out.reserveCapacity(bytes.count / 3 * 4 + bytes.count / bytesPerLine + 8)

@@ -1,4 +1,4 @@
-// `rfmd query --list NAME`: a question that the configuration has a name for, and its way to whoever waits for it.
+// `rfmd query --list NAME` runs a query that is saved in the configuration, and can deliver its result.
 import HTTPServer
 import Settings
 
@@ -6,7 +6,7 @@ struct NamedList {
     private let list: ListSettings
     private let configuration: Configuration
 
-    /// nil, and a message, if there is none by that name.
+    /// Looks up a list by name. If there is no such list, prints an error and returns nil.
     init?(_ name: String?, _ configuration: Configuration) {
         let lists = configuration.settings.cockpit.lists
         let known = lists.isEmpty ? "there is none" : "there are \(lists.map(\.name).joined(separator: ", "))"
@@ -21,7 +21,7 @@ struct NamedList {
         (self.list, self.configuration) = (list, configuration)
     }
 
-    /// What was asked besides goes before.
+    /// Adds the list's rule, order and limit to the parameters. Values from the command line take precedence.
     func fill(_ parameters: inout [String: String]) {
         parameters["where"] = parameters["where"] ?? list.condition?.value
         parameters["sort"] = parameters["sort"] ?? list.order?.value
@@ -51,7 +51,7 @@ struct NamedList {
         return ExitCode.failed
     }
 
-    /// Lines of a CSV. An id may hold an end of line, between quotes.
+    /// Counts the rows of a CSV file. A line break inside a quoted field, such as a customer id, does not end a row.
     private static func rows(of table: [UInt8]) -> Int {
         var (rows, isQuoted) = (0, false)
         for byte in table {

@@ -1,16 +1,16 @@
-// `rfmd query`, `rfmd explain` and `rfmd whatif`: questions about customers at a terminal.
+// `rfmd query`, `rfmd explain` and `rfmd whatif` run customer queries from the command line.
 import Codec
 import HTTPServer
 import Options
 import Settings
 
 enum QueryCommand {
-    /// With which exit code the command ends; the reason was printed.
+    /// Ends the command with an exit code. The reason has already been printed.
     private struct Stop: Error {
         var code: Int32
     }
 
-    /// Whom the questions are put to: a file, or the daemon's state.
+    /// Creates the query runner, either for the file given by --state or for the daemon's state.
     private static func questions(_ invocation: Invocation) throws(Stop) -> CustomerQueryRunner {
         if let path = invocation.value("state") {
             do throws(FileFailure) { return try CustomerQueryRunner(state: path) } catch {
@@ -47,7 +47,7 @@ enum QueryCommand {
             }
             parameters["offsets"] = "1"
         }
-        // What is wrong is told as text, whatever the answer would be.
+        // Request errors as plain text, whatever the format of the result.
         parameters["as"] = "text"
         if invocation.value("list") != nil || invocation.flags.contains("deliver") {
             guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
@@ -90,7 +90,7 @@ enum QueryCommand {
         do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
         defer { questions.tellDoubts() }
         let isJSON = invocation.flags.contains("json")
-        // In a path, gid://shop/Customer/17 would lose a sign.
+        // Pass the id as a parameter, because an id such as gid://shop/Customer/17 would lose a slash in the URL path.
         var parameters = ["id": invocation.operands[0]]
         if !isJSON { parameters["as"] = "text" }
         do throws(CockpitFailure) {
@@ -102,7 +102,7 @@ enum QueryCommand {
     }
 
     static func whatIf(_ invocation: Invocation) -> Int32 {
-        // What it names lies beside it, so it is read here, and the version that it makes is sent.
+        // The new configuration may refer to files next to it, so load it here and send the compiled rules version.
         guard let tried = loadConfiguration(invocation.operands[0], isForKafka: false) else {
             return ExitCode.configuration
         }
@@ -125,7 +125,7 @@ enum QueryCommand {
         }
     }
 
-    /// Prints an answer, or what is wrong with the question.
+    /// Prints the result or the error in a response, and returns the exit code.
     private static func show(_ answer: CockpitClient.Answer, newLine: Bool = false) -> Int32 {
         if answer.status == 200 {
             printOut(answer.text + (newLine ? "\n" : ""))

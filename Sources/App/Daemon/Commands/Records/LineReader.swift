@@ -1,4 +1,5 @@
-// The lines of a file, one after the other, each of bounded length: what cannot be read is told, and never taken for the end.
+// Reads a file line by line, with a limit on line length. A read error is thrown, and never mistaken for the end of the
+// file.
 import Glibc
 import Model
 
@@ -6,22 +7,23 @@ final class LineReader {
     private let descriptor: Int32
     private let path: String
     private let command: String
-    /// A line that is an array is a record.
+    /// Whether a line that holds a JSON array is a valid record.
     private let mayBeArrays: Bool
     private var bytes: UnsafeMutableRawBufferPointer
-    /// What was read and not yet given out.
+    /// The range of `bytes` that has been read from the file but not yet returned.
     private var held = 0..<0
     private var isAtEnd = false
-    /// Bytes were read; a line that is not empty was given out.
+    /// Whether any bytes have been read, and whether a non-empty line has been returned.
     private var (hasBegun, hasText) = (false, false)
-    /// Of a file in UTF-16.
+    /// The transcoder, if the file is in UTF-16.
     private var utf16: UTF16Text?
-    /// Of the line that was given out last; from 1.
+    /// The number of the line that was returned last, starting at 1.
     private(set) var number = 0
 
     private static let chunk = 1 << 18
 
-    /// `-` is standard input. `command` reads such files: it stands in advice.
+    /// Opens a file, or standard input if `path` is `-`. `command` is the command line that error messages suggest for
+    /// reading a converted file.
     init(_ path: String, mayBeArrays: Bool, command: String) throws(FileFailure) {
         (self.path, self.mayBeArrays, self.command) = (path, mayBeArrays, command)
         descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
@@ -36,7 +38,8 @@ final class LineReader {
         if descriptor > STDIN_FILENO { close(descriptor) }
     }
 
-    /// The next line without its end, valid until the next call; nil at the end of the file.
+    /// Returns the next line without its terminator, or nil at the end of the file. The bytes are valid until the next
+    /// call.
     func next() throws(FileFailure) -> UnsafeRawBufferPointer? {
         var searched = 0
         while true {
@@ -44,7 +47,7 @@ final class LineReader {
             if let (length, taken) = end(of: rest, from: searched) {
                 return try give(rest, length: length, taken: taken)
             }
-            // Behind a carriage return a line feed may follow.
+            // Search a trailing carriage return again, because a line feed may follow it.
             searched = rest.last == 0x0D ? rest.count - 1 : rest.count
             if isAtEnd { return rest.isEmpty ? nil : try give(rest, length: rest.count, taken: rest.count) }
             if searched > Limits.replayLineBytes {
@@ -56,7 +59,8 @@ final class LineReader {
         }
     }
 
-    /// Where the line ends, and the next one begins: at a line feed, a carriage return, or both. nil if that is not read yet.
+    /// Finds the end of the first line, which is LF, CR or CRLF. Returns the length of the line without and with its
+    /// terminator, or nil if more input is needed.
     private func end(of rest: UnsafeRawBufferPointer, from: Int) -> (length: Int, taken: Int)? {
         guard let base = rest.baseAddress else { return nil }
         func first(_ byte: Int32, before end: Int) -> Int? {
@@ -82,8 +86,8 @@ final class LineReader {
         return line
     }
 
-    /// Without what editors put there and JSON does not know: a mark before the text, non-breaking spaces between values, and the comma behind
-    /// an object that was copied out of a list.
+    /// Removes editing artefacts that are not valid JSON: a byte order mark, non-breaking spaces between values, and
+    /// the comma after an object that was copied from an array.
     private func plain(_ line: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         var line = line
         if line.starts(with: [0xEF, 0xBB, 0xBF]) { line = UnsafeRawBufferPointer(rebasing: line.dropFirst(3)) }
@@ -91,7 +95,7 @@ final class LineReader {
             line = UnsafeRawBufferPointer(rebasing: line.dropLast())
         }
         guard let base = line.baseAddress, memchr(base, 0xC2, line.count) != nil else { return line }
-        // The bytes are this reader's own.
+        // This reader owns the bytes, so it may modify them.
         let bytes = UnsafeMutableRawBufferPointer(mutating: line)
         var (isInText, isEscaped) = (false, false)
         for at in bytes.indices {
@@ -108,7 +112,8 @@ final class LineReader {
         return line
     }
 
-    /// What is no such text at all is told once, and not line by line.
+    /// Throws if the first line shows that the file is not NDJSON. The user then gets one error instead of one per
+    /// line.
     private func check(_ first: UnsafeRawBufferPointer) throws(FileFailure) {
         if mayBeArrays, first.first == UInt8(ascii: "["), first.last == UInt8(ascii: "]") { return }
         guard let other = OtherFile(first) else { return }
@@ -124,7 +129,7 @@ final class LineReader {
         var count = try read(into: free)
         if !hasBegun {
             hasBegun = true
-            // The mark may come in pieces.
+            // A byte order mark may arrive over several reads.
             while count > 0 && count < 4 {
                 let more = try read(into: UnsafeMutableRawBufferPointer(rebasing: free[count...]))
                 if more == 0 { break }
@@ -141,7 +146,7 @@ final class LineReader {
         held = held.lowerBound..<held.upperBound + count
     }
 
-    /// Not as much as there is room for: UTF-8 may be longer than UTF-16, by half.
+    /// Reads less than `free` can hold, because converting UTF-16 to UTF-8 can make the text 50% longer.
     private func read(into free: UnsafeMutableRawBufferPointer) throws(FileFailure) -> Int {
         let most = min(free.count, LineReader.chunk / 2)
         var count = Glibc.read(descriptor, free.baseAddress, most)
@@ -152,7 +157,7 @@ final class LineReader {
         return count
     }
 
-    /// Moves what is held to the front, of a larger buffer if one line fills this one.
+    /// Moves the unread bytes to the front of the buffer, and grows the buffer if a single line fills it.
     private func makeRoom() {
         let rest = bytes[held]
         let target: UnsafeMutableRawBufferPointer =

@@ -1,4 +1,4 @@
-// An input of the configuration, by which records are read that somebody gives.
+// A configured input, whose mapping commands apply to the records of a file or topic.
 import Codec
 import Glibc
 import Intake
@@ -9,11 +9,12 @@ import Worker
 
 final class OfflineInput {
     let topic: String
-    /// Of an input whose records become native events first.
+    /// The intake's mapping, if the input's records must first be converted to native events.
     let source: SourceMapping?
-    /// Its place among the mappings of the version; that of the intake's events, if it has a source.
+    /// The index of the input's mapping in the rules version. If `source` is set, this is the mapping of the intake's
+    /// events topic.
     let number: Int
-    /// Of who reads records by it, if it has a source.
+    /// The mapper for `source`. The code that reads records sets it.
     var mapper: OfflineMapper?
 
     init(topic: String, source: SourceMapping?, number: Int) {
@@ -33,11 +34,11 @@ extension Configuration {
     var inputTopics: [String] { settings.inputs.map(\.topic.value) }
 }
 
-/// Turns the records of one source into native events, as the intake does.
+/// Converts the records of one source to native events, as the intake does.
 final class OfflineMapper {
     let mapper: RecordMapper
     private let bytes = ByteBuffer(capacity: 1_024)
-    /// How long a schema registry is waited for, ms.
+    /// How long to wait for a schema registry, in milliseconds.
     private static let patience: Int64 = 10_000
 
     init(_ source: SourceMapping, owners: any OrderOwners, _ registry: RegistryOptions?) {
@@ -45,14 +46,14 @@ final class OfflineMapper {
         mapper = RecordMapper(source, owners: owners, schemas: schemas)
     }
 
-    /// `now` is the time of a record that has none.
+    /// Maps one record. `now` is used as the timestamp if the record has none.
     func read(_ record: OfflineRecord, now: Int64) throws(FileFailure) -> RecordMapper.Outcome {
         let source = source(record, now)
         let until = TrustedClock.monotonic() + OfflineMapper.patience
         while true {
             let outcome = mapper.read(source)
             guard case .waiting(let reason) = outcome else { return outcome }
-            // The registry is asked again, and not more often than it wants to be.
+            // Retry until the timeout. The registry client limits how often it sends a request.
             if TrustedClock.monotonic() > until { throw FileFailure(message: "\(record.place) waits: \(reason)") }
             usleep(50_000)
         }
@@ -78,7 +79,7 @@ final class OfflineMapper {
     }
 }
 
-/// Who ordered what in the records of one run.
+/// Remembers which customer placed each order, for the duration of one command.
 final class KnownOwners: OrderOwners {
     private struct Order: Hashable {
         var source: String

@@ -1,30 +1,30 @@
-// Records that are looked at outside of the daemon's work: lines of files, or what a topic holds.
+// Records that commands read outside the daemon, either from the lines of a file or from a topic.
 import Glibc
 import Intake
 import Model
 import Worker
 
-/// A record as borrowed bytes, and where it stands.
+/// A record whose bytes are borrowed from its reader, together with its location.
 struct OfflineRecord {
-    /// Where it and its neighbours stand.
+    /// The file or partition that a record comes from. All records from there share one instance.
     final class Origin {
-        /// nil: `partition` is that of a topic.
+        /// The path of the file, or nil if the record comes from a topic.
         let file: String?
-        /// Of a file: 0 of the topic whose input it is read by.
+        /// The partition of the record. For a file, this is partition 0 of the input whose mapping is used.
         let partition: TopicPartition
 
         init(file: String? = nil, _ partition: TopicPartition) { (self.file, self.partition) = (file, partition) }
     }
 
     let origin: Origin
-    /// Of a file: the number of the line, with those of the files before it.
+    /// The offset of the record. For a file, this is the line number counted across all files.
     var offset: Int64
-    /// In its file.
+    /// The line number within the file.
     var line = 0
-    /// ms since 1970.
+    /// The Kafka timestamp, in milliseconds since the Unix epoch.
     var timestamp: Int64?
     var key: UnsafeRawBufferPointer?
-    /// False in most files: then nobody knows the record's key.
+    /// Whether the key is known. Most files contain only values.
     var hasKnownKey = true
     var value: UnsafeRawBufferPointer?
     var headers: [RecordHeader] = []
@@ -32,23 +32,25 @@ struct OfflineRecord {
     var place: String { origin.file.map { "line \(line) of '\($0)'" } ?? "\(origin.partition)@\(offset)" }
 }
 
-/// Gives out records in their order.
+/// A source that returns records in order.
 protocol OfflineRecords: AnyObject {
-    /// Valid until the next call; nil at the end.
+    /// Returns the next record, or nil at the end. Its bytes are valid until the next call.
     func next() throws(FileFailure) -> OfflineRecord?
 }
 
-/// The records of some files, one after the other: a JSON object a line, or what kafka-console-consumer prints of a record, its key before a tab.
+/// Reads records from several files in sequence. A line is either a JSON object or the output of
+/// kafka-console-consumer, where a tab separates the key from the value.
 final class FileRecords: OfflineRecords {
     private var files: ArraySlice<String>
     private let command: String
     private let mayBeArrays: Bool
     private var lines: LineReader?
     private var origin: OfflineRecord.Origin
-    /// Of the files before this one.
+    /// The total number of lines in the earlier files.
     private var linesBefore = 0
 
-    /// They are read by `input`. `command` reads such files: it stands in advice.
+    /// The records are meant for the mapping of `input`. `command` is the command line that error messages suggest for
+    /// reading a converted file.
     init(_ files: [String], _ input: OfflineInput, command: String) {
         (self.files, self.command) = (files[...], command)
         mayBeArrays = input.source?.readsArrays == true
@@ -91,13 +93,14 @@ final class FileRecords: OfflineRecords {
         return record
     }
 
-    /// Where the value begins behind a key; nil if there is no such thing.
+    /// Returns the index where the value starts after a key, or nil if the line has no key.
     private static func valueStart(_ line: UnsafeRawBufferPointer) -> Int? {
         guard let base = line.baseAddress, memchr(base, 0x09, line.count) != nil else { return nil }
         var at = 0
         while let tab = line[at...].firstIndex(of: 0x09) {
             let rest = line[(tab + 1)...]
-            // A key may be an object, as Debezium's are. Inside of one no value follows a brace.
+            // A key may be a JSON object, as in Debezium. Within an object, a value never directly follows a closing
+            // brace, so a tab there must separate the key from the value.
             let isBehindKey = line.first != UInt8(ascii: "{") || line[tab - 1] == UInt8(ascii: "}")
             if isBehindKey, rest.first == UInt8(ascii: "{") || rest.elementsEqual("null".utf8) { return tab + 1 }
             at = tab + 1

@@ -1,14 +1,14 @@
-// What a file is that holds no NDJSON, and the command that makes NDJSON of it.
+// Recognises files that are not NDJSON, and suggests a command that converts them.
 import Model
 
 struct OtherFile {
     let what: String
-    /// It takes the file, and gives NDJSON.
+    /// A shell command that reads `FILE` and prints NDJSON.
     let remedy: String
 
     private init(_ what: String, _ remedy: String) { (self.what, self.remedy) = (what, remedy) }
 
-    /// nil for what may be NDJSON. `line` is the first that is not empty.
+    /// Detects the format from the first non-empty line. Returns nil if the file may be NDJSON.
     init?(_ line: UnsafeRawBufferPointer) {
         let name = line.dropFirst(30)
         if line.starts(with: OtherFile.zip), OtherFile.workbookNames.contains(where: { name.starts(with: $0.utf8) }) {
@@ -36,7 +36,7 @@ struct OtherFile {
 
     private static let importing = "rfmd import -o - FILE"
 
-    /// The first name in the archive that a workbook is.
+    /// An XLSX workbook is a ZIP archive whose first entry starts with one of these names.
     private static let workbookNames = ["[Content_Types].xml", "_rels/", "xl/", "docProps/"]
 
     private static let zip = Array("PK\u{3}\u{4}".utf8)

@@ -1,4 +1,4 @@
-// What live topics hold at this moment: read without a group, so that nothing is committed, and no topic is made.
+// Reads the current contents of live topics. It joins no group, commits no offsets and creates no topics.
 import KafkaTransport
 import Model
 import Settings
@@ -31,7 +31,8 @@ final class LiveTopics {
 
     func partitions(of topic: String) -> Int32? { partitions[topic] }
 
-    /// One for each partition. `share`: no more than the first so many of all together, or the last.
+    /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
+    /// records of its partition, or the last ones if `last` is set.
     func records(of topic: String, share: Int = .max, last: Bool = false) throws(FileFailure) -> [PartitionRecords] {
         guard let count = partitions[topic] else {
             let others = partitions.keys.filter { !$0.hasPrefix("__") }.sorted()
@@ -53,7 +54,8 @@ final class LiveTopics {
         return all
     }
 
-    /// Calls `body` for each record that the topic holds at this moment, with its partition and headers. True if its first records were deleted.
+    /// Calls `body` with each record that is currently in the topic, along with its partition and headers. Returns true
+    /// if the topic's oldest records have been deleted.
     func forEachRecord(
         of topic: String, _ body: (RawRecord, Int32, [RecordHeader]) -> Void
     ) throws(FileFailure) -> Bool {
@@ -75,23 +77,25 @@ final class LiveTopics {
 }
 
 extension ClientOptions {
-    /// For a command beside the daemon: `instance` tells their clients apart.
+    /// Creates the client options for a command that runs alongside the daemon. `instance` distinguishes its clients
+    /// from the daemon's.
     init(_ configuration: Configuration, instance: String) {
         let kafka = configuration.settings.kafka
         self.init(
             bootstrap: kafka.bootstrap, group: kafka.group, instance: instance,
             properties: kafka.properties.map { ($0.name, $0.value.value) },
             onLog: { level, _, text in if level <= 3 { printError("librdkafka: \(text)\n") } })
-        // What a record may have is the topic's to say.
+        // Use the highest client limit, so that the topic's own limit decides whether a record is too large.
         largestRecord = ClientOptions.mostMessageBytes
     }
 }
 
 extension PartitionReader {
-    /// Polls of a second without a record after which waiting is told.
+    /// The number of consecutive empty one-second polls after which the user is notified.
     private static let quietPolls = 5
 
-    /// For a command at a terminal: `waiting` is told why nothing comes.
+    /// Reads a range of offsets for an interactive command. If no records arrive for a while, it calls `onWait` with an
+    /// explanation.
     func read(
         _ partition: TopicPartition, from: Int64, end: Int64, waiting: (String) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
@@ -112,18 +116,19 @@ extension PartitionReader {
     }
 }
 
-/// A partition from one place to another, read some records ahead.
+/// Reads a range of offsets from one partition, a chunk at a time.
 final class PartitionRecords: OfflineRecords {
     private let reader: PartitionReader
     private let origin: OfflineRecord.Origin
     private let bootstrap: String
-    /// Records were deleted from it.
+    /// Whether the range starts after offset 0. For a read from the beginning, this means that records have been
+    /// deleted.
     let hasLostItsBeginning: Bool
-    /// What is still to be read.
+    /// The offsets that have not been fetched yet.
     private var rest: Range<Int64>
     private var held: ArraySlice<Held> = []
     private let bytes = ByteBuffer()
-    /// Records that are read at a time. Each time costs a question to the broker.
+    /// The number of records in a chunk. Each chunk costs a request to the broker.
     private static let ahead: Int64 = 4_000
 
     private struct Held {

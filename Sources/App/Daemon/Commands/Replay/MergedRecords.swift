@@ -1,16 +1,17 @@
-// Records of several files and partitions, in the order in which what they tell happened.
+// Merges the records of several files and partitions by event time.
 import Codec
 import Intake
 import Model
 import Registry
 import Worker
 
-/// Each source keeps its own order. With one clock for all customers, those of a source that comes later would otherwise seem to have been silent.
+/// Merges sources while keeping the order within each. All customers share one clock, so if the sources were read one
+/// after another, the customers of a later source would appear to have been inactive.
 final class MergedRecords {
     struct Source {
         var input: OfflineInput
         var records: any OfflineRecords
-        /// The record that it gives next, and when that happened.
+        /// The source's next record and its event time.
         fileprivate var next: OfflineRecord?
         fileprivate var time: Int64 = .min
 
@@ -19,11 +20,12 @@ final class MergedRecords {
 
     private var sources: [Source]
     private let now = TrustedClock().now()
-    /// The source whose record was given out last: it is valid until the next call.
+    /// The index of the source whose record was returned last. That source advances only in the next call, so that the
+    /// record stays valid.
     private var last: Int?
-    /// By topic; only to look at times.
+    /// The mappers by topic. They are used only to extract event times.
     private var mappers: [String: OfflineMapper] = [:]
-    /// By the number of the mapping.
+    /// The decoders, by mapping index.
     private let decoders: [RecordDecoder]
 
     init(_ sources: [Source], _ configuration: Configuration, _ registry: RegistryOptions?) {
@@ -54,12 +56,12 @@ final class MergedRecords {
     private func goOn(_ index: Int) throws(FileFailure) {
         sources[index].next = try sources[index].records.next()
         guard let record = sources[index].next else { return }
-        // What tells no time stays behind the record before it.
+        // A record without an event time inherits the time of the previous record.
         let time = try time(of: record, sources[index].input) ?? sources[index].time
         sources[index].time = min(time, record.timestamp ?? .max)
     }
 
-    /// ms; nil for a record that is not used.
+    /// Returns the event time in milliseconds, or nil if the record is skipped or rejected.
     private func time(of record: OfflineRecord, _ input: OfflineInput) throws(FileFailure) -> Int64? {
         let decoder = decoders[input.number]
         guard let mapper = mappers[input.topic] else {
@@ -74,14 +76,16 @@ final class MergedRecords {
         return MergedRecords.time(decoder)
     }
 
-    /// An order that is told again happened long before.
+    /// Returns the time to sort by. An order update sorts by its update time, because the order may have been placed
+    /// long before.
     private static func time(_ decoder: RecordDecoder) -> Int64 {
         let event = decoder.event.pointee
         return event.kind == .order ? decoder.standing.pointee.updatedAt ?? event.occurredAt : event.occurredAt
     }
 }
 
-/// A refund is looked at before the order that says whose it is.
+/// Returns a dummy customer for every order. The merge reads the time of a refund before the order that identifies its
+/// customer.
 private final class AnyOwner: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? { Array("somebody".utf8) }
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {}

@@ -1,4 +1,5 @@
-// `rfmd replay`: what the daemon would make of files and of what topics hold, through the same decoder and engine. Nothing is written to Kafka.
+// `rfmd replay` runs files or topics through the daemon's decoder and engine, and prints the events. It writes nothing
+// to Kafka.
 import Codec
 import Engine
 import Glibc
@@ -19,12 +20,13 @@ struct Replay {
     private var counts = RecordCounts()
     private var emitted = 0
     private var unnamedKinds: [String] = []
-    /// Of so many skipped records the kind is looked at: it takes a while.
+    /// How many more skipped records to inspect for their event type. The inspection is slow, so it is limited.
     private var kindsToNote = 1_000
     private var sinceSlice = 0
-    /// Records of files that a topic would refuse.
+    /// The number of records in files whose key is not the customer id. They would be rejected if they came from a
+    /// topic.
     private var otherKeys = 0
-    /// The machine's clock when it began, ms.
+    /// The wall-clock time at which the replay started, in milliseconds.
     private let now = TrustedClock().now()
     private static let idPrefix = Array("replay-0-0-".utf8)
 
@@ -41,7 +43,7 @@ struct Replay {
             }
             until = instant
         } else if readsTopics && !configuration.settings.time.usesEventClock {
-            // A topic was read to its end as of now, and silence counts.
+            // The topics are read up to the present, so the time since a customer's last event counts as inactivity.
             until = TrustedClock().now()
         }
         let plan: ReplayPlan
@@ -65,7 +67,8 @@ struct Replay {
         return ExitCode.usage
     }
 
-    /// What cannot be read or written is found before the first event is applied, as far as it can be.
+    /// Runs the replay. As far as possible, it detects unreadable and unwritable files before it applies the first
+    /// event.
     private mutating func run(_ plan: ReplayPlan, until: Int64?, state path: String?) throws(FileFailure) {
         let files = plan.files.flatMap(\.files)
         for file in files where file != "-" && access(file, R_OK) != 0 {
@@ -111,7 +114,7 @@ struct Replay {
             version: configuration.version.digest)
     }
 
-    /// Files alone ask nobody.
+    /// Returns the schema registry to use. A replay of files alone contacts no registry.
     private static func registry(_ plan: ReplayPlan, _ configuration: Configuration) -> RegistryOptions? {
         plan.topics.isEmpty ? nil : configuration.registry
     }
@@ -120,7 +123,8 @@ struct Replay {
         var context = RecordContext(input: input.number, key: record.key, timestamp: record.timestamp, reading: now)
         guard let mapper = input.mapper else {
             if !record.headers.isEmpty { context.take(record.headers, configuration.version.mappings[input.number]) }
-            // In a topic the key decides who holds the customer's state, as in the daemon's.
+            // Check the key of a record from a topic, as the daemon does, because the key determines which shard holds
+            // the customer.
             let isKeyed = record.origin.file == nil
             let disposition = applier.applyAlone(record.value, context, isKeyed: isKeyed)
             if !isKeyed && record.hasKnownKey { compareKey(of: record, disposition, applier.decoders[input.number]) }
@@ -188,7 +192,7 @@ struct Replay {
         engine.effectCount = 0
     }
 
-    // MARK: What is told
+    // MARK: Reporting
 
     private func reject(_ record: OfflineRecord, _ rejection: Rejection) {
         if let file = record.origin.file {
@@ -209,17 +213,17 @@ struct Replay {
         errors.flushIfLong()
     }
 
-    /// What told the kind of a record that no event of the intake's mapping names.
+    /// Remembers the event type of a record that matches no event in the intake's mapping.
     private mutating func noteKind(_ mapper: RecordMapper) {
         kindsToNote -= 1
         let values = mapper.findings.first?.told.compactMap(\.value) ?? []
-        // Of success: true, eventCode: EXPIRE the second says what it is.
+        // Choose the value that looks like a type name. In `success: true, eventCode: EXPIRE` that is the second one.
         let kind = values.first { $0.contains(where: \.isLetter) && !["true", "false"].contains($0.lowercased()) }
         guard kindsToNote > 0, let kind else { return }
         if !unnamedKinds.contains(kind) { unnamedKinds.append(kind) }
     }
 
-    /// Kinds that no mapping names, of all inputs.
+    /// The event types, across all inputs, that no mapping handles.
     private var skippedKinds: [String] {
         var kinds = unnamedKinds
         for kind in applier.decoders.flatMap(\.skippedKinds).map({ String(decoding: $0, as: UTF8.self) })

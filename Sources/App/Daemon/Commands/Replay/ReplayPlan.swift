@@ -1,4 +1,4 @@
-// What `rfmd replay` is to read, and by which inputs.
+// Determines which files and topics `rfmd replay` reads, and which input's mapping applies to each.
 import Options
 import Settings
 
@@ -7,13 +7,13 @@ struct ReplayPlan {
         var message: String
     }
 
-    /// By input, each in the order in which they were named.
+    /// The files grouped by input, in the order in which they were named.
     private(set) var files: [(input: OfflineInput, files: [String])] = []
     private(set) var topics: [(input: OfflineInput, topic: String)] = []
 
-    /// The same command for another file: it stands in advice.
+    /// The command line that error messages suggest for reading a converted file.
     private let command: String
-    /// The input by which files are read where none is named.
+    /// The input whose mapping applies to files if no input is named.
     private let usual: String
 
     var inputs: [OfflineInput] { files.map(\.input) + topics.map(\.input) }
@@ -27,7 +27,7 @@ struct ReplayPlan {
             throw Mistake(
                 message: "\(option): '\(topic)' is no input; there are \(names.sorted().joined(separator: ", "))")
         }
-        // A topic's name has no '='.
+        // Splitting at '=' is safe, because a topic name cannot contain one.
         let options = invocation.all("input").map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
         let plain = try options.last { $0.count == 1 }.map { (parts) throws(Mistake) in try input(parts[0], "--input") }
         for parts in options where parts.count == 2 { add([parts[1]], try input(parts[0], "--input")) }
@@ -54,7 +54,8 @@ struct ReplayPlan {
         }
     }
 
-    /// What is read in an order of its own: the files of an input, and each partition of a topic.
+    /// Returns the ordered streams to merge. There is one for the files of each input, and one for each topic
+    /// partition.
     func sources(_ live: LiveTopics?) throws(FileFailure) -> [MergedRecords.Source] {
         var sources = files.map { input, files in
             let option = input.topic == usual ? "" : " --input \(ShellText.word(input.topic))"

@@ -1,4 +1,5 @@
-// A state that can be asked without Kafka: `rfmd replay --state NAME.snapshot` writes it, and `rfmd query --state` reads it.
+// A state file that can be queried without Kafka. `rfmd replay --state NAME.snapshot` writes it, and `rfmd query
+// --state` reads it.
 import Cockpit
 import Codec
 import Engine
@@ -9,12 +10,13 @@ import SnapshotStore
 import Worker
 
 enum SavedState {
-    /// Of the file's name. Under any other name `--state` writes lines for people and programs, which do not hold what a question may ask.
+    /// The file name suffix that selects this format. For any other name `--state` writes NDJSON, which lacks data that
+    /// queries need.
     static let ending = ".snapshot"
     private static let chunkBytes = 1 << 20
 
     static func write(_ engine: Engine, _ version: Version, to path: String) throws(FileFailure) {
-        // What a daemon's snapshot has of its journal is here the version, whole.
+        // Where a daemon's snapshot stores its journal record, this file stores the complete rules version.
         let identity = SnapshotIdentity(
             group: "replay", topics: version.mappings.map(\.topic), shard: 0, batch: 0, chain: version.digest,
             journalRecord: version.encoded)

@@ -1,17 +1,19 @@
-// The file of `--state`: it is there whole, or as it was before.
+// Writes an output file, such as that of `--state`, atomically: it is either complete or left unchanged.
 import Glibc
 import Model
 
 struct StateFile {
     private let path: String
-    /// Beside the file, and renamed to it; nil for what is no regular file, such as /dev/stdout or a pipe.
+    /// The temporary file next to `path`, which is renamed to `path` at the end. It is nil if `path` is not a regular
+    /// file, such as /dev/stdout or a pipe.
     private let temporary: String?
 
-    /// Tries to open the file at once: a long run should not find out at its end that it cannot be written.
+    /// Checks at once that the file can be written, so that a long run does not fail at its end.
     init(_ path: String) throws(FileFailure) {
         self.path = path
         var status = stat()
-        // Only a regular file is replaced by renaming. A link would be replaced itself, and not the file that it points to.
+        // Only a regular file is replaced by renaming. For a symbolic link, renaming would replace the link instead of
+        // its target.
         let isReplaceable = lstat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno == ENOENT
         temporary = isReplaceable && !path.hasSuffix("/") ? "\(path).\(getpid()).tmp" : nil
         let output = try opened()
@@ -19,7 +21,7 @@ struct StateFile {
         if let temporary { unlink(temporary) }
     }
 
-    /// One regular file, whatever its names; what is not there yet is none.
+    /// Returns whether two paths refer to the same existing regular file.
     static func isSame(_ one: String, _ other: String) -> Bool {
         var first = stat()
         var second = stat()
@@ -41,7 +43,8 @@ struct StateFile {
     func write(_ body: (Output) -> Void) throws(FileFailure) {
         let (descriptor, output) = try opened()
         var status = stat()
-        // A file that is written in place, as through a link, must first lose what it held. A pipe or a device has no length.
+        // A regular file that is written in place, such as through a symbolic link, must be truncated first. Pipes and
+        // devices cannot be truncated.
         if temporary == nil && fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG {
             _ = ftruncate(descriptor, 0)
         }

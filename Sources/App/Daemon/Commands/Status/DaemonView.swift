@@ -1,24 +1,26 @@
-// How a running daemon is, on one screen or as JSON: made of what it answers over HTTP.
+// The status of a running daemon, built from its HTTP endpoints and rendered as text or JSON.
 import Codec
 import Model
 import Worker
 
 struct DaemonView {
-    /// Seconds since some beginning.
+    /// The time of the scrape, in seconds on the monotonic clock.
     var askedAt: Double
     var figures: ScrapedMetrics
-    /// What keeps records from flowing, as /readyz has it; empty if nothing does.
+    /// The failed checks of /readyz, which explain why records are not being processed. It is empty if the daemon is
+    /// ready.
     var problems: [String]
 
-    /// `readiness` is the body of /readyz?verbose: a line a check.
+    /// `readiness` is the body of /readyz?verbose, which has one line per check.
     init(askedAt: Double, metrics: String, readiness: String) {
         (self.askedAt, figures) = (askedAt, ScrapedMetrics(metrics))
         problems = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
     }
 
-    // MARK: For a terminal
+    // MARK: Terminal output
 
-    /// `before`: an earlier view, to say how much happens in a second. At most so many `rows` are told of shards.
+    /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,
+    /// an earlier status.
     func text(at address: String, since before: DaemonView? = nil, rows: Int = 12) -> String {
         let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
         let up = figures.process("start_time_seconds").map { ", up \(DaemonView.time(nowSeconds - $0))" } ?? ""
@@ -37,7 +39,7 @@ struct DaemonView {
 
     private func summary(since before: DaemonView?) -> [[String]] {
         let number = { (name: String) in DaemonView.number(figures.sum(name)) }
-        // What the intake rejects are letters of its own.
+        // The intake writes its own dead letters, which `dead_letters_total` does not count.
         let own = figures.sum("dead_letters_total")
         let letters = DaemonView.number(own.map { $0 + (figures.sum("intake_records_rejected_total") ?? 0) })
         var rows = [
@@ -90,7 +92,7 @@ struct DaemonView {
         return rows
     }
 
-    /// `17 accepted, 3 skipped`.
+    /// Formats a counter by its result labels, such as `17 accepted, 3 skipped`.
     private func results(_ name: String, _ results: [String]) -> String {
         results.map { "\(DaemonView.number(figures[name, $0])) \($0)" }.joined(separator: ", ")
     }
@@ -127,7 +129,7 @@ struct DaemonView {
             + (failures > 0 ? "; \(DaemonView.number(failures)) could not be written" : "")
     }
 
-    /// Those that are furthest behind, if there is no room for all.
+    /// Returns the table of shards. If they do not all fit, it lists those with the highest lag.
     private func shardRows(most: Int) -> [[String]] {
         var shards = figures.all("customers").map(\.label)
         let left = shards.count - most
@@ -148,9 +150,9 @@ struct DaemonView {
         return left > 0 ? rows + [["and \(left) more that are less behind"]] : rows
     }
 
-    // MARK: Numbers for people
+    // MARK: Number formatting
 
-    /// 1,234,567; a dash for what is not known.
+    /// Formats a number as 1,234,567, or as a dash if it is unknown.
     private static func number(_ value: Double?) -> String {
         guard let value, let whole = Int64(exactly: value.rounded()) else { return "-" }
         var digits = ""
@@ -170,7 +172,7 @@ struct DaemonView {
         return "\(short(value)) TiB"
     }
 
-    /// The two largest units of it.
+    /// Formats a duration in at most two units, such as `3 h 20 min`.
     private static func time(_ seconds: Double) -> String {
         if seconds < 1 { return "\(Int64((max(0, seconds) * 1_000).rounded())) ms" }
         if seconds < 60 { return "\(short(seconds)) s" }
@@ -180,14 +182,15 @@ struct DaemonView {
         return "\(whole / 86_400) d \(whole % 86_400 / 3_600) h"
     }
 
-    /// With a digit behind the point where there is but one before it.
+    /// Rounds a value to one decimal place if it is below 10, and otherwise to an integer.
     private static func short(_ value: Double) -> String {
         value < 10 && value != value.rounded() ? "\((value * 10).rounded() / 10)" : "\(Int64(value.rounded()))"
     }
 
-    // MARK: For programs
+    // MARK: JSON output
 
-    /// One object: figures by their names without `rfmd_`, and by their labels where they have some.
+    /// The status as one JSON object. Metrics are keyed by name without the `rfmd_` prefix, and then by label if they
+    /// have one.
     var json: String {
         let buffer = ByteBuffer()
         buffer.append(contentsOf: "{\"ready\":")

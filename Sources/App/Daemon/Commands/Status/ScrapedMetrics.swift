@@ -1,7 +1,7 @@
-// What a running daemon answers at /metrics, read back: figures by their names and labels.
+// Parses the /metrics response of a running daemon, and looks up samples by name and label.
 
 struct ScrapedMetrics {
-    /// The values of its labels with `/` between them, and the figure.
+    /// The samples of each metric. `label` holds the label values of a sample, joined by `/`.
     private var samples: [String: [(label: String, value: Double)]] = [:]
 
     init(_ text: String) {
@@ -10,40 +10,41 @@ struct ScrapedMetrics {
                 continue
             }
             let name = line[..<space].prefix { $0 != "{" }
-            // Only the daemon's own are read: a label's value has no quotes in it.
+            // Splitting at quotes is safe, because only rfmd's own metrics are parsed and their label values contain no
+            // quotes.
             let parts = line[..<space].split(separator: "\"", omittingEmptySubsequences: false)
             let labels = stride(from: 1, to: parts.count, by: 2).map { parts[$0] }
             samples[String(name), default: []].append((labels.joined(separator: "/"), value))
         }
     }
 
-    /// nil if it is not there.
+    /// Returns the first sample of a metric, or nil if the metric is missing.
     subscript(_ name: String) -> Double? { samples["rfmd_\(name)"]?.first?.value }
 
     subscript(_ name: String, _ label: String) -> Double? {
         samples["rfmd_\(name)"]?.first { $0.label == label }?.value
     }
 
-    /// Of all labels together; nil if there is none.
+    /// Returns the sum over all labels, or nil if the metric is missing.
     func sum(_ name: String) -> Double? { samples["rfmd_\(name)"].map { $0.reduce(0) { $0 + $1.value } } }
 
     func most(_ name: String) -> Double? { samples["rfmd_\(name)"]?.map(\.value).max() }
 
     func all(_ name: String) -> [(label: String, value: Double)] { samples["rfmd_\(name)"] ?? [] }
 
-    /// Those that every program has.
+    /// Returns one of the standard `process_` metrics.
     func process(_ name: String) -> Double? { samples["process_\(name)"]?.first?.value }
 
     var version: String { String(samples["rfmd_build_info"]?.first?.label.prefix { $0 != "/" } ?? "") }
 
-    /// Without those of a histogram's buckets and of what is a label alone; `rfmd_` is left out.
+    /// All metrics by name, without the `rfmd_` prefix. Histogram buckets, `build_info` and `ready` are omitted.
     var named: [(name: String, samples: [(label: String, value: Double)])] {
         samples.keys.sorted().filter { !$0.hasSuffix("_bucket") && $0 != "rfmd_build_info" && $0 != "rfmd_ready" }.map {
             ($0.hasPrefix("rfmd_") ? String($0.dropFirst(5)) : $0, samples[$0] ?? [])
         }
     }
 
-    /// As JSON has numbers.
+    /// Formats a value as a JSON number, or as `null` if it is not finite.
     static func text(_ value: Double) -> String {
         Int64(exactly: value).map { String($0) } ?? (value.isFinite ? "\(value)" : "null")
     }

@@ -1,4 +1,4 @@
-// `rfmd status` and `rfmd top`: the running daemon is asked how it is, over the address of its configuration's `http.listen`.
+// `rfmd status` and `rfmd top` fetch the status of the running daemon from the address in `http.listen`.
 import Glibc
 import HTTPClient
 import HTTPServer
@@ -12,7 +12,7 @@ struct StatusCommand {
 
     static func run(_ invocation: Invocation) -> Int32 {
         let path = invocation.value("config") ?? OptionTable.defaultConfig
-        // Who looks need not be able to read the brokers' password.
+        // A user who only checks the status does not need permission to read the Kafka password.
         guard let configuration = loadConfiguration(path, isForKafka: false) else { return ExitCode.configuration }
         do throws(FileFailure) {
             guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
@@ -38,7 +38,7 @@ struct StatusCommand {
     }
 
     private static let mostBytes = 16 << 20
-    /// ms.
+    /// The timeout of one HTTP request, in milliseconds.
     private static let patience = 5_000
 
     private func ask() throws(FileFailure) -> DaemonView {
@@ -65,7 +65,7 @@ struct StatusCommand {
         return String(decoding: answer.body, as: UTF8.self)
     }
 
-    // MARK: Again and again
+    // MARK: rfmd top
 
     private func top() throws(FileFailure) -> Int32 {
         guard isatty(STDOUT_FILENO) == 1 else {
@@ -88,7 +88,7 @@ struct StatusCommand {
     }
 }
 
-/// The terminal as a page that is written anew, and what was on it before afterwards.
+/// A full-screen view on the terminal's alternate screen. Closing it restores the previous contents.
 private final class Screen {
     private var saved = termios()
     private let hasKeys: Bool
@@ -96,7 +96,7 @@ private final class Screen {
     init() {
         hasKeys = isatty(STDIN_FILENO) == 1 && tcgetattr(STDIN_FILENO, &saved) == 0
         if hasKeys {
-            // A key is heard at once, and not shown.
+            // Deliver key presses without waiting for Enter, and do not echo them.
             var keys = saved
             keys.c_lflag &= ~tcflag_t(ICANON | ECHO)
             tcsetattr(STDIN_FILENO, TCSANOW, &keys)
@@ -115,10 +115,10 @@ private final class Screen {
         return size
     }
 
-    /// For shards: the rest of the page takes the others.
+    /// The number of rows that remain for shards below the summary.
     var rows: Int { size.ws_row == 0 ? 12 : max(1, Int(size.ws_row) - 19) }
 
-    /// What does not fit is left out, or the page would move.
+    /// Redraws the screen. Text that does not fit is cut off, so that the screen does not scroll.
     func show(_ text: String) {
         let size = size
         let (height, width) = (size.ws_row == 0 ? 40 : Int(size.ws_row), size.ws_col == 0 ? 200 : Int(size.ws_col))
@@ -126,7 +126,7 @@ private final class Screen {
         printOut("\u{1B}[H" + lines.map { "\($0.prefix(width))\u{1B}[K" }.joined(separator: "\r\n") + "\u{1B}[J")
     }
 
-    /// True if q, Ctrl-C or a signal came within that time.
+    /// Waits for up to `milliseconds`. Returns true if the user pressed q or Ctrl-C, or a stop signal arrived.
     func waitsForEnd(milliseconds: Int64, _ signals: StopSignals) -> Bool {
         let until = TrustedClock.monotonic() + milliseconds
         while TrustedClock.monotonic() < until {

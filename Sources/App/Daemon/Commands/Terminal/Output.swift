@@ -1,9 +1,9 @@
-// Buffered writing to a file descriptor.
+// Buffered output to a file descriptor.
 import Glibc
 import Model
 import Synchronization
 
-/// A file that cannot be read or written, for people.
+/// An I/O error or other failure of a command, with a message for the user.
 struct FileFailure: Error {
     var message: String
 }
@@ -13,7 +13,7 @@ final class Output {
     private let name: String
     let buffer = ByteBuffer(capacity: 1 << 17)
     private(set) var failure: String?
-    /// The failure is that its reader went away.
+    /// Whether `failure` was caused by the reader closing the pipe.
     private(set) var isUnread = false
 
     init(descriptor: Int32, name: String) {
@@ -24,7 +24,7 @@ final class Output {
     static func standard() -> Output { Output(descriptor: STDOUT_FILENO, name: "standard output") }
     static func error() -> Output { Output(descriptor: STDERR_FILENO, name: "standard error") }
 
-    /// Writes what is in the buffer if it is long.
+    /// Flushes the buffer if it holds more than 64 KiB.
     func flushIfLong() { if buffer.count > 1 << 16 { flush() } }
 
     func flush() {
@@ -34,7 +34,7 @@ final class Output {
             if count > 0 {
                 written += count
             } else if errno == EPIPE {
-                // The reader closed the pipe, as `head` does when it has its lines.
+                // The reader closed the pipe, as `head` does once it has enough lines.
                 (failure, isUnread) = ("nobody reads \(name) any more", true)
             } else if errno != EINTR {
                 failure = "cannot write to \(name): \(String(cString: strerror(errno)))"
@@ -50,7 +50,8 @@ func printError(_ text: String) {
     output.flush()
 }
 
-/// The first failure of standard output. The program then ends with a failure, even if all else went well: somebody misses lines.
+/// The first error in writing to standard output. It makes the program exit with a failure even if all else succeeded,
+/// because output was lost.
 private let outputFailure = Mutex<String?>(nil)
 
 func printOut(_ text: String) {
@@ -60,10 +61,10 @@ func printOut(_ text: String) {
     if let failure = output.failure { outputFailure.withLock { $0 = $0 ?? failure } }
 }
 
-/// True if nobody can read what `printOut` writes.
+/// Whether a write by `printOut` has failed.
 var outputIsLost: Bool { outputFailure.withLock { $0 != nil } }
 
-/// The first failure of `printOut` since the last call.
+/// Returns and clears the first error of `printOut`.
 func takeOutputFailure() -> String? {
     outputFailure.withLock { failure in
         defer { failure = nil }

@@ -1,9 +1,9 @@
-// Text for a terminal of a hundred columns.
+// Lays out tables and paragraphs for a terminal of 100 columns.
 
 enum TextTable {
     static let width = 100
 
-    /// Rows whose columns stand below one another; the last one is as wide as it is.
+    /// Aligns the rows in columns. The last cell of a row is not padded.
     static func lines(_ rows: [[String]]) -> [String] {
         let columns = rows.map(\.count).max() ?? 0
         let widths = (0..<columns).map { column in rows.map { $0.count > column ? $0[column].count : 0 }.max() ?? 0 }
@@ -17,7 +17,8 @@ enum TextTable {
         text + String(repeating: " ", count: max(0, width - text.count))
     }
 
-    /// `text` in lines, broken between words; those after the first begin with `indent` blanks, which the first has already.
+    /// Wraps `text` between words. Continuation lines are indented by `indent` spaces, and the first line is assumed to
+    /// start at that column.
     static func wrapped(_ text: String, indent: Int) -> String {
         var result = ""
         var column = indent

@@ -1,4 +1,4 @@
-// What `rfmd validate` advises where a mapping does not look at what its records say.
+// The advice that `rfmd validate` gives when a mapping ignores fields that seem to matter.
 import Codec
 import Import
 import Model
@@ -20,7 +20,7 @@ struct MappingAdvice {
             "fields: { \(lines) }")
     }
 
-    /// Cancelled orders would count in silence.
+    /// Suggests mapping a status field. Without one, cancelled orders would silently count as sales.
     private static func ofStatus(_ accountant: RecordAccountant) -> String? {
         guard let (place, values) = accountant.unreadStatus else { return nil }
         let lists = ["counts", "gone", "pending"].map { name in
@@ -32,7 +32,7 @@ struct MappingAdvice {
             "status: { at: \(place), \(lists.joined(separator: ", ")) }")
     }
 
-    /// Whether an order counts, and how much of it, may stand in a column that no format has heard of.
+    /// Lists unmapped fields whose names suggest that they affect whether an order counts, or for how much.
     private static func ofOthers(_ accountant: RecordAccountant) -> String? {
         let status = accountant.unreadStatus?.place.dropFirst()
         let names = accountant.unread.filter { name in

@@ -1,4 +1,4 @@
-// What became of one record, field by field, and which places said so.
+// Reports how one record was decoded, field by field, with the JSON path of each value.
 import Codec
 import Intake
 import Model
@@ -8,33 +8,33 @@ struct RecordAccount {
     struct Line {
         var name: String
         var value: String
-        /// Where it stands in the record.
+        /// The JSON path of the value in the record.
         var place: String
     }
 
     enum Outcome {
         case event(String)
         case skipped(String)
-        /// And what stood there, if that is not said yet.
+        /// `at` describes the offending value or its path, unless the rejection already does.
         case rejected(Rejection, at: String = "")
     }
 
     var outcome: Outcome
     var lines: [Line] = []
 
-    /// Records that are alike in this are told of together.
+    /// The category under which the summary counts this record.
     var sort: String {
         switch outcome {
         case .event(let kind): kind
         case .skipped(let why): "skipped: \(why)"
-        // Many refunds may each name an order that nobody knows.
+        // Many refunds may each name a different unknown order. Count them as one category.
         case .rejected(let rejection, _) where rejection.expected?.hasPrefix("the customer of the order") == true:
             "rejected: \(rejection.reason.name): an order of which no record was read"
         case .rejected: "rejected: \(why)"
         }
     }
 
-    /// Of what is not used.
+    /// The reason why the record was skipped or rejected.
     var why: String {
         switch outcome {
         case .event: ""
@@ -45,30 +45,30 @@ struct RecordAccount {
     }
 }
 
-/// Reads records as the daemon would, and tells how. Not for two threads at once.
+/// Decodes records as the daemon would, and reports the result. It is not thread-safe.
 final class RecordAccountant {
     private let input: OfflineInput
     private let money: MoneyRules
     private let maxFuture: Int64
-    /// Of an input that is read directly; of native events for one that is not.
+    /// Decodes the input's records if they are read directly, and otherwise the native events that the mapper produces.
     private let decoder: RecordDecoder
     private let mapper: OfflineMapper?
     private let finder = PointerFinder()
     private let now = TrustedClock().now()
 
-    /// Records whose key is known, and not the customer.
+    /// The number of records whose key is known and is not the customer id.
     private(set) var otherKeys = 0
-    /// The first of them.
+    /// The first record whose key is not the customer id.
     private(set) var otherKey: (key: String, customer: String)?
-    /// Records whose key nobody knows.
+    /// The number of records whose key is unknown.
     private(set) var unknownKeys = 0
-    /// Why records need the intake, and how many of them.
+    /// The number of records that need the intake, by reason.
     private(set) var needs: [IntakeNeed: Int] = [:]
-    /// Of orders that count because nothing says how they stand: what may say it, and its values.
+    /// The path and values of a field that looks like a status, in orders that count only because no status is mapped.
     private(set) var unreadStatus: (place: String, values: Set<String>)?
-    /// Names beside an order's fields that the mapping does not know, in their order.
+    /// The names of fields in orders that the mapping does not read, in order of appearance.
     private(set) var unread: [String] = []
-    /// Of the first record in which a field is missing: all that are, and the names there are.
+    /// For the first record that lacks a required field, all missing fields and the names of its unmapped fields.
     private(set) var missing: (fields: [Field], names: [String])?
 
     init(_ configuration: Configuration, _ input: OfflineInput) {
@@ -80,15 +80,15 @@ final class RecordAccountant {
         mapper?.mapper.isExplained = true
     }
 
-    /// One for each event that lies in the record.
+    /// Returns one report for each event in the record.
     func accounts(of record: OfflineRecord) throws(FileFailure) -> [RecordAccount] {
         guard let mapper else { return [direct(record)] }
         switch try mapper.read(record, now: now) {
         case .rejected(let rejection):
-            // What the mapper expected it says with its place.
+            // If the mapper set `expected`, its message already contains the path.
             let field = rejection.expected == nil ? Field.allCases.first { $0.name == rejection.field } : nil
             let finding = mapper.mapper.findings.first
-            // The order of a refund may lie before the sample: then nothing is wrong with the mapping.
+            // A refund may refer to an order that precedes the sample. That is not a fault of the mapping.
             let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true
             if rejection.reason == .missingField, !lacksOrder, missing == nil, let finding {
                 missing = lacking(finding)
@@ -103,12 +103,12 @@ final class RecordAccountant {
         }
     }
 
-    // MARK: Through the intake
+    // MARK: Inputs that go through the intake
 
     private func mapped(
         _ event: RecordMapper.Event, _ finding: RecordMapper.Finding, _ record: OfflineRecord
     ) -> RecordAccount {
-        // A native event that the mapper has made.
+        // Decode the native event that the mapper produced.
         switch decoder.decode(event.json) {
         case .event: break
         case .skipped:
@@ -160,7 +160,7 @@ final class RecordAccountant {
         return "\(sight.place) is \(what)"
     }
 
-    // MARK: Read directly
+    // MARK: Inputs that are read directly
 
     private func direct(_ record: OfflineRecord) -> RecordAccount {
         var context = RecordContext(input: 0, key: record.key, timestamp: record.timestamp, reading: now)
@@ -183,7 +183,7 @@ final class RecordAccountant {
         return account
     }
 
-    /// What stands where a field is looked for that is wrong.
+    /// Describes the value at the path of the field that caused the rejection.
     private func sight(_ rejection: Rejection, _ record: OfflineRecord) -> String {
         let field = Field.allCases.first { $0.name == rejection.field }
         let source = rejection.field == "type" ? decoder.mapping.kindAt : field.flatMap { decoder.mapping.fields[$0] }
@@ -226,16 +226,17 @@ final class RecordAccountant {
         return record.value.flatMap { finder.first(pointers, in: $0, isCustomer: isCustomer) }?.place ?? ""
     }
 
-    // MARK: Both
+    // MARK: Shared by both kinds of input
 
-    /// As the daemon judges it, whose clock goes on meanwhile.
+    /// Rejects an event whose time is too far in the future. It applies the daemon's rule, and allows for the daemon's
+    /// clock to advance.
     private func tooEarly(_ record: OfflineRecord) -> Rejection? {
         let latest = min(record.timestamp ?? now, now + 86_400_000) + maxFuture
         return decoder.event.pointee.occurredAt > latest
             ? Rejection(.tooFarInFuture, field: Field.occurredAt.name) : nil
     }
 
-    /// What `decoder` has decoded.
+    /// Builds the report for the event that `decoder` decoded last.
     private func fields(_ place: (Field) -> String) -> RecordAccount {
         let event = decoder.event.pointee
         var account = RecordAccount(outcome: .event(event.kind.name))
@@ -265,7 +266,7 @@ final class RecordAccountant {
 
     private var isForeign: Bool { decoder.event.pointee.isForeign && !decoder.paid.pointee.rate.isOfTheOrder }
 
-    /// In the currency of the record.
+    /// Formats an amount in the record's own currency.
     private func paid(_ units: Int64) -> String {
         guard isForeign else { return money(units) }
         let rate = decoder.paid.pointee.rate

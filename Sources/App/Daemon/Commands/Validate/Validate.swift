@@ -1,4 +1,5 @@
-// `rfmd validate`: what is wrong with a configuration, what it needs in Kafka, and what it makes of the first records of an input.
+// `rfmd validate` checks a configuration, lists what it needs in Kafka, and shows how it maps the first records of an
+// input.
 import Codec
 import Model
 import Options
@@ -8,11 +9,11 @@ struct Validate {
     private let path: String
     private let configuration: Configuration
     private let input: OfflineInput
-    /// How many records are looked at.
+    /// The maximum number of records to inspect.
     private static let records = 1_000
-    /// Those that are shown though others were like them.
+    /// The number of leading records that are shown even if they resemble earlier ones.
     private static let alwaysShown = 3
-    /// Sorts of records that are shown and counted.
+    /// The maximum number of record categories that are shown and counted separately.
     private static let mostSorts = 12
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -25,7 +26,7 @@ struct Validate {
         if invocation.value("input") != nil && sample == nil && topic == nil {
             return usage("--input says how --sample or --topic is read")
         }
-        // Who asks the brokers needs the secrets.
+        // Only --topic connects to the brokers, so only then must all secrets be readable.
         guard let configuration = loadConfiguration(path, secrets: topic == nil ? .reachable : .all) else {
             return ExitCode.configuration
         }
@@ -72,7 +73,7 @@ struct Validate {
         return try tell(try live.records(of: topic, share: Validate.records), "the topic '\(topic)'")
     }
 
-    // MARK: The records
+    // MARK: Inspecting records
 
     private func tell(_ sources: [any OfflineRecords], _ name: String) throws(FileFailure) -> Int32 {
         let accountant = RecordAccountant(configuration, input)
@@ -80,7 +81,8 @@ struct Validate {
         var sorts: [(sort: String, count: Int)] = []
         var others = 0
         printOut("\(name), read as the input '\(input.topic)'\n")
-        // A refund may lie in another partition than its order: by their times it comes after it.
+        // Merge the partitions by timestamp, so that a refund follows its order even if they are in different
+        // partitions.
         var next: [OfflineRecord?] = []
         for source in sources { next.append(try source.next()) }
         while read < Validate.records {
@@ -147,7 +149,8 @@ struct Validate {
 
     // MARK: Advice
 
-    /// Records that shards cannot read as they are: what is to be written, and where.
+    /// Prints suggested changes to the configuration. If shards cannot read the records directly, it shows where to
+    /// enable the intake.
     private func advise(_ accountant: RecordAccountant) {
         guard input.source == nil else { return printOut(MappingAdvice(accountant).text) }
         var reason: String?
