@@ -1,4 +1,4 @@
-// Which form of log line is chosen where.
+// Tests the choice of the log format and the order of the log levels.
 import Telemetry
 import Testing
 

@@ -1,11 +1,11 @@
-// Lines of every form, values that try to forge one, and messages that repeat.
+// Tests each log format, the escaping of values that could forge a line, and repeat suppression.
 import Foundation
 import Synchronization
 import Telemetry
 import Testing
 
 @Suite struct LoggerTests {
-    /// What a logger wrote.
+    /// Captures a logger's output.
     private final class Pipe {
         let reading: Int32
         let writing: Int32

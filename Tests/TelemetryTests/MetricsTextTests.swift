@@ -1,4 +1,4 @@
-// Figures in the form that Prometheus reads.
+// Tests the Prometheus text exposition format.
 import Telemetry
 import Testing
 

@@ -1,10 +1,10 @@
-// What arrives at a service manager: a datagram socket in its place.
+// Tests service notifications, with a datagram socket in place of the service manager.
 import Foundation
 import Telemetry
 import Testing
 
 @Suite(.serialized) struct ServiceNotifierTests {
-    /// A stand-in for systemd, named in the environment as long as it lives.
+    /// A stand-in for systemd. $NOTIFY_SOCKET points to it for as long as it exists.
     private final class Manager {
         let descriptor: Int32
         let path: String
@@ -35,7 +35,7 @@ import Testing
             unlink(path)
         }
 
-        /// Everything that has arrived; sending over a local datagram socket is done when the call returns.
+        /// Returns all received messages. A local datagram has already arrived when the call that sends it returns.
         func messages() -> [String] {
             var result: [String] = []
             var bytes = [UInt8](repeating: 0, count: 4_096)
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    /// systemd 253 and later takes the next READY=1 for an answer to this only by the instant in the same message.
+    /// systemd 253 and later only matches the next READY=1 to a reload if the same message carries a timestamp.
     @Test func aReloadTellsItsInstant() throws {
         let manager = try Manager()
         ServiceNotifier().reloading()
@@ -88,11 +88,11 @@ import Testing
         #expect(manager.messages() == [])
     }
 
-    /// Whoever tells it also hears signals: a manager that hangs must not keep the process from stopping.
+    /// The notifying thread also handles signals, so a hung service manager must not prevent the process from stopping.
     @Test(.timeLimit(.minutes(1))) func nobodyWaitsForAManagerThatDoesNotRead() throws {
         let manager = try Manager()
         let notifier = ServiceNotifier()
-        // More than the kernel holds for it.
+        // This is more than the kernel queues for the socket.
         for number in 0..<2_000 { notifier.status("word \(number)") }
         notifier.ready()
         #expect(manager.messages().first == "STATUS=word 0")

@@ -1,8 +1,10 @@
-// Short words between processes of this machine: each arrives whole or not at all, and who sends one never waits.
+// Short messages between local processes over Unix datagram sockets. A message arrives whole or not at all, and the
+// sender never blocks.
 import Glibc
 
 package enum LocalDatagram {
-    /// False if nobody takes it. A path that begins with @ is an abstract name, which stands in no folder.
+    /// Sends `text` and returns whether the socket accepted it. A path that begins with @ is an abstract socket name,
+    /// which has no file.
     package static func send(_ text: String, to path: String) -> Bool {
         let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return false }
@@ -14,7 +16,7 @@ package enum LocalDatagram {
         return sent == bytes.count
     }
 
-    /// nil if the path is too long.
+    /// Calls `body` with the socket address of `path`. Returns nil if the path is too long.
     fileprivate static func withAddress<Result>(
         _ path: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
     ) -> Result? {
@@ -25,7 +27,8 @@ package enum LocalDatagram {
         if name.first == UInt8(ascii: "@") { name[0] = 0 }
         guard name.count < MemoryLayout.size(ofValue: address.sun_path) else { return nil }
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
-        // An abstract name ends with the address; a path may, too.
+        // The address length marks the end of an abstract name. It also works for a path, so neither needs a
+        // terminator.
         let length = socklen_t(MemoryLayout<sa_family_t>.size + name.count)
         return withUnsafePointer(to: &address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }
@@ -33,11 +36,11 @@ package enum LocalDatagram {
     }
 }
 
-/// Where such words arrive.
+/// A bound socket that receives local datagrams.
 package final class LocalMailbox {
     private let descriptor: Int32
 
-    /// nil if the name is taken.
+    /// Binds the socket. Returns nil if that fails, for example because the name is in use.
     package init?(at path: String) {
         descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0, LocalDatagram.withAddress(path, { bind(descriptor, $0, $1) }) == 0 else { return nil }
@@ -45,7 +48,7 @@ package final class LocalMailbox {
 
     deinit { if descriptor >= 0 { close(descriptor) } }
 
-    /// The next word, if one comes within that time.
+    /// Returns the next message, or nil if none arrives within the timeout.
     package func next(milliseconds: Int32) -> String? {
         var wanted = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         guard poll(&wanted, 1, milliseconds) > 0 else { return nil }

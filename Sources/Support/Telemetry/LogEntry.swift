@@ -1,11 +1,11 @@
-// One thing to tell, and its text in each form. A value never ends its line, whatever it holds.
+// A log entry and its rendering in each format. Values are escaped, so that they can never end a line.
 import Model
 
 package struct LogEntry: Sendable {
     package var level: LogLevel
     package var message: String
     package var fields: [(name: String, value: String)]
-    /// ms UTC.
+    /// Milliseconds since the Unix epoch.
     package var at: Int64
     package var file: String
     package var line: Int
@@ -22,12 +22,12 @@ package struct LogEntry: Sendable {
         self.line = line
     }
 
-    /// How many of the same were not told before it.
+    /// Adds the number of repeats that were suppressed before this entry.
     mutating func note(suppressed count: Int) {
         if count > 0 { fields.append((name: "suppressed", value: String(count))) }
     }
 
-    /// The line in `format`, with its line feed. The journal takes `journalFields` instead.
+    /// Returns the line in `format`, including its line feed. The systemd journal takes `journalFields` instead.
     package func line(_ format: LogFormat) -> String {
         switch format {
         case .json: return json
@@ -36,7 +36,7 @@ package struct LogEntry: Sendable {
         }
     }
 
-    /// The message and its fields in logfmt.
+    /// The message, followed by its fields in logfmt.
     private var sentence: String {
         fields.reduce(LogEntry.escaped(message, quotes: false)) {
             "\($0) \(LogEntry.name($1.name))=\(LogEntry.logfmt($1.value))"
@@ -47,7 +47,7 @@ package struct LogEntry: Sendable {
         var text =
             "{\"time\":\"\(CivilTime.text(at))\",\"level\":\"\(level)\",\"message\":\"\(LogEntry.escaped(message, quotes: true))\""
         for (name, value) in fields {
-            // A field of the same name would stand in the object twice, and readers take the last one.
+            // A field with a reserved name would appear twice in the object, and parsers keep the last one.
             let name = LogEntry.name(name)
             let key = ["time", "level", "message"].contains(name) ? "field_\(name)" : name
             text += ",\"\(key)\":\"\(LogEntry.escaped(value, quotes: true))\""
@@ -55,7 +55,8 @@ package struct LogEntry: Sendable {
         return text + "}\n"
     }
 
-    /// `NAME=value` for each field of the journal; a value may hold any byte, the journal frames it by its length.
+    /// The entry as `NAME=value` fields for the systemd journal. A value may contain any byte, because the journal
+    /// frames fields by length.
     package var journalFields: [[UInt8]] {
         var all = [
             "MESSAGE=\(sentence)", "PRIORITY=\(level.rawValue)", "SYSLOG_IDENTIFIER=rfmd",
@@ -69,7 +70,7 @@ package struct LogEntry: Sendable {
         return all.map { Array($0.utf8) }
     }
 
-    /// Names come from the program, but a mistake there must not forge a field either.
+    /// Sanitises a field name. Names come from the program, but a mistake there must not forge a field either.
     private static func name(_ name: String) -> String {
         let allowed = name.unicodeScalars.prefix(48).map { scalar -> Character in
             let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil)
@@ -87,7 +88,7 @@ package struct LogEntry: Sendable {
         return isPlain ? value : "\"\(escaped(value, quotes: true))\""
     }
 
-    /// As in a JSON string; `quotes`: it will stand between quotes.
+    /// Escapes `text` as in a JSON string. `quotes` is true if the result will be enclosed in quotes.
     private static func escaped(_ text: String, quotes: Bool) -> String {
         var result = ""
         for scalar in text.unicodeScalars {

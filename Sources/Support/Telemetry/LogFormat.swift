@@ -1,7 +1,7 @@
-// How urgent a line is, and in which form lines leave the process.
+// Log levels, log formats, and the choice of a format for standard error.
 import Glibc
 
-/// syslog's priorities, as the journal knows them.
+/// The syslog priorities, which the systemd journal also uses.
 package enum LogLevel: Int32, Sendable, CaseIterable, Comparable {
     case error = 3
     case warning = 4
@@ -9,10 +9,10 @@ package enum LogLevel: Int32, Sendable, CaseIterable, Comparable {
     case info = 6
     case debug = 7
 
-    /// True if `left` is less urgent.
+    /// Returns true if `left` is less urgent than `right`.
     package static func < (left: LogLevel, right: LogLevel) -> Bool { left.rawValue > right.rawValue }
 
-    /// What people read.
+    /// The level's name in the text format.
     var label: String {
         switch self {
         case .error: "ERROR"
@@ -25,16 +25,16 @@ package enum LogLevel: Int32, Sendable, CaseIterable, Comparable {
 }
 
 package enum LogFormat: Sendable, Equatable {
-    /// Fields by sd_journal_sendv, each with its length.
+    /// Structured fields, sent to the systemd journal with sd_journal_sendv.
     case journal
-    /// `<4>message key=value`: what systemd reads from a pipe.
+    /// `<4>message key=value`, the format that systemd reads from a pipe.
     case priority
     /// `2026-11-25T10:00:00.123Z WARN message key=value`.
     case text
-    /// One JSON object a line.
+    /// One JSON object per line.
     case json
 
-    /// What standard error is, as far as the decision needs it.
+    /// The properties of standard error that determine the format.
     package struct Sink: Sendable {
         package var device: UInt64
         package var inode: UInt64
@@ -47,8 +47,8 @@ package enum LogFormat: Sendable, Equatable {
         }
     }
 
-    /// `journalStream` is `$JOURNAL_STREAM`: it is inherited, so only its device and inode tell whether it speaks of this stream.
-    /// `invocation` is `$INVOCATION_ID`.
+    /// Chooses the format for `sink`. `journalStream` is `$JOURNAL_STREAM`, and `invocation` is `$INVOCATION_ID`. Child
+    /// processes inherit `$JOURNAL_STREAM`, so it only counts if its device and inode match the sink.
     package static func choose(journalStream: String?, invocation: String?, sink: Sink) -> LogFormat {
         if let journalStream {
             let parts = journalStream.split(separator: ":", omittingEmptySubsequences: false)
@@ -57,7 +57,7 @@ package enum LogFormat: Sendable, Equatable {
         return invocation != nil && !sink.isTerminal ? .priority : .text
     }
 
-    /// Of this process and its standard error.
+    /// Returns the format for this process's standard error.
     package static func ofStandardError() -> LogFormat {
         var status = stat()
         guard fstat(STDERR_FILENO, &status) == 0 else { return .text }

@@ -1,9 +1,9 @@
-// The log of the process: one line or journal entry per thing told, from any thread.
+// The process's logger. It writes one line or journal entry per message and can be called from any thread.
 import CSystemd
 import Glibc
 import Synchronization
 
-/// Clocks of the log, in ms; tests bring their own.
+/// The logger's clocks, in milliseconds. Tests supply their own.
 package struct LogClock: Sendable {
     package var wall: @Sendable () -> Int64
     package var monotonic: @Sendable () -> Int64
@@ -23,11 +23,12 @@ package struct LogClock: Sendable {
     }
 }
 
-/// Healthy running tells nothing; what is told again and again is told once in 10 s, with the number of times in between, and once more at the end.
+/// A logger that rate-limits warnings and errors. A healthy daemon logs nothing while it runs. A repeated message is
+/// written once every 10 s with the number of suppressed repeats, and once more at shutdown.
 package final class Logger: Sendable {
-    /// ms between two lines of one repeated message.
+    /// The minimum time between two lines of a repeated message, in milliseconds.
     package static let repeatInterval: Int64 = 10_000
-    /// Messages that are remembered; beyond it the one told longest ago is forgotten.
+    /// The number of messages tracked for suppression. Beyond it, the least recently logged one is evicted.
     static let rememberedMessages = 256
 
     private let format: LogFormat
@@ -39,7 +40,7 @@ package final class Logger: Sendable {
     private struct Repeat {
         var toldAt: Int64
         var suppressed: Int
-        /// The last that was held back.
+        /// The most recently suppressed entry.
         var held: LogEntry?
     }
 
@@ -53,8 +54,8 @@ package final class Logger: Sendable {
         self.clock = clock
     }
 
-    /// `message` is the same text each time; what differs goes into `fields`. Errors and warnings with one `id` (default: the
-    /// message) are told at most once in `repeatInterval`.
+    /// Logs a message. `message` should be constant, with variable data in `fields`. Errors and warnings with the same
+    /// `id` (by default the message) are written at most once per `repeatInterval`.
     package func log(
         _ level: LogLevel, _ message: String, _ fields: [(String, String)] = [], id: String? = nil,
         file: String = #fileID,
@@ -71,7 +72,7 @@ package final class Logger: Sendable {
         write(entry)
     }
 
-    /// Tells the last of each message that was held back: the end of a process must not hide why.
+    /// Writes the last suppressed entry of each message, so that suppression cannot hide why the process exits.
     package func flush() {
         let held = repeats.withLock { repeats in
             let held = repeats.values.compactMap { repeated in
@@ -114,7 +115,8 @@ package final class Logger: Sendable {
         log(.debug, message, fields, file: file, line: line)
     }
 
-    /// How often `id` was held back since it was last told, if it may be told now; nil if it may not.
+    /// Returns the number of repeats of `id` that were suppressed since it was last written, or nil if `entry` must be
+    /// suppressed too.
     private func take(_ id: String, _ entry: LogEntry) -> Int? {
         let now = clock.monotonic()
         return repeats.withLock { repeats in
@@ -137,7 +139,8 @@ package final class Logger: Sendable {
 
     private func write(_ entry: LogEntry) {
         if format == .journal && sendToJournal(entry.journalFields) { return }
-        // If the journal's socket does not take it, systemd still reads standard error.
+        // This is also the fallback if the journal's socket rejects the entry, because systemd reads standard error
+        // too.
         var line = entry.line(format)
         line.withUTF8 { bytes in
             var written = 0

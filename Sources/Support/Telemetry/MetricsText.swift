@@ -1,4 +1,4 @@
-// Figures in the text format that Prometheus reads (version 0.0.4).
+// Writes metrics in the Prometheus text exposition format (version 0.0.4).
 
 package struct MetricsText: Sendable {
     package enum Kind: String, Sendable {
@@ -11,7 +11,7 @@ package struct MetricsText: Sendable {
 
     package init() {}
 
-    /// One figure, or one for each of several labels. Without any of them nothing is written.
+    /// Adds a metric with one sample per label set. Writes nothing if there are no samples.
     package mutating func add(
         _ name: String, _ kind: Kind, _ help: String, _ samples: [(labels: [(String, String)], value: Double)]
     ) {
@@ -31,7 +31,8 @@ package struct MetricsText: Sendable {
         add(name, kind, help, [(labels: [], value: value)])
     }
 
-    /// How many values are in each bucket: above the bound before, and at most its own.
+    /// Adds a histogram. The counts in `buckets` are not cumulative: each covers the values above the previous bound,
+    /// up to and including its own.
     package mutating func addHistogram(
         _ name: String, _ help: String, _ buckets: [(bound: Double, count: UInt64)], count: UInt64, sum: Double
     ) {

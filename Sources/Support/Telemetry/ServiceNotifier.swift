@@ -1,26 +1,26 @@
-// What the service manager is told, as sd_notify(3) describes it. Without $NOTIFY_SOCKET every call does nothing.
+// Sends notifications to the service manager, as described in sd_notify(3). Without $NOTIFY_SOCKET, nothing is sent.
 import CSystemd
 import Glibc
 import Synchronization
 
 package final class ServiceNotifier: Sendable {
     private let lastStatus = Mutex<String?>(nil)
-    /// What the service manager has not taken yet: of each kind the newest.
+    /// The notifications that the service manager has not accepted yet. Only the newest of each name is kept.
     private let unsent = Mutex<[(name: String, value: String)]>([])
 
     package init() {}
 
-    /// us within which `watchdog()` must be called; nil if the service manager does not watch this process. Half of it is a
-    /// good interval.
+    /// The interval within which `watchdog()` must be called, in microseconds, or nil if the watchdog is disabled for
+    /// this process. Calling it at half this interval works well.
     package var watchdogMicroseconds: UInt64? {
         var interval: UInt64 = 0
         return sd_watchdog_enabled(0, &interval) > 0 ? interval : nil
     }
 
-    /// Start-up is over: records flow.
+    /// Reports that start-up is complete and records are being processed.
     package func ready() { send("READY", "1") }
 
-    /// What the service does now, for `systemctl status`; sent when it changes.
+    /// Sets the text that `systemctl status` shows. It is only sent when it changes.
     package func status(_ text: String) {
         let line = String(text.map { $0.isNewline ? " " : $0 })
         let isNew = lastStatus.withLock { last in
@@ -32,24 +32,27 @@ package final class ServiceNotifier: Sendable {
 
     package func stopping() { send("STOPPING", "1") }
 
-    /// The configuration is read again; `ready()` says that this is over.
+    /// Reports that the configuration is being reloaded. Call `ready()` when the reload is finished.
     package func reloading() {
         var time = timespec()
         clock_gettime(CLOCK_MONOTONIC, &time)
-        // In one message: by this instant systemd knows that the next READY=1 is meant (Type=notify-reload).
+        // Both must be in one message: systemd uses the timestamp to match the next READY=1 to this reload
+        // (Type=notify-reload).
         send("RELOADING", "1\nMONOTONIC_USEC=\(time.tv_sec * 1_000_000 + time.tv_nsec / 1_000)")
     }
 
-    /// Every loop of the process was seen alive.
+    /// Resets the watchdog. Call it only when every loop of the process is known to be alive.
     package func watchdog() { send("WATCHDOG", "1") }
 
-    /// Starting or stopping takes at least so much longer from now on.
+    /// Asks for at least this much more time, counted from now, to start or stop.
     package func extendTimeout(microseconds: UInt64) { send("EXTEND_TIMEOUT_USEC", "\(microseconds)") }
 
-    /// The error that ends the process.
+    /// Reports the error that terminates the process.
     package func failed(errno code: Int32) { send("ERRNO", "\(code)") }
 
-    /// Never waits, as sd_notify does where nobody reads the socket: the caller also hears signals. What is not taken goes with the next word.
+    /// Sends a notification without blocking. sd_notify blocks if nobody reads the socket, which is unacceptable
+    /// because the calling thread also handles signals. A notification that is not accepted is resent with the next
+    /// one.
     private func send(_ name: String, _ value: String) {
         guard let socket = getenv("NOTIFY_SOCKET") else { return }
         unsent.withLock { unsent in

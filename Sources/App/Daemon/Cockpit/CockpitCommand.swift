@@ -1,4 +1,4 @@
-// `rfmd cockpit`: follows the daemon, and answers people and programs who ask about customers.
+// `rfmd cockpit`: follows the daemon's state and serves customer queries from users and programs.
 import HTTPServer
 import Options
 import Settings

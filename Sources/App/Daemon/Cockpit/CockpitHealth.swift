@@ -1,4 +1,5 @@
-// What the cockpit tells of itself to anybody: its figures, and whether it answers for all shards. Nothing of customers.
+// The cockpit's unauthenticated endpoints: its metrics, and whether all shards are available. They expose no customer
+// data.
 import Cockpit
 import HTTPServer
 import Synchronization
@@ -11,7 +12,7 @@ final class CockpitHealth: Sendable {
 
     init(_ shards: FollowedShards) { self.shards = shards }
 
-    /// `others` answers what is about something else.
+    /// Handles the metrics and readiness routes, and passes every other request to `fallback`.
     func answer(_ question: HTTPRequest, _ others: () -> HTTPResponse) -> HTTPResponse {
         switch question.path {
         case "/metrics":

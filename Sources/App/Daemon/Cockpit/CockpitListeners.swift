@@ -1,10 +1,11 @@
-// Where the cockpit is asked: the socket on this machine, and the page. Beyond this machine it is heard only while there are people who sign in.
+// The cockpit's listeners: a local Unix socket and the HTTP address of the page. The cockpit only listens on a
+// non-loopback address while at least one user can sign in.
 import Cockpit
 import HTTPServer
 import Settings
 import Telemetry
 
-/// Used by the main thread.
+/// Opens and closes the listeners. Only the main thread uses it.
 final class CockpitListeners {
     private let settings: CockpitSettings
     private let answers: CockpitServer
@@ -27,7 +28,7 @@ final class CockpitListeners {
         (self.logger, wanted) = (logger, address)
     }
 
-    /// Where browsers come; nil while nobody may.
+    /// The page's address, or nil while the page is not being served.
     var address: String? { page?.address }
 
     private var options: HTTPServer.Options { .init(answersMayLast: true, acceptsPosts: true) }
@@ -56,7 +57,7 @@ final class CockpitListeners {
         logger.notice("the cockpit answers", [("at", page?.address ?? ""), ("link", "rfmd cockpit link")])
     }
 
-    /// To be called now and then: people come and go.
+    /// Opens or closes the page's listener as users are added and removed. Call it periodically.
     func goOn() {
         if page != nil && !isAllowed {
             page = nil

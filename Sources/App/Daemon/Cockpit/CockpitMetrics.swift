@@ -1,11 +1,11 @@
-// The cockpit's figures for Prometheus, as docs/cockpit.md lists them. Names are an interface: alerts stand on them.
+// The cockpit's Prometheus metrics, as listed in docs/cockpit.md. The names are a public interface that alerts rely on.
 import Telemetry
 import Worker
 
 struct CockpitMetrics {
     var followers: [FollowerStatus]
     var questions: DurationHistogram
-    /// Of this process, bytes.
+    /// The memory limit of this process, in bytes.
     var memoryLimit: Int
 
     var text: String {

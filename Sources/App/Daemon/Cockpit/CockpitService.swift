@@ -1,4 +1,5 @@
-// The cockpit as a part of a process: followers, history, answers, and where they are asked for. Whoever has it calls `goOn` a few times a second.
+// Wires together the cockpit's followers, history, query handling and listeners. The owner calls `poll` a few times a
+// second.
 import Cockpit
 import Glibc
 import HTTPServer
@@ -6,7 +7,7 @@ import Settings
 import Telemetry
 import Worker
 
-/// Used by the main thread.
+/// A running cockpit. Only the main thread uses it.
 final class CockpitService {
     private let logger: Logger
     private let shards = FollowedShards()
@@ -20,10 +21,10 @@ final class CockpitService {
     private var feed: HistoryFeed?
     private var nextNoticeAt: Int64 = 0
 
-    /// Where evidence of a difference is kept: systemd names the folder of the unit.
+    /// The folder for replay mismatch reports. Under systemd it is the unit's state directory.
     private static var evidence: String { getenv("STATE_DIRECTORY").map { String(cString: $0) } ?? "/tmp" }
 
-    /// Answers from now on, though the followers have yet to begin.
+    /// Starts serving requests immediately, before the followers have started.
     init(_ configuration: Configuration, _ watch: DaemonWatch, _ logger: Logger) throws(CockpitFailure) {
         let settings = configuration.settings.cockpit
         (self.logger, self.watch) = (logger, watch)
@@ -47,13 +48,13 @@ final class CockpitService {
         do throws(HTTPFailure) { try listeners.begin() } catch { throw CockpitFailure(text: error.text) }
     }
 
-    /// How it is, in a line.
+    /// A one-line summary of the cockpit's state.
     var statusLine: String { shards.statusLine }
 
-    /// Lets a browser in for a while.
+    /// A new link that signs a browser in for a limited time.
     var link: String? { listeners.address.map { $0 + gate.newLink() } }
 
-    /// Every shard is there, and nowhere further behind than so many ms.
+    /// Returns whether every shard is available and at most `milliseconds` behind the daemon.
     func isCaughtUp(within milliseconds: Int64) -> Bool { shards.isCaughtUp(within: milliseconds) }
 
     func goOn() {

@@ -1,4 +1,4 @@
-// Opens what the cockpit keeps: its history, the ticks, and its people.
+// Opens the cockpit's stores: the history, the follow-up marks and the users.
 import Cockpit
 import Glibc
 import History
@@ -9,14 +9,15 @@ struct CockpitStores {
     let people: UserStore
     let ticks: FollowUpStore?
     let history: HistoryStore?
-    /// Held as long as the process lives: no other cockpit writes there.
+    /// A lock on the folder, held until the process exits, so that no other cockpit writes to it.
     private let lock: Int32
 
     struct Failure: Error {
         var text: String
     }
 
-    /// Without a folder that can be written to, the cockpit still answers; it knows nothing of earlier days, and takes no ticks.
+    /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
+    /// accepts no follow-up marks.
     init(_ settings: CockpitSettings, _ logger: Logger) throws(Failure) {
         let folder = settings.folder.value
         mkdir(folder, 0o750)

@@ -1,4 +1,4 @@
-// Asks the daemon on this machine how it is, for the cockpit's view of operations, and remembers the last hour.
+// Polls the local daemon's metrics and readiness for the cockpit's operations view, and keeps the last hour of samples.
 import Cockpit
 import HTTPClient
 import HTTPServer
@@ -8,21 +8,21 @@ import Worker
 final class DaemonWatch: Sendable {
     private struct State {
         var minutes: [DaemonReport.Minute] = []
-        /// Records that were read when the last minute began.
+        /// The daemon's record count at the previous sample.
         var records: Double?
         var sampledAt: Int64 = .min / 2
     }
 
-    /// Answers a question to the daemon, such as /metrics.
+    /// Fetches a path, such as /metrics, from the daemon.
     private let question: @Sendable (String) throws(WebClient.Failure) -> String
     private let address: String
     private let state = Mutex(State())
-    /// ms.
+    /// The sampling interval in milliseconds.
     private static let minute: Int64 = 60_000
     private static let patience = 2_000
     private static let mostBytes = 16 << 20
 
-    /// `address`: nil where the configuration has no `http.listen`.
+    /// Monitors the daemon at `address`, which is nil if the configuration has no `http.listen`.
     convenience init(_ address: ListenAddress?) {
         let text = address.map { $0.text(port: $0.port) }
         self.init(at: text ?? "") { (path: String) throws(WebClient.Failure) in
@@ -67,7 +67,7 @@ final class DaemonWatch: Sendable {
         return report
     }
 
-    /// To be called every second or so: notes a minute that is over.
+    /// Takes a sample if a minute has passed since the previous one. Call it about once a second.
     func note() {
         let now = TrustedClock.monotonic()
         guard state.withLock({ now >= $0.sampledAt + DaemonWatch.minute }) else { return }

@@ -1,4 +1,4 @@
-// What followers tell, as log lines.
+// Turns the events of the followers into log messages.
 import Telemetry
 import Worker
 

@@ -1,4 +1,4 @@
-// Looks for the daemon's journal until it is there, and then begins to follow it.
+// Waits until the daemon's journal topic exists, and then starts the followers.
 import Cockpit
 import KafkaTransport
 import Model
@@ -10,9 +10,9 @@ final class FollowerSearch {
     private let counts: TopicCounts
     private var nextTry: Int64 = 0
     private(set) var isOver = false
-    /// Of each topic, once the journal is there.
+    /// The partition count of each topic, or nil until the journal exists.
     private(set) var partitions: [String: Int32]?
-    /// ms.
+    /// The time between attempts, in milliseconds.
     private static let pause: Int64 = 1_000
 
     init(_ configuration: Configuration, evidence: String, _ log: FollowerLog) {
@@ -23,7 +23,8 @@ final class FollowerSearch {
         counts = TopicCounts(client)
     }
 
-    /// To be called a few times a second. A question to brokers that are away takes some seconds.
+    /// Tries to start the followers. Call it a few times a second. It blocks for several seconds if the brokers are
+    /// unreachable.
     func goOn(_ shards: FollowedShards) {
         guard !isOver, TrustedClock.monotonic() >= nextTry else { return }
         let journal = setup.configuration.outputs.journal

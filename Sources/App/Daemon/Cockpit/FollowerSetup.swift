@@ -1,4 +1,4 @@
-// Makes the followers of all shards, from what a configuration says of Kafka and of the folder of snapshots. All else the journal tells them.
+// Creates the followers of all shards from the Kafka and snapshot settings. They read everything else from the journal.
 import Cockpit
 import Glibc
 import KafkaTransport
@@ -10,18 +10,18 @@ import Worker
 struct FollowerSetup {
     let configuration: Configuration
     let client: ClientOptions
-    /// Where evidence of a difference is kept.
+    /// The folder for replay mismatch reports.
     let evidence: String
     let observe: @Sendable (FollowerEvent) -> Void
 
-    /// nil as long as the brokers do not know the journal.
+    /// Returns the followers, or nil if the journal topic does not exist yet.
     func followers(_ partitions: [String: Int32]) throws(SnapshotFailure) -> [Follower]? {
         let topics = configuration.outputs
         guard let count = partitions[topics.journal], count > 0 else { return nil }
         let clock = TrustedClock()
         let vault = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, evidence: evidence)
-        // The time that the intake tells, if there is one or will be.
+        // Follows the intake's watermark, in case there is an intake now or later.
         let intake = IntakeInput(topic: topics.events, follower: IntakeFollower(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)
         return (0..<threads).map { [client, observe] number in
@@ -43,6 +43,6 @@ struct FollowerSetup {
         }
     }
 
-    /// Records that were read and that no batch has taken yet, in all shards.
+    /// The limit, across all shards, for records that were fetched but are not part of a batch yet.
     private static let waitingBytes = 64 << 20
 }

@@ -1,4 +1,4 @@
-// Begins to read the output topics into the cockpit's history.
+// Starts consuming the output topics into the cockpit's history.
 import Cockpit
 import Codec
 import History
@@ -11,7 +11,7 @@ struct HistorySetup {
     let configuration: Configuration
     let logger: Logger
 
-    /// `partitions`: of every topic that the brokers know.
+    /// Starts the history feed. `partitions` has the partition count of every topic that the brokers know.
     func begin(_ store: HistoryStore, _ partitions: [String: Int32]) -> (feed: HistoryFeed, past: HistoryQueries) {
         let outputs = configuration.outputs
         func all(_ topic: String) -> [TopicPartition] {

@@ -1,4 +1,5 @@
-// Where the topics end that the daemon writes: for a system that loads all customers, and then goes on with the events.
+// Fetches the end offsets of the output topics, for a system that loads all customers and then continues with the
+// events.
 import Cockpit
 import KafkaTransport
 import Worker
@@ -7,7 +8,8 @@ struct OutputEnds {
     let client: ClientOptions
     let topics: OutputTopics
 
-    /// The events first, and then the journal: so it holds the batch of every event before those ends.
+    /// Fetches the end offsets of the event topics first and those of the journal second. This order guarantees that
+    /// the journal range contains the batch of every event below those offsets.
     func ask(_ ladders: [String]) throws(TransportFailure) -> TopicEnds {
         let counts = try TopicCounts(client).ask()
         let reader = try PartitionReader(client, name: "\(client.instance)-ends")

@@ -1,16 +1,17 @@
-// The daemon's figures of what it reads, by topic, and of what it sends, by what that says (docs/development/decisions/0039).
+// The daemon's input metrics by topic, and its output metrics by event content (docs/development/decisions/0039).
 import Codec
 import Model
 import Rules
 import Telemetry
 import Worker
 
-/// Sums by the values of some labels.
+/// Sums grouped by label values.
 private struct Series {
     private let labels: [String]
     private var sums: [[String]: Double] = [:]
 
-    /// `known` are there from the beginning: Prometheus sees no increase in a series' first value.
+    /// Creates the series in `known` with a value of 0, because Prometheus does not count the first value of a series
+    /// as an increase.
     init(_ labels: String..., known: [[String]] = []) {
         self.labels = labels
         for values in known { sums[values] = 0 }
@@ -24,11 +25,12 @@ private struct Series {
 }
 
 extension DaemonMetrics {
-    /// In place of the type of a record that is no event, and of the tier of who is new.
+    /// The label value for the type of a record that is not an event, and for the previous tier of a new customer.
     private static let none = "none"
     private static let sink = "kafka"
 
-    /// What the intake could use is counted where shards read it, so nothing counts twice.
+    /// Adds the input metrics. Records that the intake mapped are counted when shards read them, so that nothing is
+    /// counted twice.
     func addInputs(to metrics: inout MetricsText) {
         let lags = lags
         var topics = Dictionary(lags.map { ($0.partition.topic, TopicRecordCounts()) }) { $1 }
@@ -62,7 +64,8 @@ extension DaemonMetrics {
         }
     }
 
-    /// Where no record is in hand, a partition is as far behind as whoever reads it.
+    /// The lag of every partition. A partition with no fetched record takes the lag time of the shard or intake that
+    /// reads it.
     private var lags: [PartitionLag] {
         var readers = workers.flatMap(\.shards).sorted { $0.index < $1.index }.map { ($0.inputs, $0.waitsSince) }
         if let intake = intake?.intake, intake.isHere { readers.append((intake.sources, intake.waitsSince)) }
@@ -80,7 +83,7 @@ extension DaemonMetrics {
         let shards = workers.flatMap(\.shards)
         var customers = Series("tier")
         for (tier, count) in shards.flatMap({ $0.tiers ?? [:] }) { customers.add(count, to: tier) }
-        // A sum of some shards would look as if customers had left.
+        // A sum over only some shards would look as if customers had left.
         if shards.allSatisfy({ $0.tiers != nil }) {
             metrics.add("rfmd_tier_customers", .gauge, "Customers of this process by their tier.", customers.samples)
         }

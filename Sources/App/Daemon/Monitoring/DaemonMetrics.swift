@@ -1,4 +1,5 @@
-// The daemon's figures for Prometheus, as docs/operating.md lists them. Names are an interface: dashboards and alerts stand on them.
+// The daemon's Prometheus metrics, as listed in docs/operating.md. The names are a public interface that dashboards and
+// alerts rely on.
 import Codec
 import Engine
 import Model
@@ -7,17 +8,17 @@ import Telemetry
 import Worker
 
 struct DaemonMetrics {
-    /// Of the configuration in force: most is what figures are to be compared with.
+    /// Values from the active configuration. Most are limits that other metrics are compared with.
     struct Settings: Sendable {
-        /// Of this process, bytes.
+        /// The memory limit of this process, in bytes.
         var memory: Int
-        /// `limits.bytes_per_shard`; nil if there is none.
+        /// `limits.bytes_per_shard`, or nil if it is not set.
         var shardState: Int?
-        /// ms.
+        /// The snapshot interval in milliseconds.
         var snapshotEvery: Int64
-        /// When it was read, ms since 1970.
+        /// When the configuration was loaded, in milliseconds since the Unix epoch.
         var readAt = TrustedClock.machine().real
-        /// A later one was refused.
+        /// Whether a newer configuration was rejected.
         var isOutdated = false
     }
 
@@ -25,7 +26,7 @@ struct DaemonMetrics {
     var intake: WorkerStatus?
     var isReady: Bool
     var settings: Settings
-    /// Of the machine, ms since 1970, and for intervals.
+    /// The wall-clock time in milliseconds since the Unix epoch. `elapsed` is the monotonic time, for intervals.
     var now = TrustedClock.machine().real
     var elapsed = TrustedClock.monotonic()
 
@@ -55,7 +56,8 @@ struct DaemonMetrics {
 
     // MARK: Counts
 
-    /// Each reason has its place from the beginning, whether it occurs or not: there are never more of them.
+    /// Returns a sample for every rejection reason, including those that have not occurred, so that the set of series
+    /// never grows.
     func byReason(_ count: (RejectionReason) -> UInt64) -> [(labels: [(String, String)], value: Double)] {
         RejectionReason.allCases.map { ([("reason", $0.name)], Double(count($0))) }
     }

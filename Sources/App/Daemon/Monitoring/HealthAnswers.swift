@@ -1,15 +1,16 @@
-// What the daemon answers over HTTP: its figures, whether it lives, and whether records flow.
+// The daemon's HTTP endpoints: metrics, liveness and readiness.
 import HTTPServer
 import Synchronization
 import Telemetry
 import Worker
 
-/// Answers on the server's thread, from what workers publish of themselves: no worker is held up by a question.
+/// Responds on the HTTP server's thread from the status that the workers publish, so that a request never blocks a
+/// worker.
 final class HealthAnswers: Sendable {
-    /// nil before the brokers have answered for the first time.
+    /// The running service, or nil until the brokers have responded for the first time.
     private let service = Mutex<Service?>(nil)
     private let settings: Mutex<DaemonMetrics.Settings>
-    /// A loop that did not go round for so long does not live, ms.
+    /// A loop that has not completed an iteration for this many milliseconds fails the liveness check.
     private let loopLimit: Int64
 
     init(loopLimit: Int64, _ configuration: Configuration) {

@@ -1,9 +1,9 @@
-// What /livez and /readyz are made of: checks with names, answered as Kubernetes' own servers do.
+// The named checks behind /livez and /readyz. Responses have the same format as those of Kubernetes' own servers.
 import HTTPServer
 
 struct HealthCheck {
     let name: String
-    /// nil: it passed.
+    /// Why the check failed, or nil if it passed.
     let problem: String?
 
     init(_ name: String, _ problem: String?) { (self.name, self.problem) = (name, problem) }
@@ -17,7 +17,8 @@ struct HealthCheck {
         return HTTPResponse(failed ? 503 : 200, lines.joined() + (failed ? "check failed\n" : "check passed\n"))
     }
 
-    /// The most that whoever asks still takes for well; nil if it is no number.
+    /// Returns the threshold in the query parameter, `.max` if it is absent, or nil if it is not a non-negative
+    /// integer.
     static func most(_ parameter: String, _ question: HTTPRequest) -> Int64? {
         guard let text = question.parameters[parameter] else { return .max }
         return Int64(text).flatMap { $0 < 0 ? nil : $0 }

@@ -1,4 +1,4 @@
-// Durations as a histogram for Prometheus, which counts in seconds.
+// Writes a histogram of durations in seconds, the unit that Prometheus uses.
 import Telemetry
 import Worker
 

@@ -1,4 +1,4 @@
-// What the system knows of this process, under the names that Prometheus' own clients give it.
+// The standard process metrics, under the names that the official Prometheus clients use.
 import Glibc
 import Telemetry
 
@@ -7,10 +7,10 @@ struct ProcessMetrics {
     var residentBytes: Double
     var openFiles: Double
     var mostFiles: Double
-    /// Unix time.
+    /// The start time in seconds since the Unix epoch.
     var startedAt: Double
 
-    /// Unix time of the first question: nobody asks before the process has begun.
+    /// The Unix time of the first access. `recordStart` triggers that access during start-up.
     private static let start = Double(time(nil))
 
     static func noteStart() { _ = start }
@@ -26,7 +26,7 @@ struct ProcessMetrics {
             openFiles: openFiles(), mostFiles: Double(files.rlim_cur), startedAt: start)
     }
 
-    /// The second figure of /proc/self/statm, in pages.
+    /// Returns the resident set size. It is the second field of /proc/self/statm, which counts pages.
     private static func residentBytes() -> Double {
         let figures = MemoryLimit.text(of: "/proc/self/statm")?.split(separator: " ") ?? []
         return figures.count > 1 ? (Double(figures[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
@@ -37,7 +37,7 @@ struct ProcessMetrics {
         defer { closedir(folder) }
         var count = 0
         while readdir(folder) != nil { count += 1 }
-        // Itself, its parent, and the folder that is being read.
+        // Excludes ".", ".." and the descriptor of the directory that is being read.
         return Double(max(0, count - 3))
     }
 

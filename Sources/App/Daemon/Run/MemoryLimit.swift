@@ -1,18 +1,18 @@
-// How much memory this process may have, and what the budget of the state means against it.
+// Finds the memory limit of this process and compares the state budget with it.
 import Glibc
 import Model
 import Settings
 import Telemetry
 
 enum MemoryLimit {
-    /// The machine's memory, or less if a control group allows less; bytes. `root` is / but in tests.
+    /// Returns the machine's memory in bytes, or the cgroup limit if that is lower. Only tests set `root`.
     static func bytes(root: String = "", machine: Int = sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)))
         -> Int
     {
         ([machine] + groupLimits(root)).min() ?? machine
     }
 
-    /// What the control groups allow that this process is in: its own and those above it, of cgroup v2 and v1.
+    /// Returns the memory limits of this process's cgroups and their ancestors, for cgroup v2 and v1.
     private static func groupLimits(_ root: String) -> [Int] {
         guard let groups = text(of: root + "/proc/self/cgroup") else { return [] }
         var limits: [Int] = []
@@ -22,12 +22,12 @@ enum MemoryLimit {
             let isUnified = parts[0] == "0" && parts[1].isEmpty
             guard isUnified || parts[1].split(separator: ",").contains("memory") else { continue }
             let mount = root + (isUnified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory")
-            // Above `high`, systemd's MemoryHigh=, processes are slowed down and their memory is taken back.
+            // Above `memory.high` (systemd's MemoryHigh=), the kernel throttles processes and reclaims their memory.
             let files = isUnified ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"]
             var path = parts[2].split(separator: "/")
             while true {
                 let folder = ([mount] + path.map(String.init)).joined(separator: "/")
-                // The files may say `max`, which is no limit.
+                // A file may contain `max`, which means no limit.
                 limits += files.compactMap {
                     text(of: "\(folder)/\($0)")?.split(separator: "\n").first.flatMap { Int($0) }
                 }
@@ -37,7 +37,7 @@ enum MemoryLimit {
         return limits
     }
 
-    /// Files of /proc and /sys say that their size is 0: so a fixed number of bytes is read.
+    /// Reads up to 16 KiB of a file. The size is fixed because files in /proc and /sys report a size of 0.
     static func text(of path: String) -> String? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
@@ -45,12 +45,14 @@ enum MemoryLimit {
         return String(decoding: bytes[..<fread(&bytes, 1, bytes.count, file)], as: UTF8.self)
     }
 
-    /// A value of `limits.bytes_per_shard` with which one process can hold all partitions, and has a quarter of the memory for the rest.
+    /// Returns a value for `limits.bytes_per_shard` that lets one process hold all partitions and leaves a quarter of
+    /// the memory for everything else.
     static func fitting(partitions: Int, memory: Int) -> String {
         ByteSize.text(max(1, (memory / 4 * 3 / max(1, partitions)) >> 20) << 20)
     }
 
-    /// What `limits.bytes_per_shard` means for one process that has all partitions, as it has when the others of its group are gone.
+    /// Checks `limits.bytes_per_shard` against the memory of one process that owns all partitions, as it does when the
+    /// other members of its group are gone.
     static func word(bytesPerShard: Int, partitions: Int, memory: Int) -> (isTooMuch: Bool, fields: [(String, String)])
     {
         let (together, overflow) = bytesPerShard.multipliedReportingOverflow(by: partitions)

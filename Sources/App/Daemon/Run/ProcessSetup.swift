@@ -1,19 +1,19 @@
-// What the process asks of the system before it begins: files, memory, standard streams, and how a crash looks.
+// Prepares the process at start-up: resource limits, the allocator, standard streams and crash handling.
 import CMemory
 import Glibc
 import Model
 
 enum ProcessSetup {
-    /// Standard streams that are closed would be the next files that are opened: what is printed must not end in a socket. Writing to
-    /// one fails then, as it should.
+    /// Opens /dev/null on each closed standard stream. Otherwise the next file or socket would get that descriptor and
+    /// receive the program's output. Writing to such a stream still fails, as it should.
     static func keepStandardStreams() {
         for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
             _ = open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY)
         }
     }
 
-    /// A crash (a defect, or no memory left) ends in one line and, where the system keeps them, a core file; not in a stack trace, which
-    /// only $SWIFT_BACKTRACE asks for.
+    /// Makes a crash (a bug, or out of memory) print one line instead of a stack trace. The system still writes a core
+    /// file if it is configured to. Set $SWIFT_BACKTRACE to get the stack trace.
     static func endCrashesPlainly() {
         if let wish = getenv("SWIFT_BACKTRACE"), !String(cString: wish).contains("enable=no") { return }
         var all = sigset_t()
@@ -25,12 +25,13 @@ enum ProcessSetup {
             sigaction(number, &action, nil)
             sigaddset(&all, number)
         }
-        // Whoever started it may have blocked some.
+        // The parent process may have blocked some of these signals.
         sigprocmask(SIG_UNBLOCK, &all, nil)
     }
 
-    /// Only what may be called in a signal handler. The signal comes once more when this returns, without a handler, and ends the process:
-    /// one from outside, as of systemd's watchdog, has no instruction that would fail again.
+    /// The crash handler, which may only call async-signal-safe functions. It raises the signal again, so that the
+    /// default action terminates the process when the handler returns. This is needed for external signals, such as
+    /// that of systemd's watchdog, because they have no faulting instruction that would run again.
     private static let crashed: @convention(c) (Int32) -> Void = { number in
         let text: StaticString =
             "rfmd: ended by a defect, or because there is no memory left. SWIFT_BACKTRACE=enable=yes shows where.\n"
@@ -38,11 +39,13 @@ enum ProcessSetup {
         _ = raise(number)
     }
 
-    /// librdkafka asks for a buffer of a megabyte and more for every answer, and for some pieces for every message, and frees them soon: given back
-    /// to the system, the same pages would be cleared again and again (docs/development/performance.md).
+    /// Makes the allocator keep freed memory. librdkafka allocates a megabyte or more for every response and several
+    /// small blocks for every message, and frees them soon after. If they were returned to the system, the kernel would
+    /// zero the same pages again and again (docs/development/performance.md).
     static func keepFreedMemory() { rfmd_keep_freed(Int32(Limits.freedBytesKept)) }
 
-    /// Raises the limit of open files as far as it may be raised, and says what is still too low for brokers and workers.
+    /// Raises the open file limit to its maximum. Returns an error message if that limit or the address space limit is
+    /// too low for the broker connections and workers.
     static func limitProblem() -> String? {
         var files = rlimit()
         let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)

@@ -1,4 +1,4 @@
-// `systemctl reload`: a new configuration takes the place of the one at work, whole or not at all.
+// Handles `systemctl reload`. A new configuration replaces the running one completely or not at all.
 import Codec
 import Glibc
 import KafkaTransport
@@ -8,21 +8,21 @@ import Settings
 import Telemetry
 import Worker
 
-/// Belongs to the main thread.
+/// The state of configuration reloads. Only the main thread uses it.
 final class Reload {
     private let path: String
     private var running: Configuration
     private let logger: Logger
     private let notifier: ServiceNotifier
     private let start: StartNotice
-    /// What a new configuration changes; nil before the brokers have answered at the start.
+    /// The components that a new configuration is applied to. This is nil until the brokers have responded at start-up.
     private var target: (service: Service, health: HealthAnswers)?
     private var isAsked = false
-    /// Processes that wait to hear what came of it.
+    /// The processes that are waiting for the result.
     private var askers: [pid_t] = []
     private var attempt: Attempt?
 
-    /// A configuration whose topics are made or looked at.
+    /// A new configuration whose topics are being created or checked.
     private struct Attempt {
         let next: Configuration
         let admin: KafkaAdmin
@@ -30,7 +30,7 @@ final class Reload {
         let endsAt: Int64
     }
 
-    /// How long brokers may take to answer, ms: whoever asked waits.
+    /// How long the brokers may take to respond, in milliseconds. It is limited because the requester is waiting.
     private static let patience: Int64 = 20_000
 
     init(
@@ -47,7 +47,7 @@ final class Reload {
         askers.append(process)
     }
 
-    /// To be called several times a second.
+    /// Advances a pending reload. Call it several times a second.
     func goOn() {
         if isAsked {
             isAsked = false
@@ -66,7 +66,7 @@ final class Reload {
         }
     }
 
-    // MARK: Whether it can
+    // MARK: Validation
 
     private func read() {
         if start.isOver { notifier.reloading() }
@@ -96,7 +96,7 @@ final class Reload {
         } catch { refuse([error.text]) }
     }
 
-    // MARK: What came of it
+    // MARK: Outcome
 
     private func take(_ next: Configuration) {
         guard let target else { preconditionFailure("nothing is at work") }

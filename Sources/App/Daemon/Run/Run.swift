@@ -1,4 +1,4 @@
-// `rfmd run`: from a checked configuration to workers, and the conversation with the service manager and the operator.
+// `rfmd run`: starts and supervises the workers, and reports to the service manager and the log.
 import Codec
 import Engine
 import Glibc
@@ -22,7 +22,7 @@ struct Run {
     private let signals: StopSignals
     private let reload: Reload
 
-    /// A loop that did not go round for so long is not reported alive, ms.
+    /// A loop that has not completed an iteration for this many milliseconds counts as stalled.
     static let loopLimit: Int64 = 20_000
     static let extensionSeconds: UInt64 = 60
 
@@ -41,7 +41,7 @@ struct Run {
         start = StartNotice(notifier)
         let reload = Reload(configuration, from: path, logger, notifier, start)
         self.reload = reload
-        // Before any thread is made, so that only the main thread hears them.
+        // This must happen before any thread starts, so that only the main thread receives the signals.
         signals = StopSignals(onHangup: { reload.ask(by: $0) })
     }
 
@@ -93,7 +93,7 @@ struct Run {
         }
     }
 
-    /// Why there is nothing to supervise.
+    /// The reason why start-up ended before the workers started.
     private enum Stop: Error {
         case asked
         case failed(String)
@@ -106,7 +106,7 @@ struct Run {
     }
 
     private var logLibrary: @Sendable (Int32, String, String) -> Void {
-        // librdkafka's chatter is left out, unless somebody asked for it by setting its property `debug`.
+        // librdkafka's verbose output is hidden unless the operator has set its `debug` property.
         let usual: LogLevel = configuration.settings.kafka.properties.contains { $0.name == "debug" } ? .info : .debug
         return { [logger] level, facility, text in
             logger.log(
@@ -115,7 +115,7 @@ struct Run {
         }
     }
 
-    // MARK: Before the workers
+    // MARK: Start-up
 
     private func listen(_ health: HealthAnswers) throws(Stop) -> HTTPServer? {
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
@@ -127,14 +127,16 @@ struct Run {
         } catch { throw .failed("http.listen: cannot listen at \(listen.value): \(error.text)") }
     }
 
-    /// Before anything is made in Kafka: a folder that cannot be written is found now.
+    /// Opens the snapshot folder. This runs before anything is created in Kafka, so that an unwritable folder fails
+    /// early.
     private func makeVault(_ instance: String) throws(Stop) -> FileSnapshotStorage {
         do throws(SnapshotFailure) {
             return try FileSnapshotStorage(folder: configuration.settings.snapshots.folder.value, instance: instance)
         } catch { throw .failed(error.text) }
     }
 
-    /// Waits for the brokers as long as it takes. They are asked on a thread of its own, so that a signal is heard meanwhile.
+    /// Creates or checks the topics, and waits indefinitely for the brokers. The requests run on a separate thread, so
+    /// that signals are still handled.
     private func prepareTopics(_ client: ClientOptions) throws(Stop) -> (TopicPreparation.Result, String) {
         let waiting = WaitingForBrokers(client.bootstrap, logger, notifier)
         let admin: KafkaAdmin
@@ -145,7 +147,7 @@ struct Run {
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNoticeAt: Int64 = 0
         while true {
-            // A stop does not wait for the thread that asks the brokers: it and its client end with the process.
+            // A stop does not wait for the request thread. That thread and its client end with the process.
             if signals.wait(milliseconds: 100) { throw .asked }
             reload.goOn()
             admin.poll()
@@ -168,7 +170,7 @@ struct Run {
         }
     }
 
-    // MARK: While they work
+    // MARK: Supervision
 
     private func supervise(_ service: Service) -> Int32 {
         var isReady = false
@@ -190,7 +192,7 @@ struct Run {
             if !isStopping && (wasAsked || service.failed) {
                 isStopping = true
                 notifier.stopping()
-                // Told now and once more at the end: the other workers may take a minute to stop.
+                // The reason is logged now and again at exit, because the other workers may take a minute to stop.
                 if let reason = service.failure, service.endings == nil {
                     logger.error("a worker cannot go on: the others are stopped", [("reason", reason)])
                 }
@@ -223,7 +225,8 @@ struct Run {
         }
     }
 
-    /// Between two words to the service manager, ms: well inside the time of its watchdog.
+    /// The interval between notifications to the service manager, in milliseconds. It is well below the watchdog
+    /// timeout.
     private var noticeMilliseconds: Int64 {
         min(1_000, notifier.watchdogMicroseconds.map { Int64($0 / 3_000) } ?? 1_000)
     }

@@ -1,4 +1,4 @@
-// Wires the parts of a running daemon together: clients, snapshots, workers. Start and stop, nothing else.
+// Wires together the clients, snapshot storage and workers of a running daemon, and starts and stops them.
 import Codec
 import Glibc
 import Intake
@@ -12,7 +12,7 @@ import Worker
 
 final class Service: Sendable {
     let workers: [Worker]
-    /// nil if every input is read directly.
+    /// The intake, or nil if every input is read directly.
     let intake: IntakeStage?
     private let follower: IntakeFollower?
     private let trimmer: JournalTrimmer
@@ -21,12 +21,12 @@ final class Service: Sendable {
     struct Environment: Sendable {
         var client: ClientOptions
         var outputs: OutputTopics
-        /// Part of CloudEvents' `source`.
+        /// The cluster id, which is part of the CloudEvents `source`.
         var cluster: String
         var partitions: Int32
-        /// Of all topics that the intake reads, together.
+        /// The total number of partitions of all topics that the intake reads.
         var sourcePartitions = 0
-        /// The largest message that producers expect, bytes: for a larger one they make room when it comes.
+        /// The largest message that producers expect, in bytes. They grow their buffers if a larger one arrives.
         var messageBytes: Int
         var rebuilds: Bool
     }
@@ -84,7 +84,7 @@ final class Service: Sendable {
         }
     }
 
-    /// A group of its own: whoever joins or leaves it does not disturb the workers.
+    /// Returns the intake's consumer group. It is separate, so that its rebalances do not disturb the workers.
     static func intakeGroup(_ group: String) -> String { "\(group)-intake" }
 
     private static func intake(
@@ -134,7 +134,7 @@ final class Service: Sendable {
         return options
     }
 
-    /// Puts what decides about customers in force while everything goes on. It reads the same topics.
+    /// Applies new rules and mappings while processing continues. The configuration must read the same topics.
     func take(_ configuration: Configuration) {
         intake?.take(Service.intakeOptions(configuration, environment))
         for worker in workers { worker.take(configuration.version) }
@@ -155,7 +155,7 @@ final class Service: Sendable {
         for worker in workers { worker.requestStop() }
     }
 
-    /// nil as long as a worker or the intake lives.
+    /// How each worker and the intake ended, or nil while any of them is still running.
     var endings: [WorkerEnding]? {
         let all = allEndings
         let endings = all.compactMap(\.self)
@@ -164,17 +164,17 @@ final class Service: Sendable {
 
     private var allEndings: [WorkerEnding?] { workers.map(\.ending) + (intake.map { [$0.ending] } ?? []) }
 
-    /// One of them ended by itself: the others are to be stopped.
+    /// Whether a worker or the intake has ended. If no stop was requested, the others must then be stopped.
     var failed: Bool { allEndings.contains { $0 != nil } }
 
-    /// ms since the loop went round that did not for the longest time; of those that ended, 0.
+    /// The longest time since any loop completed an iteration, in milliseconds. Loops that have ended count as 0.
     var longestSinceTick: Int64 {
         let ticks = workers.map { $0.ending == nil ? $0.sinceTick : 0 }
         let intake = intake.map { $0.ending == nil ? $0.sinceTick : 0 }
         return (ticks + [intake ?? 0]).max() ?? 0
     }
 
-    /// Why the first of them ended.
+    /// The reason of the first worker or intake that ended with an error.
     var failure: String? {
         for ending in allEndings {
             switch ending {
@@ -187,7 +187,7 @@ final class Service: Sendable {
         return nil
     }
 
-    /// Every worker recovered its shards and reads.
+    /// Whether every worker has recovered its shards and is consuming.
     var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
 
     func close() {
@@ -197,7 +197,7 @@ final class Service: Sendable {
 }
 
 extension OutputTopics {
-    /// Topics of a configuration, with the default names where it has none.
+    /// Takes the topic names from `settings`, and uses the default name for each one that is not set.
     init(_ settings: [String: String], ladders: [String]) {
         var named: [String: String] = [:]
         for ladder in ladders { named[ladder] = settings[ladder] }

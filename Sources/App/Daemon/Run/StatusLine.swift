@@ -1,9 +1,9 @@
-// What a daemon says of itself: one line while it runs, and its totals when it stops.
+// The daemon's one-line status while it runs, and the totals that it logs when it stops.
 import Codec
 import Worker
 
 enum StatusLine {
-    /// For `systemctl status`.
+    /// Returns the line that `systemctl status` shows.
     static func text(_ workers: [WorkerStatus], intake: WorkerStatus? = nil) -> String {
         if let problem = workers.compactMap(\.connectionProblem).first { return "waiting for a broker: \(problem)" }
         let shards = workers.flatMap(\.shards)
@@ -16,7 +16,7 @@ enum StatusLine {
             "\(phases); \(shards.count) shards\(redoing > 0 ? " (\(redoing) catching up)" : ""), "
             + "\(shards.map(\.customers).reduce(0, +)) customers, lag \(lag); "
             + "records \(counts.consumed), events \(totals.events), dead letters \(totals.letters)"
-        // Left out as long as there is nothing wrong.
+        // The remaining counters only appear when something is wrong.
         if totals.recoveries > 0 { line += ", recoveries \(totals.recoveries)" }
         for reason in RejectionReason.ofTheState where counts[reason] > 0 {
             let full = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
@@ -39,7 +39,7 @@ enum StatusLine {
         return line
     }
 
-    /// For the last line of the log.
+    /// Returns the fields of the last log line.
     static func totals(_ workers: [WorkerStatus]) -> [(String, String)] {
         let (counts, totals) = sum(workers)
         return [

@@ -1,36 +1,39 @@
-// SIGTERM, SIGINT and SIGHUP as something to wait for; signals that mean nothing here change nothing.
+// Waits synchronously for SIGTERM, SIGINT and SIGHUP, and ignores the signals that rfmd does not use.
 import Glibc
 
 struct StopSignals {
     private var set = sigset_t()
     private let onHangup: ((pid_t) -> Void)?
-    /// What a hangup means that does not come from `rfmd reload`.
+    /// The action for a SIGHUP that does not come from `rfmd reload`.
     private let plainHangup: Meaning
 
     private enum Meaning { case nothing, stop, reload }
 
-    /// Blocks them in this thread and all that it makes: they are heard by `wait` only. A hangup is the end of the terminal in which the process was
-    /// started, and stops it, too, but not under `nohup`. Of what runs in none, as a service, it is the wish of another process, which `onHangup` is
-    /// told; so is that of `rfmd reload` everywhere.
+    /// Blocks the signals in this thread and in all threads that it starts, so that only `wait` receives them.
+    ///
+    /// In a terminal, SIGHUP means that the terminal was closed, and stops the process unless it runs under `nohup`.
+    /// Without a terminal, as in a service, SIGHUP is a reload request and is passed to `onHangup`. A SIGHUP from `rfmd
+    /// reload` is always a reload request.
     init(onHangup: ((pid_t) -> Void)? = nil) {
         self.onHangup = onHangup
         let isService = onHangup != nil && !StopSignals.hasTerminal
         plainHangup = isService ? .reload : StopSignals.isIgnored(SIGHUP) ? .nothing : .stop
         sigemptyset(&set)
-        // A blocked signal is heard even where it is ignored.
+        // A blocked signal is received even if its disposition is to ignore it.
         for number in [SIGTERM, SIGINT, SIGHUP] { sigaddset(&set, number) }
         pthread_sigmask(SIG_BLOCK, &set, nil)
         for number in StopSignals.meaningless where StopSignals.hasNoHandler(number) { signal(number, SIG_IGN) }
     }
 
-    /// Without a handler each of them ends a process, and some tools send one to every daemon, as to open its log again. SIGQUIT is not among
-    /// them: who sends that wants the end, and a core file.
+    /// The signals to ignore. By default each of them terminates a process, and some tools send one to every daemon,
+    /// for example to make it reopen its log. SIGQUIT is not ignored, because its sender wants termination and a core
+    /// file.
     private static var meaningless: [Int32] {
         [SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGPWR, SIGSTKFLT, SIGXFSZ]
             + (__libc_current_sigrtmin()...__libc_current_sigrtmax())
     }
 
-    /// A service may have one for its output, and is no less a service.
+    /// Whether the process runs in a terminal. A systemd service does not count, even if its output goes to one.
     private static var hasTerminal: Bool {
         if getenv("NOTIFY_SOCKET") != nil || getenv("SYSTEMD_EXEC_PID").map({ atoi($0) == getpid() }) ?? false {
             return false
@@ -42,17 +45,17 @@ struct StopSignals {
 
     private static func isIgnored(_ number: Int32) -> Bool { address(ofHandler: number) == 1 }
 
-    /// A profiler that was loaded before has one of its own.
+    /// Returns whether the signal has its default action. A preloaded profiler may have installed its own handler.
     private static func hasNoHandler(_ number: Int32) -> Bool { address(ofHandler: number) == 0 }
 
-    /// 0 is SIG_DFL, and 1 SIG_IGN.
+    /// Returns the address of the signal's handler, where 0 is SIG_DFL and 1 is SIG_IGN.
     private static func address(ofHandler number: Int32) -> Int {
         var action = sigaction()
         sigaction(number, nil, &action)
         return unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self)
     }
 
-    /// True if one came within the time that is to stop.
+    /// Waits for a signal. Returns true if a stop signal arrived within the timeout.
     func wait(milliseconds: Int) -> Bool {
         var set = set
         var time = timespec(tv_sec: milliseconds / 1_000, tv_nsec: milliseconds % 1_000 * 1_000_000)

@@ -1,16 +1,17 @@
-// Asking the brokers for the topics that a configuration needs, and what is said as long as none answers.
+// Prepares a configuration's topics in the background with retries, and reports while no broker responds.
 import Synchronization
 import Telemetry
 import Worker
 
-/// Asks on a thread of its own: an answer may take long, and a signal is to be heard meanwhile.
+/// Runs a `TopicPreparation` on a separate thread, because the brokers may respond slowly and signals must still be
+/// handled.
 final class TopicLookup {
-    /// What came of it.
+    /// The result of one attempt.
     enum Word {
         case prepared(TopicPreparation.Result, cluster: String)
-        /// They are asked again.
+        /// No broker responded. The attempt will be retried.
         case noBroker(String)
-        /// The same, in case they do not know everything yet.
+        /// The check failed, but will be retried in case the brokers' metadata is incomplete.
         case looksAgain(String)
         case refused(String)
     }
@@ -20,7 +21,8 @@ final class TopicLookup {
     private let preparation: TopicPreparation
     private var askAgainAt: Int64?
     private var refusedSince: Int64?
-    /// How long a refusal must stand, ms: a broker that has just started, or heard late of a topic, does not know them all.
+    /// How long a failed check must persist before it is final, in milliseconds. A broker that has just started, or
+    /// that learned of a topic late, does not know every topic yet.
     private static let refusalMilliseconds: Int64 = 3_000
 
     private final class Found: Sendable {
@@ -39,7 +41,7 @@ final class TopicLookup {
         }
     }
 
-    /// To be called several times a second; nil as long as there is nothing new.
+    /// Returns the result of the latest attempt, or nil if there is no new result. Call it several times a second.
     func word() -> Word? {
         let now = TrustedClock.monotonic()
         if let at = askAgainAt, now >= at {
@@ -71,14 +73,14 @@ final class TopicLookup {
     func end() { lane.end() }
 }
 
-/// Says so not more often than somebody needs to hear it.
+/// Reports that the brokers are unreachable, and limits how often that is logged.
 final class WaitingForBrokers {
     private let bootstrap: String
     private let logger: Logger
     private let notifier: ServiceNotifier
     private var reminder = Reminder()
     private var reason: String?
-    /// Somebody was told so.
+    /// Whether a connection problem has been reported.
     private(set) var isWaiting = false
 
     init(_ bootstrap: String, _ logger: Logger, _ notifier: ServiceNotifier) {
@@ -92,7 +94,7 @@ final class WaitingForBrokers {
         logger.warning("no broker can be reached: waiting", [("bootstrap", bootstrap), ("problem", problem)])
     }
 
-    /// Tells why brokers cannot be reached, if librdkafka has said it, rather than that a question was not answered.
+    /// Reports again. It prefers the connection error from librdkafka, if there was one, to a mere request timeout.
     func tellAgain(_ problem: String) { tell(reason ?? problem) }
 
     func end() { if reminder.end() { logger.notice("brokers can be reached") } }

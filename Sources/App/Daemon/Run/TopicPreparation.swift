@@ -1,4 +1,4 @@
-// Looks at the input topics and makes the output topics, or checks those that exist, before any worker starts.
+// Checks the input topics, and creates or checks the output topics, before any worker starts.
 import Codec
 import Glibc
 import Intake
@@ -9,40 +9,41 @@ import Settings
 import Worker
 
 struct TopicPreparation: Sendable {
-    /// What stands in the way of a start.
+    /// A problem that prevents start-up.
     enum Problem: Error {
         case refused(String)
-        /// No answer from the brokers: ask again.
+        /// A request to the brokers failed. The caller retries if the failure is retriable.
         case transport(TransportFailure)
     }
 
     struct Result {
         var partitions: Int32
-        /// Of all topics that the intake reads, together.
+        /// The total number of partitions of all topics that the intake reads.
         var sourcePartitions = 0
-        /// The largest message that an input takes, bytes, as far as rfmd can send one that is larger by its headers.
+        /// The largest message that any input accepts, in bytes. It is capped so that rfmd can still produce such a
+        /// message with dead-letter headers added.
         var largestInput: Int
-        /// The largest batch of messages that all topics take which exist and are written to, bytes.
+        /// The largest record batch that all existing output topics accept, in bytes.
         var largestBatch = Int.max
-        /// Worth a warning.
+        /// Problems that are logged as warnings and do not prevent start-up.
         var notes: [String] = []
 
-        /// `configuration` is that of a topic whose records may become letters.
+        /// Raises `largestInput` for a topic whose records may become dead letters. `configuration` is that topic's.
         mutating func noteLargest(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
             largestInput = min(max(largestInput, largest), ClientOptions.mostMessageBytes - Limits.letterMarginBytes)
         }
     }
 
-    /// Topics that shards read, without that of the intake.
+    /// The topics that shards read directly, excluding the intake's event topic.
     let inputs: [String]
-    /// Topics that the intake reads.
+    /// The topics that the intake reads.
     let sources: [String]
-    /// How many partitions the topic of the intake's events gets where no input says it.
+    /// The partition count for the intake's event topic if no direct input determines it.
     let eventPartitions: Int32?
     let outputs: OutputTopics
     let ladders: [String]
-    /// ms.
+    /// The snapshot interval in milliseconds.
     let snapshotEvery: Int64
     let admin: KafkaAdmin
 
@@ -50,7 +51,7 @@ struct TopicPreparation: Sendable {
 
     typealias Answer = Swift.Result<(Result, cluster: String), Problem>
 
-    /// Takes as long as the brokers take to answer, or to be given up.
+    /// Creates or checks the topics. Blocks until the brokers respond or the requests time out.
     func answer() -> Answer {
         do throws(TransportFailure) {
             let cluster = try admin.clusterID()
@@ -91,7 +92,8 @@ struct TopicPreparation: Sendable {
             result.noteLargest(try admin.configuration(of: source))
         }
         if inputs.isEmpty {
-            // Where the state is kept already, because these inputs were read directly before, it stays where it is. Subscribers' topics outlive it.
+            // If state already exists because these inputs used to be read directly, the partition count stays the
+            // same. Subscribers' topics outlive the state.
             result.partitions =
                 existing[outputs.events] ?? eventPartitions ?? existing[outputs.journal]
                 ?? existing[outputs.deadLetters] ?? TopicPreparation.usualPartitions
@@ -141,7 +143,8 @@ struct TopicPreparation: Sendable {
         return .success(result)
     }
 
-    /// A client that asks for a topic which no broker knows yet would take the brokers to be away.
+    /// Waits until the new topics appear in the metadata. A client that requests a topic which no broker knows yet
+    /// would conclude that the brokers are unreachable.
     private func awaitTopics(_ names: [String]) throws(TransportFailure) {
         for _ in 0..<TopicPreparation.mostLooks {
             let known = try admin.topics()
@@ -150,10 +153,11 @@ struct TopicPreparation: Sendable {
         }
     }
 
-    /// A tenth of a second each.
+    /// The maximum number of metadata requests, which are 100 ms apart.
     private static let mostLooks = 50
 
-    /// Where brokers make three replicas, two of them are to have what was confirmed. Kafka's own default is one: the leader, which may be alone.
+    /// Sets min.insync.replicas=2 if the brokers default to three or more replicas. With Kafka's default of 1, the
+    /// leader alone may acknowledge a write.
     static func durable(_ topic: TopicSpecification, _ brokers: [String: String]) -> TopicSpecification {
         guard let replicas = Int32(brokers["default.replication.factor"] ?? ""), replicas >= 3,
             brokers["min.insync.replicas"] == "1"
@@ -164,7 +168,7 @@ struct TopicPreparation: Sendable {
         return topic
     }
 
-    /// What of rfmd's own topics does not hold exactly-once.
+    /// Returns a warning for each setting of rfmd's own topics that weakens exactly-once delivery.
     static func weaknesses(
         _ own: [String], _ replicas: [String: Int32], _ configurations: [String: [String: String]]
     ) -> [String] {
@@ -198,7 +202,7 @@ struct TopicPreparation: Sendable {
             + "or its min.compaction.lag.ms to more than \(2 * snapshotEvery) (twice snapshots.every)"
     }
 
-    /// Why a topic of rfmd's own cannot be used as it is.
+    /// Returns why one of rfmd's own topics cannot be used with its current configuration, or nil if it can.
     func ownTopic(_ name: String, _ configuration: [String: String]) -> String? {
         func value(_ key: String) -> String { configuration[key] ?? "" }
         if name == outputs.journal,

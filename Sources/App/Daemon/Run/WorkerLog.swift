@@ -1,4 +1,4 @@
-// What workers tell, as log lines.
+// Turns the events of the workers and the intake into log messages.
 import Codec
 import Model
 import Telemetry
@@ -97,7 +97,7 @@ struct WorkerLog: WorkerObserver {
                 .warning, "records are days ahead of this machine's clock: they wait, in case it is set right",
                 [here, ("shard", String(shard))], id: "clock \(shard)")
         case .inputsSilent(let partitions, let milliseconds):
-            // A few are named: all of them may be hundreds.
+            // Only the first few partitions are listed, because there may be hundreds.
             let named = partitions.prefix(8).map(\.description).joined(separator: ",")
             logger.log(
                 .error, "inputs cannot be read: their shards' clocks and deadlines stand still",

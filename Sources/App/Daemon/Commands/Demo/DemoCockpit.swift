@@ -1,4 +1,4 @@
-// The cockpit of the demo: it shows the invented shop, half a year old, until whoever looks at it has enough.
+// The demo's cockpit. It shows half a year of the simulated shop until the user stops it.
 import Cockpit
 import Codec
 import Glibc
@@ -12,7 +12,7 @@ import Worker
 struct DemoCockpit {
     private let service: CockpitService
 
-    /// `configuration` is the daemon's, which goes on.
+    /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's.
     init(_ configuration: Configuration, _ daemon: Service) throws(CockpitFailure) {
         ProcessMetrics.noteStart()
         let health = HealthAnswers(loopLimit: Run.loopLimit, configuration)
@@ -26,7 +26,7 @@ struct DemoCockpit {
         service = try CockpitService(configuration, watch, Logger(minimum: .error))
     }
 
-    /// Until `isOver`; `show` is told the link once there is something to see.
+    /// Runs until `shouldStop` returns true. Passes the link to `show` once the cockpit has caught up.
     func run(isOver: () -> Bool, show: (String) -> Void) {
         var isShown = false
         while !isOver() {

@@ -1,4 +1,4 @@
-// `rfmd demo`: the daemon between an embedded broker, invented shoppers and a subscriber, all in this process.
+// `rfmd demo`: runs the daemon, an embedded broker, simulated shoppers and a subscriber in one process.
 import Codec
 import Demo
 import Glibc
@@ -13,18 +13,18 @@ import Worker
 
 final class DemoRun {
     private let json: Bool
-    /// Goes on with the cockpit when the shop's days are over.
+    /// Whether the demo continues with the cockpit after the simulation ends.
     private let stays: Bool
     private let signals = StopSignals()
-    /// Somebody asked it to stop.
+    /// Whether a stop was requested.
     private var isAsked = false
     private static let input = "shop.events"
     private static let group = "rfmd-demo"
-    /// How long rfmd may take to join its group (the embedded broker takes 3 s), ms.
+    /// The time limit for joining the group, in milliseconds. The embedded broker takes 3 s.
     private static let startMilliseconds: Int64 = 30_000
-    /// How long rfmd may take to work off what was sent, ms.
+    /// The time limit for processing everything that was sent, in milliseconds.
     private static let catchUpMilliseconds: Int64 = 60_000
-    /// How long rfmd may take to stop, ms.
+    /// The time limit for stopping, in milliseconds.
     private static let stopMilliseconds: Int64 = 30_000
 
     private struct Failure: Error {
@@ -39,7 +39,7 @@ final class DemoRun {
             return ExitCode.usage
         }
         let isJSON = invocation.flags.contains("json")
-        // Who reads the summary by a program waits for the end.
+        // A program that reads the summary waits for the process to exit, so the demo must not stay open.
         let stays = !isJSON && (invocation.flags.contains("stay") || isatty(STDOUT_FILENO) == 1)
         let demo = DemoRun(json: isJSON, stays: stays)
         do throws(Failure) {
@@ -58,7 +58,7 @@ final class DemoRun {
         if !json { printOut(line + "\n") }
     }
 
-    /// True from the first signal on, or when nobody reads any more.
+    /// Returns true once a stop signal has arrived or standard output has lost its reader.
     private func isCancelled() -> Bool {
         if !isAsked && (signals.wait(milliseconds: 0) || outputIsLost) {
             isAsked = true
@@ -67,7 +67,7 @@ final class DemoRun {
         return isAsked
     }
 
-    /// Watches until `isOver` says so or the time has run out. False if it ran out.
+    /// Shows the shop's output until `isDone` returns true. Returns false on timeout.
     private func watch(_ shop: DemoShop, for milliseconds: Int64, until isOver: () throws(Failure) -> Bool)
         throws(Failure) -> Bool
     {
@@ -80,7 +80,7 @@ final class DemoRun {
     }
 
     private func run(_ duration: Int64) throws(Failure) {
-        // Snapshots of the demo are of no use to anybody.
+        // The demo's snapshots are not worth keeping.
         let folder: ScratchFolder
         do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw Failure(text: error.text) }
         let ladders = Presets.fourTierLadders.map(\.name)
@@ -151,7 +151,7 @@ final class DemoRun {
             separator: ", ")
     }
 
-    /// Sends shoppers' events and waits until rfmd has worked them all off. Returns the lag that was left.
+    /// Sends the shoppers' events and waits until rfmd has processed them all. Returns the remaining lag.
     private func feed(_ shop: DemoShop, _ service: Service, _ client: ClientOptions, _ outputs: OutputTopics)
         throws(Failure) -> Int64
     {
@@ -181,7 +181,8 @@ final class DemoRun {
         return lag
     }
 
-    /// Records that no committed batch has applied: what was sent less the positions of the journal's last records.
+    /// Returns the number of records that no committed batch has applied: the input end offsets minus the offsets in
+    /// the last journal records.
     private static func lag(_ reader: PartitionReader, _ shop: DemoShop, _ outputs: OutputTopics)
         throws(TransportFailure) -> Int64
     {
@@ -201,7 +202,7 @@ final class DemoRun {
     }
 
     private func summarize(_ shop: DemoShop, _ service: Service, _ lag: Int64) throws(Failure) {
-        // The subscriber reads to the end of what was written.
+        // Lets the subscriber read everything that was written.
         var before = shop.changes
         repeat {
             before = shop.changes
@@ -240,7 +241,7 @@ final class DemoRun {
         }
     }
 
-    /// The tills of the demo have faults now and then, on purpose.
+    /// Summarises the rejected records. The demo sends an invalid record now and then on purpose.
     private func rejections(_ counts: [RecordCounts]) -> String {
         let reasons = RejectionReason.allCases.map { reason in
             (reason.name, counts.map { $0.reasons[Int(reason.rawValue)] }.reduce(0, +))

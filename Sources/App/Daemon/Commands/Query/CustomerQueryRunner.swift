@@ -1,4 +1,4 @@
-// Puts questions about customers: to the running cockpit, or, where none runs, to a state that is made for them.
+// Runs customer queries against the running cockpit or, if there is none, against state that is loaded in this process.
 import Cockpit
 import Codec
 import Glibc
@@ -11,16 +11,16 @@ import Telemetry
 import Worker
 
 final class CustomerQueryRunner {
-    /// nil: a file is asked.
+    /// The cockpit client and the configuration, or nil when a state file is queried.
     private let live: (client: CockpitClient, configuration: Configuration)?
     private var own: (shards: FollowedShards, cockpit: Cockpit)?
     private static let noticeMilliseconds: Int64 = 2_000
-    /// How long something may be in the way, ms.
+    /// How long a problem may block loading before the query fails, in milliseconds.
     private static let patience: Int64 = 15_000
 
     init(_ configuration: Configuration) { live = (CockpitClient(configuration), configuration) }
 
-    /// Asks a state that `rfmd replay` left, and no daemon.
+    /// Queries a state file that `rfmd replay` wrote, instead of a daemon.
     init(state path: String) throws(FileFailure) {
         live = nil
         let shards = FollowedShards()
@@ -47,7 +47,7 @@ final class CustomerQueryRunner {
         }
     }
 
-    /// An answer without its moment would look new, and one of some shards whole.
+    /// Warns if the results are stale or lack shards, because they would otherwise look current and complete.
     func tellDoubts() {
         guard own != nil || live?.client.isAnswered == true, let status = try? ask(HTTPRequest("/v1/status")).text
         else { return }
@@ -74,7 +74,7 @@ final class CustomerQueryRunner {
         while !shards.haveJournal {
             search.goOn(shards)
             usleep(50_000)
-            // What only somebody else can mend would be waited for without end.
+            // Without a timeout, a problem that only the operator can fix would block forever.
             let now = TrustedClock.monotonic()
             if let problem = shards.lastingProblem {
                 let since = inTheWaySince ?? now
