@@ -65,9 +65,9 @@ private func usage(_ arguments: String...) -> String {
         #expect(usage("replay", "file") == "rfmd replay: '--config FILE' is required")
         #expect(usage("formats", "a", "b") == "rfmd formats: expected [NAME]")
         #expect(usage("completion") == "rfmd completion: expected bash|zsh|fish")
-        #expect(usage("rnu") == "rfmd: there is no verb 'rnu'; did you mean 'run'?")
-        #expect(usage("frobnicate") == "rfmd: there is no verb 'frobnicate'")
-        #expect(usage("--config") == "rfmd: there is no verb '--config'")
+        #expect(usage("rnu") == "rfmd: there is no command 'rnu'; did you mean 'run'?")
+        #expect(usage("frobnicate") == "rfmd: there is no command 'frobnicate'")
+        #expect(usage("--config") == "rfmd: there is no command '--config'")
         #expect(usage() == String(Help.overview.prefix { $0 != "\n" }))
     }
 
@@ -158,7 +158,7 @@ private func usage(_ arguments: String...) -> String {
         #expect(zsh.contains("completion) _arguments '--help[print help]' '1:operand:(bash zsh fish)' ;;"))
         #expect(
             zsh.contains(
-                "run) _arguments '--config=[read this configuration]:FILE:_files' '--rebuild["))
+                "run) _arguments '--config=[the configuration file]:FILE:_files' '--rebuild["))
         #expect(zsh.contains("]:RFC3339: '"))
         #expect(fish.contains("'__fish_seen_subcommand_from completion' -f -a 'bash zsh fish'\n"))
         #expect(fish.contains("from replay' -l until -x -d") && fish.contains("from run' -l config -r -F -d"))

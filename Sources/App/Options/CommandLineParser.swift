@@ -42,7 +42,7 @@ package enum CommandLineParser {
         guard let verb = OptionTable.verbs.first(where: { $0.name == name }) else {
             let hint =
                 Spelling.nearest(name, among: OptionTable.verbs.map(\.name)).map { "; did you mean '\($0)'?" } ?? ""
-            return .usage("rfmd: there is no verb '\(name)'\(hint)\nTry 'rfmd help'.\n")
+            return .usage("rfmd: there is no command '\(name)'\(hint)\nTry 'rfmd help'.\n")
         }
         return parse(verb, Array(arguments.dropFirst()))
     }

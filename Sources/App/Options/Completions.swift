@@ -52,9 +52,9 @@ package enum Completions {
     }
 
     private static var zsh: String {
-        var text = "#compdef rfmd\n_rfmd() {\n    if (( CURRENT == 2 )); then\n        local -a verbs=(\n"
+        var text = "#compdef rfmd\n_rfmd() {\n    if (( CURRENT == 2 )); then\n        local -a subcommands=(\n"
         for verb in OptionTable.verbs { text += "            '\(verb.name):\(quoted(verb.summary))'\n" }
-        text += "        )\n        _describe verb verbs\n        return\n    fi\n"
+        text += "        )\n        _describe command subcommands\n        return\n    fi\n"
         // Drop the program name, so that `_arguments` numbers the command's operands from one.
         text += "    shift words\n    (( CURRENT-- ))\n    case $words[1] in\n"
         for verb in OptionTable.verbs {

@@ -3,9 +3,9 @@
 package enum Help {
     package static var overview: String {
         var text =
-            "rfmd keeps every customer's recency, frequency and monetary state and tells, exactly once, when it changes.\n\nUsage: rfmd VERB [OPTIONS]\n\n"
+            "rfmd tracks each customer's recency, frequency and monetary value, and emits changes exactly once.\n\nUsage: rfmd COMMAND [OPTIONS]\n\n"
         for verb in OptionTable.verbs { text += "  \(padded(verb.name, 12))\(verb.summary)\n" }
-        return text + "\n'rfmd VERB --help' explains a verb.\n"
+        return text + "\nRun 'rfmd COMMAND --help' for the details of a command.\n"
     }
 
     static func usageLine(_ verb: CommandSpec) -> String {
@@ -27,7 +27,7 @@ package enum Help {
             text +=
                 "  \(padded("\(option.letter.map { "-\($0), " } ?? "")--\(option.name)\(option.argument.map { " \($0)" } ?? "")", 20))\(option.help)\(fallback)\n"
         }
-        return text + "  \(padded("--help", 20))print this text\n"
+        return text + "  \(padded("--help", 20))print this help\n"
     }
 
     private static func padded(_ text: String, _ width: Int) -> String {
@@ -43,7 +43,7 @@ package enum Help {
         var text = """
             .TH RFMD 8 "\(date)" "rfmd \(version)" "System Administration"
             .SH NAME
-            rfmd \\- customer state from Kafka, and its changes exactly once
+            rfmd \\- track customers' RFM state from Kafka and emit changes exactly once
             .SH SYNOPSIS
 
             """
@@ -52,7 +52,7 @@ package enum Help {
             let operands = usageLine(verb).dropFirst("Usage: rfmd \(verb.name)".count).drop { $0 == " " }
             text += ".B rfmd \(verb.name)\n\(operands == "\n" ? "" : roff(String(operands))).br\n"
         }
-        text += ".SH VERBS\n"
+        text += ".SH COMMANDS\n"
         for verb in OptionTable.verbs {
             text += ".SS \(verb.name)\n\(roff(capitalized(verb.summary))).\n"
             if !verb.details.isEmpty { text += "\(roff(verb.details))\n" }
@@ -64,14 +64,14 @@ package enum Help {
         }
         return text + """
             .SH EXIT STATUS
-            0 done, 1 failed, 64 wrong usage, 78 wrong configuration.
+            0 on success, 1 on failure, 64 on a usage error, 78 on an invalid configuration.
             .SH FILES
             .TP
             .I \(OptionTable.defaultConfig)
-            The configuration.
+            The default configuration file.
             .TP
             .I /var/lib/rfmd/snapshots
-            Snapshots.
+            The default folder for snapshots.
 
             """
     }

@@ -52,7 +52,7 @@ package struct CommandSpec: Sendable {
 
     /// The words to offer when completing the first operand. It is empty unless that operand is a fixed choice.
     var operandWords: [String] {
-        if operands == "[VERB]" { return OptionTable.verbs.map(\.name) }
+        if operands == "[COMMAND]" { return OptionTable.verbs.map(\.name) }
         if operands.hasPrefix("[") { return [] }
         let words = operands.prefix { $0 != " " && $0 != "." }
         return takesFiles ? [] : words.split(separator: "|").map(String.init)
@@ -62,258 +62,277 @@ package struct CommandSpec: Sendable {
 package enum OptionTable {
     package static let defaultConfig = "/etc/rfmd/rfmd.yaml"
 
-    private static let config = Option("config", "FILE", fallback: defaultConfig, help: "read this configuration")
+    private static let config = Option("config", "FILE", fallback: defaultConfig, help: "the configuration file")
     private static let state = Option(
-        "state", "FILE", help: "ask this file, which 'rfmd replay --state NAME.snapshot' wrote, and no daemon")
+        "state", "FILE", help: "query this file, written by 'rfmd replay --state NAME.snapshot', instead of the daemon")
 
     package static let verbs: [CommandSpec] = [
         CommandSpec(
-            "run", "read events from Kafka and publish changes, until SIGTERM",
+            "run", "read events from Kafka and publish changes until SIGTERM",
             details: """
-                Recovers every assigned shard from its snapshot and journal, then works. SIGTERM and SIGINT end it in order: what is
-                in hand is committed and a last snapshot is written. SIGHUP has it read its configuration again: a new one comes into force whole
-                while it runs, or is refused, with the reason in the log.
+                Recovers each assigned shard from its snapshot and journal, and then processes records. On SIGTERM or \
+                SIGINT it commits the pending batch, writes a final snapshot and exits. On SIGHUP it reloads the \
+                configuration without a restart. A new configuration is either applied as a whole or rejected, with \
+                the reason in the log.
                 """,
             options: [
                 config,
                 Option(
                     "rebuild",
                     help:
-                        "accept that state is lost where it cannot be recovered at this start: begin anew from what the inputs still hold"
+                        "if state cannot be recovered at this start, accept the loss and rebuild it from the records that the inputs still hold"
                 ),
             ]),
         CommandSpec(
-            "reload", "have a running daemon take its changed configuration over, without a restart",
+            "reload", "apply a changed configuration to a running daemon without a restart",
             details: """
-                For 'systemctl reload rfmd', which runs it with the daemon's process id. Ends with 1 if the configuration was refused, and says why:
-                the one before stays in force then.
+                'systemctl reload rfmd' runs this command with the daemon's process id. If the new configuration is \
+                rejected, the command prints the reason and exits with 1, and the previous configuration stays active.
                 """, operands: "PID", operandCount: 1...1),
         CommandSpec(
-            "status", "show how the running daemon is: lag, records, snapshots, shards, and what keeps it from working",
+            "status", "show the running daemon's lag, records, snapshots, shards and problems",
             details: """
-                Asks the daemon that runs with this configuration, at the address of its 'http.listen'. Ends with 1 if nobody answers there.
+                Connects to the address in the configuration's 'http.listen'. Exits with 1 if no daemon responds there.
                 """,
-            options: [config, Option("json", help: "print all figures as one JSON object")]),
+            options: [config, Option("json", help: "print all metrics as one JSON object")]),
         CommandSpec(
-            "top", "show the same, renewed each second, until q or Ctrl-C", options: [config]),
+            "top", "show the daemon's status, refreshed every second, until q or Ctrl-C", options: [config]),
         CommandSpec(
-            "demo", "show rfmd at work with an embedded broker and invented shoppers",
+            "demo", "run a demo with an embedded broker and simulated shoppers",
             details: """
-                Needs nothing but this binary. The embedded broker (librdkafka's mock cluster) has no real transactions: the demo shows
-                the flow, not the guarantee. At a terminal it then shows the shop in the cockpit, until Ctrl-C.
+                Needs only this binary. The embedded broker (librdkafka's mock cluster) has no real transactions, so \
+                the demo shows the data flow but not the exactly-once guarantee. On a terminal it then serves the \
+                demo shop in the cockpit until Ctrl-C.
                 """,
             options: [
                 Option("duration", "TIME", fallback: "20s", help: "how long to run, such as 20s or 2m"),
-                Option("stay", help: "show the cockpit also where the output is no terminal"),
+                Option("stay", help: "serve the cockpit even if the output is not a terminal"),
                 Option("json", help: "print the summary as JSON"),
             ]),
         CommandSpec(
-            "validate", "check a configuration, and show what it makes of the first records of an input",
+            "validate", "check a configuration, and show how it maps the first records of an input",
             details: """
-                Alone it also prints the topics that rfmd makes, and the rights that it needs in Kafka. With --sample or --topic it
-                prints what each field of the first records became, and from which place, or why a record is not used.
+                Without --sample or --topic, it also prints the topics that rfmd creates and the Kafka ACLs that it \
+                needs. With either option, it prints the value and JSON path of each field in the first records, or \
+                the reason why a record is skipped or rejected.
                 """,
             options: [
                 config,
                 Option(
-                    "sample", "FILE", help: "look at these records: NDJSON, with or without their keys before a tab"),
-                Option("topic", "TOPIC", help: "look at the first records of this topic; nothing is committed"),
+                    "sample", "FILE",
+                    help: "inspect the records in this NDJSON file; a line may start with a key and a tab"),
+                Option("topic", "TOPIC", help: "inspect the first records of this topic; no offsets are committed"),
                 Option(
                     "input", "TOPIC",
-                    help: "read them by this input's mapping (default: the topic's, or the first input's)"),
+                    help: "use this input's mapping (default: the input for --topic, or else the first input)"),
             ], operands: "[FILE]", operandCount: 0...1),
         CommandSpec(
-            "formats", "list the ready formats of inputs, or print one",
+            "formats", "list the built-in input formats, or print one",
             details: """
-                Each is a file of the language of docs/mapping.md: print one, change it, and name the file as the format of an input.
+                Each format is a file in the mapping language (docs/mapping.md). To customise one, print it to a \
+                file, edit the file, and set it as the format of an input.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
-            "import", "read a shop's exported orders from CSV, TSV and XLSX files, and write or send them as events",
+            "import", "convert a shop's order exports (CSV, TSV, XLSX) to events, and write or send them",
             details: """
-                Tells first what it understood: which column says what, how many orders and customers, what was left out and why. What the
-                files do not prove is refused, and the message names the option that settles it. Of a folder all tables are read; '-' is standard
-                input.
+                First prints a report: the meaning of each column, the number of orders and customers, and which \
+                rows were left out and why. If the files are ambiguous, the import stops and names the option that \
+                resolves the ambiguity. If FILE is a folder, all tables in it are read. '-' is standard input.
                 """,
             options: [
                 Option(
                     "output", "FILE", letter: "o",
-                    help: "write the events there, in order of time; '-' is standard output"),
+                    help: "write the events to this file in time order; '-' is standard output"),
                 Option(
                     "send",
                     help:
-                        "send them to the topic that the configured rfmd reads; it calls nobody for them. Who is there already stays one customer"
+                        "send the events to the topic that the configured rfmd reads. They are backfill, so rfmd emits no events for them. Existing customers are not duplicated"
                 ),
-                Option("dry-run", help: "tell what was understood, and write nothing"),
+                Option("dry-run", help: "print the report, and write nothing"),
                 Option(
-                    "config", "FILE", letter: "c", fallback: "\(defaultConfig), if it is there",
+                    "config", "FILE", letter: "c", fallback: "\(defaultConfig), if it exists",
                     help:
-                        "take the time zone and the currency of this configuration where neither files nor options say them"
+                        "the configuration file; its time zone and currency apply unless the files or options specify them"
                 ),
-                Option("zone", "NAME", help: "the time zone of times that name none, such as Europe/Berlin"),
-                Option("currency", "CODE", help: "the currency of amounts that name none, such as EUR"),
+                Option("zone", "NAME", help: "the time zone for times that have none, such as Europe/Berlin"),
+                Option("currency", "CODE", help: "the currency for amounts that have none, such as EUR"),
                 Option(
                     "exported", "RFC3339",
-                    help: "when the files were written (default: as their names say, or the last time in them)"),
-                Option("dates", "dmy|mdy", help: "in dates such as 03/04/2025 the day comes first, or the month"),
-                Option("decimal", "SIGN", help: "what stands before the cents: , or ."),
-                Option("sheet", "NAME", help: "of workbooks with several sheets read only this one"),
-                Option("order", "COLUMN", help: "the column with the number of the order; none: each row is an order"),
-                Option("buyer", "COLUMN", help: "the column that says who bought"),
-                Option("time", "COLUMN", help: "the column that says when"),
-                Option("amount", "COLUMN", help: "the column with what was paid"),
+                    help: "when the files were exported (default: from their names, or else the latest time in them)"),
+                Option("dates", "dmy|mdy", help: "whether the day or the month comes first in dates like 03/04/2025"),
+                Option("decimal", "SIGN", help: "the decimal separator, either ',' or '.'"),
+                Option("sheet", "NAME", help: "read only this sheet of workbooks that have several"),
+                Option("order", "COLUMN", help: "the order id column, or 'none' if each row is a separate order"),
+                Option("buyer", "COLUMN", help: "the column that identifies the customer"),
+                Option("time", "COLUMN", help: "the column with the time of the order"),
+                Option("amount", "COLUMN", help: "the column with the amount paid"),
+                Option("quantity", "COLUMN", help: "the quantity column if the amount is a unit price, or 'none'"),
+                Option("refunded", "COLUMN", help: "the column with the refunded amount, or 'none'"),
                 Option(
-                    "quantity", "COLUMN",
-                    help: "the column with the number of pieces, where the amount is the price of one; or none"),
-                Option("refunded", "COLUMN", help: "the column with what went back; or none"),
-                Option("discounts", "money|percent", help: "what the discounts beside prices and quantities are"),
+                    "discounts", "money|percent",
+                    help: "whether the discounts next to prices and quantities are amounts or percentages"),
+                Option("shop", "NAME", help: "the shop that the orders belong to, if several shops are configured"),
                 Option(
-                    "shop", "NAME", help: "whose orders they are, where the configuration has inputs of several shops"),
-                Option(
-                    "named-once", help: "a customer is named on his first row only: an empty cell means the one above"),
+                    "named-once",
+                    help: "each customer is named only on their first row; an empty cell means the customer above"),
                 Option(
                     "customers", "FILE",
                     help:
-                        "an export of customers with their numbers and addresses: name those by number whom the orders name by address"
+                        "a customer export with ids and email addresses, used to replace the addresses in the orders with ids"
                 ),
-                Option(
-                    "sales", "VALUES", help: "the statuses of orders that count, with commas between them; no others do"
-                ),
+                Option("sales", "VALUES", help: "comma-separated order statuses that count as sales; no others do"),
                 Option(
                     "no-sales", "VALUES",
                     help:
-                        "statuses of orders that do not count, with commas between them: for those that rfmd does not know"
+                        "comma-separated order statuses that do not count as sales; use it for statuses that rfmd does not know"
                 ),
             ], operands: "FILE...|-", operandCount: 1...10_000),
         CommandSpec(
-            "replay", "run events from files or live topics through the same decoder and engine, and commit nothing",
+            "replay", "run files or live topics through the daemon's decoder and engine, and commit nothing",
             details: """
-                One shard, event clock. Changes go to standard output, rejected records to standard error with counts at the end. Files
-                are NDJSON, with or without the records' keys before a tab; '-' is standard input. Files of one input are read in
-                order; several inputs, and the partitions of topics, are merged by the time of their events. Ends with 1 if no record
-                could be used.
+                Uses a single shard and the event clock. Changes go to standard output. Rejected records go to \
+                standard error, followed by the totals. Exits with 1 if no record could be used.
+
+                Files are NDJSON, and a line may start with a key and a tab. '-' is standard input. The files of one \
+                input are read in order. Different inputs, and the partitions of topics, are merged by event time.
                 """,
             options: [
-                Option("config", "FILE", isRequired: true, help: "read this configuration"),
+                Option("config", "FILE", isRequired: true, help: "the configuration file"),
                 Option(
                     "input", "TOPIC[=FILE]",
                     help:
-                        "read the files, or this one, by this input's mapping (default: the first input); may be repeated"
+                        "use this input's mapping for the operands, or for the FILE after '=' (default: the first input); may be repeated"
                 ),
                 Option(
-                    "topic", "TOPIC",
-                    help: "read what this topic holds now, from its beginning; may be repeated"),
+                    "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),
                 Option(
                     "state", "FILE",
                     help:
-                        "write the final state of every customer, one JSON object a line; under a name that ends with .snapshot a state that 'rfmd query --state' can ask"
+                        "write the final state of every customer, one JSON object per line; if the name ends with .snapshot, write a snapshot for 'rfmd query --state' instead"
                 ),
                 Option(
                     "until", "RFC3339",
                     help:
-                        "move the clock to this instant after the last event (default with --topic: now, unless time.clock is event)"
+                        "advance the clock to this time after the last event (default with --topic: now, unless time.clock is event)"
                 ),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
-            "cockpit", "follow the daemon, and answer people and programs who ask about customers",
+            "cockpit", "serve the web page and the API for customer queries",
             details: """
-                A process beside the daemon, which it does not disturb: it makes the same state again from snapshots, journal and inputs,
-                and changes nothing. The page is at cockpit.listen; 'rfmd cockpit link' prints a link that lets a browser in. 'rfmd
-                cockpit user NAME' asks for a password with which somebody signs in; without a name it lists who may.
-                """,
-            options: [
-                config, Option("look", help: "this person may look, and neither tick nor take lists away (user)"),
-                Option("remove", help: "this person may not sign in any more (user)"),
-            ], operands: "[link|user [NAME]]", operandCount: 0...2),
-        CommandSpec(
-            "query", "find customers by a rule, such as 'tier == \"high_value\" && recency > 40'",
-            details: """
-                The rule is written as in the configuration (docs/rules.md); warned("overdue") holds while that warning stands. Without
-                a rule everybody is meant. Asks the running cockpit; where none runs, the state is made first.
+                Runs as a separate, read-only process that follows the daemon without affecting it. It rebuilds the \
+                daemon's state from the snapshots, the journal and the inputs. The page is served at cockpit.listen.
+
+                'rfmd cockpit link' prints a sign-in link for a browser. 'rfmd cockpit user NAME' prompts for the \
+                password that the user signs in with. Without NAME it lists the users.
                 """,
             options: [
                 config,
-                Option("sort", "VALUE", help: "in this order, such as recency, or -spend(90d) for the largest first"),
                 Option(
-                    "limit", "N", fallback: "20, or all with --csv and --json", help: "no more customers than these"),
-                Option("sum", "VALUE", help: "also what this comes to, such as spend(90d)"),
-                Option("moved", "DAYS", help: "only who changed his rung within so many days, such as 30d"),
-                Option("on", "LADDER", fallback: "the first", help: "on this ladder (with --moved)"),
-                Option("from", "RUNG", help: "away from this one; none: newcomers; any: all others (with --moved)"),
-                Option("to", "RUNG", help: "to this one (with --moved)"),
-                Option("list", "NAME", help: "ask what the configuration calls so (cockpit.lists)"),
-                Option("deliver", help: "send that list where the configuration says, by mail or into a folder"),
-                Option("count", help: "print only how many there are"),
-                Option("csv", help: "print a table for a spreadsheet"),
-                Option("json", help: "print JSON, one object a line"),
+                    "look",
+                    help: "make the user read-only, so they cannot export lists or mark follow-ups as done (for user)"),
+                Option("remove", help: "remove the user, so they can no longer sign in (for user)"),
+            ], operands: "[link|user [NAME]]", operandCount: 0...2),
+        CommandSpec(
+            "query", "find customers that match a rule, such as 'tier == \"high_value\" && recency > 40'",
+            details: """
+                RULE uses the rule language of the configuration (docs/rules.md). In addition, warned("overdue") is \
+                true while that warning is active. Without a rule, all customers match. The query goes to the running \
+                cockpit. If there is none, the command first rebuilds the state itself.
+                """,
+            options: [
+                config,
+                Option("sort", "VALUE", help: "sort by this value, such as recency, or -spend(90d) for largest first"),
+                Option(
+                    "limit", "N", fallback: "20, or all with --csv and --json", help: "print at most N customers"),
+                Option("sum", "VALUE", help: "also print the sum of this value, such as spend(90d)"),
+                Option("moved", "DAYS", help: "only customers who changed rung within this period, such as 30d"),
+                Option("on", "LADDER", fallback: "the first", help: "with --moved, the ladder to look at"),
+                Option(
+                    "from", "RUNG",
+                    help: "with --moved, the rung they left; 'none' selects new customers, and 'any' all others"),
+                Option("to", "RUNG", help: "with --moved, the rung they moved to"),
+                Option("list", "NAME", help: "run the query that is saved under this name in cockpit.lists"),
+                Option("deliver", help: "with --list, deliver the result by mail or to a folder, as configured"),
+                Option("count", help: "print only the number of customers"),
+                Option("csv", help: "print CSV for a spreadsheet"),
+                Option("json", help: "print JSON, one object per line"),
                 Option(
                     "offsets",
                     help:
-                        "with --json: everybody, and first where a system that loads them goes on in the topics of events"
+                        "with --json, export all customers, preceded by the offsets at which a consumer should continue in the event topics"
                 ),
                 state,
             ], operands: "[RULE]", operandCount: 0...1),
         CommandSpec(
-            "explain", "say why a customer is where he is, and what comes next if he stays silent",
+            "explain", "explain a customer's current state, and what happens next if they stay inactive",
             options: [config, Option("json", help: "print JSON"), state], operands: "CUSTOMER", operandCount: 1...1),
         CommandSpec(
-            "whatif", "say who would move, and how many events that would send, under another configuration",
+            "whatif", "preview the customer moves and events that a new configuration would cause",
             options: [config, Option("json", help: "print JSON"), state], operands: "NEW.yaml", operandCount: 1...1),
         CommandSpec(
-            "dlq", "look at dead letters, and send them to their inputs again",
+            "dlq", "inspect dead letters, and replay them to their input topics",
             details: """
-                list prints the letters, show prints whole ones, replay sends them to their inputs again, where they take the same way
-                as every record. A letter is replayed exactly once, whoever stops the command and however often it is run. Change
-                first what led to the rejection: a rejected record becomes a new letter.
+                'list' prints one line per dead letter, and 'show' prints dead letters in full. 'replay' resends them \
+                to their input topics, where they are processed like any other record.
+
+                Each dead letter is replayed exactly once, even if the command is interrupted or run again. Fix the \
+                cause of the rejection first, because a record that is rejected again becomes a new dead letter.
                 """,
             options: [
                 config,
-                Option("reason", "NAME", help: "only letters with this reason (list, replay)"),
-                Option("input", "TOPIC", help: "only letters from this input (list, replay)"),
-                Option("all", help: "every letter (replay)"),
-                Option("dry-run", help: "say what would be sent, and send nothing (replay)"),
-                Option("value", help: "print the value alone, byte for byte (show)"),
-                Option("json", help: "print JSON, one object a line"),
+                Option("reason", "NAME", help: "only dead letters with this reason (for list and replay)"),
+                Option("input", "TOPIC", help: "only dead letters from this input (for list and replay)"),
+                Option("all", help: "all dead letters (for replay)"),
+                Option("dry-run", help: "report what would be sent, and send nothing (for replay)"),
+                Option("value", help: "print only the record's value, byte for byte (for show)"),
+                Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
         CommandSpec(
-            "recount", "forget what was counted, so that the next start counts anew from the inputs",
+            "recount", "delete all state, so that the next start rebuilds it from the inputs",
             details: """
-                For whoever finds that a mapping was wrong. Stop every rfmd of the group first. Deletes the group's positions, the
-                journal, what the intake made, and the snapshots. The next start reads all inputs from their beginning, and tells
-                nobody of what is past.
+                Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. It deletes the \
+                group's committed offsets, the journal, the intake's topics and the snapshots. The next start reads \
+                all inputs from the beginning, and emits no events for past records.
                 """,
             options: [
                 config,
                 Option(
                     "accept-loss",
-                    help: "also if inputs no longer hold their first records, which nobody can count again"),
+                    help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
             ]),
         CommandSpec(
-            "bench", "measure rfmd on this machine",
+            "bench", "run benchmarks on this machine",
             details: """
-                Without an operand everything that can be measured. engine: decoded events into the engine, one core, and the bytes of
-                a customer. decode: native records of 200 bytes into events. workers: one whole worker and two, with no broker. snapshot,
-                restore: the longest stop, the memory and the time, under load. deadlines: one for every customer at one instant.
-                questions: how long the cockpit takes for an answer about all customers.
-                end-to-end: the whole daemon beside a raw reader. latency: from a record to its event, beside a plain copy (broker on this machine).
-                asked: the same while a cockpit is asked once a second. These three with the broker of --bootstrap, or one that is started from
-                KAFKA_HOME.
-                Each figure stands beside its ratio to a limit or a peer that was measured in the same run.
+                Without an operand, it runs every benchmark that can run here. Each result is shown with its ratio to \
+                a limit or a baseline that was measured in the same run.
+
+                engine: decoded events through the engine on one core, and the memory per customer.
+                decode: decoding native records of 200 bytes into events.
+                workers: one complete worker, and two, without a broker.
+                snapshot, restore: the longest pause, the memory and the duration, under load.
+                deadlines: one timer per customer, all firing at the same time.
+                questions: how long the cockpit takes for a query over all customers.
+                end-to-end: the whole daemon, compared with a plain consumer.
+                latency: from a record to its event, compared with a plain copy (needs a broker on this machine).
+                asked: the same as latency, while a cockpit is queried once a second.
+
+                The last three use the broker at --bootstrap, or start one from KAFKA_HOME.
                 """,
             options: [
-                Option("customers", "N", fallback: "1000000", help: "how many customers"),
+                Option("customers", "N", fallback: "1000000", help: "the number of customers"),
                 Option(
                     "events", "N", fallback: "4000000",
                     help:
-                        "how many events after each customer has his orders; of the latency, how many are timed, for 8 seconds at most"
+                        "the number of events after each customer's initial orders; for latency, the number of events to time, for at most 8 seconds"
                 ),
-                Option("bootstrap", "HOST:PORT", help: "measure with this broker (end-to-end, latency, asked)"),
-                Option("rate", "N", fallback: "40000", help: "events a second (latency, asked)"),
-                Option("json", help: "print figures as JSON"),
+                Option("bootstrap", "HOST:PORT", help: "the broker for end-to-end, latency and asked"),
+                Option("rate", "N", fallback: "40000", help: "events per second, for latency and asked"),
+                Option("json", help: "print the results as JSON"),
             ], operands: "engine|decode|workers|snapshot|restore|deadlines|questions|end-to-end|latency|asked...",
             operandCount: 0...10),
         CommandSpec("version", "print the version"),
-        CommandSpec("help", "explain a verb", operands: "[VERB]", operandCount: 0...1),
-        CommandSpec("man", "print the manual page in roff"),
-        CommandSpec("completion", "print shell completions", operands: "bash|zsh|fish", operandCount: 1...1),
+        CommandSpec("help", "list the commands, or explain one", operands: "[COMMAND]", operandCount: 0...1),
+        CommandSpec("man", "print the man page in roff format"),
+        CommandSpec("completion", "print a shell completion script", operands: "bash|zsh|fish", operandCount: 1...1),
     ]
 }

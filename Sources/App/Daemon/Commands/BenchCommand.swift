@@ -11,7 +11,7 @@ enum BenchCommand {
         for name in invocation.operands {
             guard let part = Bench.Part(rawValue: name) else {
                 let known = Bench.Part.allCases.map(\.rawValue).joined(separator: ", ")
-                return usage("'\(name)' cannot be measured; there are \(known)")
+                return usage("'\(name)' is not a benchmark; choose from \(known)")
             }
             if !parts.contains(part) { parts.append(part) }
         }
@@ -49,7 +49,7 @@ enum BenchCommand {
     private static func count(_ invocation: Invocation, _ name: String, fallback: Int) -> Int? {
         guard let text = invocation.value(name) else { return fallback }
         if let count = Int(text), (1...largestCount).contains(count) { return count }
-        printError("rfmd bench: --\(name): '\(text)' is no number from 1 to \(largestCount)\n")
+        printError("rfmd bench: --\(name): '\(text)' is not a number from 1 to \(largestCount)\n")
         return nil
     }
 }

@@ -13,7 +13,7 @@ enum Formats {
             return ExitCode.done
         }
         guard let file = ReadyFormats.file(name) else {
-            printError("rfmd formats: '\(name)' is none of \(ReadyFormats.names.joined(separator: ", "))\n")
+            printError("rfmd formats: '\(name)' is not one of \(ReadyFormats.names.joined(separator: ", "))\n")
             return ExitCode.usage
         }
         printOut(String(decoding: file, as: UTF8.self))

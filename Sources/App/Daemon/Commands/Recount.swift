@@ -38,7 +38,7 @@ struct Recount {
         if configuration.emitFrom != nil {
             throw FileFailure(
                 message:
-                    "subscribers would hear again of what is past: set emit_from: first-start in the configuration, and keep it"
+                    "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
         }
         try lookAtInputs()
@@ -52,10 +52,10 @@ struct Recount {
         } catch { throw LiveTopics.failure(error, client.bootstrap) }
         try forgetSnapshots()
         printOut(
-            "The next start of rfmd counts anew, and tells nobody of what is past.\n"
+            "The next start of rfmd rebuilds the state from the inputs, and emits no events for past records.\n"
                 + (configuration.sources.isEmpty
                     ? ""
-                    : "What 'rfmd import --send' had sent is forgotten too: send it again then. Refunds of those orders are dead letters until you replay them after that (rfmd dlq).\n")
+                    : "Orders sent by 'rfmd import --send' were deleted too: send them again after that start. Refunds of those orders become dead letters; replay them after the import (rfmd dlq).\n")
         )
     }
 
@@ -71,18 +71,18 @@ struct Recount {
             for partition in partitions {
                 if let time = try partition.next()?.timestamp { oldest = min(oldest ?? time, time) }
             }
-            let since = oldest.map { "since \(CivilTime.text($0))" } ?? "no more"
+            let since = oldest.map { "records since \(CivilTime.text($0))" } ?? "no records"
             if partitions.contains(where: \.hasLostItsBeginning) {
-                lost.append("'\(topic)' holds records \(since); those before were deleted")
+                lost.append("'\(topic)' holds \(since); earlier ones were deleted")
             } else {
-                printOut("\(topic): all its records are there\(oldest == nil ? "" : ", \(since)")\n")
+                printOut("\(topic): no records have been deleted\(oldest == nil ? "" : "; it holds \(since)")\n")
             }
         }
         if lost.isEmpty { return }
         if !acceptsLoss {
             throw FileFailure(
-                message: "\(lost.joined(separator: "; ")): what they told of customers would be forgotten. "
-                    + "With --accept-loss it is")
+                message: "\(lost.joined(separator: "; ")): the customer state from the deleted records would be lost. "
+                    + "Use --accept-loss to continue anyway")
         }
         for line in lost { printOut("\(line)\n") }
     }
@@ -99,15 +99,15 @@ struct Recount {
             while try admin.delete(group: group) == .isInUse {
                 if TrustedClock.monotonic() > until {
                     throw .fatal(
-                        "an rfmd of the group '\(client.group)' is at work: stop all of them first. If they are stopped, their sessions are not over yet: try again in a minute"
+                        "the group '\(client.group)' still has members: stop all rfmd instances first. If they are stopped, their sessions have not timed out yet: try again in a minute"
                     )
                 }
-                if !isTold { printError("waiting until the members of the group are gone\n") }
+                if !isTold { printError("waiting for the members to leave the consumer group\n") }
                 isTold = true
                 usleep(500_000)
             }
         }
-        printOut("forgotten: the positions of the group '\(client.group)'\n")
+        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
     }
 
     private func forgetTopics(_ admin: KafkaAdmin) throws(TransportFailure) {
@@ -121,11 +121,11 @@ struct Recount {
         let until = TrustedClock.monotonic() + 60_000
         while try admin.topics().contains(where: { topics.contains($0.key) }) {
             if TrustedClock.monotonic() > until {
-                throw .fatal("the topics \(topics.joined(separator: ", ")) are still there")
+                throw .fatal("the topics \(topics.joined(separator: ", ")) still exist after they were deleted")
             }
             usleep(200_000)
         }
-        for topic in topics { printOut("forgotten: the topic '\(topic)'\n") }
+        for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
     }
 
     private func forgetSnapshots() throws(FileFailure) {
@@ -134,7 +134,7 @@ struct Recount {
         do throws(SnapshotFailure) {
             let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).forget(
                 group: client.group)
-            printOut("forgotten: \(count) \(count == 1 ? "snapshot" : "snapshots") in \(folder)\n")
+            printOut("deleted: \(count) \(count == 1 ? "snapshot" : "snapshots") in \(folder)\n")
         } catch { throw FileFailure(message: error.text) }
     }
 }

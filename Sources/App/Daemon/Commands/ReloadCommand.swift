@@ -24,29 +24,30 @@ enum ReloadCommand {
 
     static func run(_ invocation: Invocation) -> Int32 {
         guard let process = pid_t(invocation.operands[0]), process > 1 else {
-            printError("rfmd reload: '\(invocation.operands[0])' is no process id\n")
+            printError("rfmd reload: '\(invocation.operands[0])' is not a process id\n")
             return ExitCode.usage
         }
         // SIGHUP terminates many programs, so make sure that the process is rfmd.
         if let name = MemoryLimit.text(of: "/proc/\(process)/comm"), name != "rfmd\n" {
-            return fail("the process \(process) is no rfmd")
+            return fail("process \(process) is not rfmd")
         }
         guard let answers = LocalMailbox(at: ReloadAnswer.address(of: getpid())) else {
-            return fail("cannot listen for an answer: \(String(cString: strerror(errno)))")
+            return fail("cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
         }
         // Use sigqueue, so that the daemon can distinguish this signal from a terminal hangup.
         guard sigqueue(process, SIGHUP, sigval()) == 0 else {
-            return fail("the process \(process): \(String(cString: strerror(errno)))")
+            return fail("cannot signal process \(process): \(String(cString: strerror(errno)))")
         }
         let until = TrustedClock.monotonic() + patience
         while TrustedClock.monotonic() < until {
             switch answers.next(milliseconds: 200) {
             case ReloadAnswer.taken?: return ExitCode.done
-            case let reason?: return fail("refused, and the configuration before stays in force:\n\(reason)")
-            case nil: if kill(process, 0) != 0 { return fail("the process \(process) has ended") }
+            case let reason?:
+                return fail("the new configuration was rejected, and the previous one stays active:\n\(reason)")
+            case nil: if kill(process, 0) != 0 { return fail("process \(process) has exited") }
             }
         }
-        return fail("no answer in \(patience / 1_000) s: its log says more")
+        return fail("no response within \(patience / 1_000) s: see the daemon's log")
     }
 
     private static func fail(_ text: String) -> Int32 {

@@ -49,18 +49,19 @@ enum UserCommand {
         defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &saved) }
         printError("Password for \(name): ")
         let first = readLine()
-        printError("\nOnce more: ")
+        printError("\nRepeat the password: ")
         let second = readLine()
         printError("\n")
         guard let first, first == second else {
-            printError("rfmd cockpit user: these are two passwords. Nothing is changed\n")
+            printError("rfmd cockpit user: the passwords do not match. Nothing was changed\n")
             return nil
         }
         return first
     }
 
     private static func missing() -> String? {
-        printError("rfmd cockpit user: write the password into its input, as in: rfmd cockpit user mei < file\n")
+        printError(
+            "rfmd cockpit user: pass the password on standard input, for example: rfmd cockpit user mei < file\n")
         return nil
     }
 }

@@ -73,13 +73,13 @@ private func run(_ invocation: Invocation) -> Int32 {
         return ExitCode.done
     case "completion":
         guard let text = Completions.text(invocation.operands[0]) else {
-            printError("rfmd completion: '\(invocation.operands[0])' is none of bash, zsh, fish\n")
+            printError("rfmd completion: '\(invocation.operands[0])' is not one of bash, zsh, fish\n")
             return ExitCode.usage
         }
         printOut(text)
         return ExitCode.done
     default:
-        preconditionFailure("a verb of the table without a program")
+        preconditionFailure("a command in the option table has no implementation")
     }
 }
 

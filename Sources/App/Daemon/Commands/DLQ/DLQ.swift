@@ -26,14 +26,15 @@ struct DLQ {
 
     static func run(_ invocation: Invocation) -> Int32 {
         let action = invocation.operands[0]
-        guard let options = DLQ.options[action] else { return usage("'\(action)' is none of list, show, replay") }
+        guard let options = DLQ.options[action] else { return usage("'\(action)' is not one of list, show, replay") }
         if let other = invocation.given.subtracting(options).subtracting(["config", "json"]).min() {
             return usage("\(action) has no option --\(other)")
         }
         var places: [DeadLetterID] = []
         for text in invocation.operands.dropFirst() {
             guard let place = DeadLetterID(text) else {
-                return usage("'\(text)' is no letter: PARTITION:OFFSET, as 'rfmd dlq list' prints it")
+                return usage(
+                    "'\(text)' is not a dead letter id: expected PARTITION:OFFSET, as printed by 'rfmd dlq list'")
             }
             if !places.contains(place) { places.append(place) }
         }
@@ -41,25 +42,29 @@ struct DLQ {
             invocation.flags.contains("all") || invocation.value("reason") != nil || invocation.value("input") != nil
         switch action {
         case "list":
-            if !places.isEmpty { return usage("list takes --reason and --input, no letters; see 'rfmd dlq show'") }
+            if !places.isEmpty {
+                return usage("list takes --reason and --input, but no dead letter ids; see 'rfmd dlq show'")
+            }
         case "show":
-            if places.isEmpty { return usage("show which letters? PARTITION:OFFSET, as 'rfmd dlq list' prints it") }
+            if places.isEmpty {
+                return usage("show needs dead letter ids: PARTITION:OFFSET, as printed by 'rfmd dlq list'")
+            }
         default:
-            if places.isEmpty && !selects { return usage("replay what? Letters, or --reason, --input, or --all") }
+            if places.isEmpty && !selects { return usage("replay needs dead letter ids, --reason, --input or --all") }
             if !places.isEmpty && selects {
-                return usage("replay either letters or --reason, --input, --all, not both")
+                return usage("replay takes either dead letter ids or --reason, --input, --all, not both")
             }
         }
         if let reason = invocation.value("reason"), !RejectionReason.allCases.contains(where: { $0.name == reason }) {
             return usage(
-                "--reason: '\(reason)' is none of \(RejectionReason.allCases.map(\.name).joined(separator: ", "))")
+                "--reason: '\(reason)' is not one of \(RejectionReason.allCases.map(\.name).joined(separator: ", "))")
         }
         guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
             return ExitCode.configuration
         }
         let verb = DLQ(configuration, invocation, places)
         if action == "replay", let input = invocation.value("input"), !verb.isInput(input) {
-            return usage("--input: '\(input)' is no input of the configuration")
+            return usage("--input: '\(input)' is not a configured input")
         }
         do throws(Failure) {
             switch action {
@@ -110,7 +115,7 @@ struct DLQ {
             defer { admin.close() }
             let topics = try admin.topics()
             guard let partitions = topics[topic] else {
-                throw .fatal("there is no topic '\(topic)': 'rfmd run' makes it (outputs.topics.dead_letters)")
+                throw .fatal("there is no topic '\(topic)': 'rfmd run' creates it (outputs.topics.dead_letters)")
             }
             let queue = try DeadLetterQueue(client, topic: topic, partitions: partitions) {
                 printError("rfmd dlq: \($0)\n")
@@ -122,8 +127,8 @@ struct DLQ {
 
     private func failure(_ failure: TransportFailure) -> Failure {
         switch failure {
-        case .retriable(let text): Failure(message: "no answer from the brokers at \(client.bootstrap): \(text)")
-        case .fenced: Failure(message: "another replay of the group '\(client.group)' began, and ended this one")
+        case .retriable(let text): Failure(message: "no response from the brokers at \(client.bootstrap): \(text)")
+        case .fenced: Failure(message: "another replay for the group '\(client.group)' started and fenced this one")
         case .abort(let text), .missing(let text), .fatal(let text), .denied(let text): Failure(message: text)
         }
     }
@@ -140,7 +145,8 @@ struct DLQ {
         }
         for place in places {
             guard let letter = try queue.letter(at: place) else {
-                throw .fatal("there is no letter at \(place) of \(queue.topic): never, or not any more")
+                throw .fatal(
+                    "there is no dead letter at \(place) in \(queue.topic): it never existed or has been deleted")
             }
             try body(letter)
         }
@@ -164,7 +170,7 @@ struct DLQ {
             }
         }
         if counts.isEmpty, let input = invocation.value("input"), !isInput(input) {
-            printError("rfmd dlq: '\(input)' is no input of the configuration, and no letter is from it\n")
+            printError("rfmd dlq: '\(input)' is not a configured input, and has no dead letters\n")
         }
         if isJSON { return }
         DeadLetterText.appendTotals(counts, replayed: replayed, to: output.buffer)
@@ -200,7 +206,7 @@ struct DLQ {
                 let replay = DeadLetterReplay(producer, queue, inputs: topics.filter { known.contains($0.key) }) {
                     // Do not list dead letters that were already replayed. There may be very many, and they need no
                     // action.
-                    if $1 != .replayedBefore { printError("rfmd dlq: \($0.place) is left: \($1.rawValue)\n") }
+                    if $1 != .replayedBefore { printError("rfmd dlq: skipped \($0.place): \($1.rawValue)\n") }
                 }
                 begun = replay
                 try selected(queue) { (letter) throws(TransportFailure) in try replay.add(letter) }
@@ -210,7 +216,7 @@ struct DLQ {
             guard let begun, !isDry else { throw error }
             throw Failure(
                 message:
-                    "\(error.message)\n\(DeadLetterText.letters(begun.replayed)) sent before that. Run the same command again: what was sent is not sent twice."
+                    "\(error.message)\n\(DeadLetterText.letters(begun.replayed)) replayed before the error. Run the same command again: no dead letter is sent twice."
             )
         }
         if let begun { summarize(begun.replayed, begun.skipped, isDry) }
@@ -246,10 +252,10 @@ struct DLQ {
         }
         output.buffer.append(
             text: isDry
-                ? "\(DeadLetterText.letters(done)) would be sent to an input again\n"
-                : "\(DeadLetterText.letters(done)) sent to an input again\n")
+                ? "\(DeadLetterText.letters(done)) would be replayed\n"
+                : "\(DeadLetterText.letters(done)) replayed\n")
         for reason in DeadLetterReplay.Skipped.allCases {
-            if let count = skipped[reason] { output.buffer.append(text: "\(count) left: \(reason.rawValue)\n") }
+            if let count = skipped[reason] { output.buffer.append(text: "\(count) skipped: \(reason.rawValue)\n") }
         }
     }
 }

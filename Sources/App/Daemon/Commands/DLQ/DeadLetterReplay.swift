@@ -9,11 +9,11 @@ import Worker
 
 final class DeadLetterReplay {
     enum Skipped: String, CaseIterable {
-        case replayedBefore = "replayed before"
-        case notAnInput = "its topic is no input of the configuration any more"
-        case noSuchPartition = "its input has no such partition any more"
-        case gone = "it was cut short, and the record itself is gone from its input"
-        case tooLarge = "its input takes no record of its size"
+        case replayedBefore = "already replayed"
+        case notAnInput = "its topic is no longer a configured input"
+        case noSuchPartition = "its partition no longer exists in the input"
+        case gone = "it was truncated, and the original record is no longer in the input"
+        case tooLarge = "it is too large for the input topic"
     }
 
     /// The maximum number of dead letters, and of bytes, in one transaction.

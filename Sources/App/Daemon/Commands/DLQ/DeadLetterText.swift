@@ -10,7 +10,7 @@ package enum DeadLetterText {
         let place = pad("\(letter.place)", 12)
         let time = letter.timestamp.map { CivilTime.text($0) } ?? "-"
         let source = pad(escaped("\(letter.source)@\(letter.offset)"), 32)
-        let mark = (letter.isTruncated ? " (cut short)" : "") + (letter.isReplayed ? " (replayed)" : "")
+        let mark = (letter.isTruncated ? " (truncated)" : "") + (letter.isReplayed ? " (replayed)" : "")
         buffer.append(
             text:
                 "\(place) \(pad(time, 24)) \(source) \(escaped(letter.reason)): \(escaped(letter.message))\(mark)\n")
@@ -25,7 +25,7 @@ package enum DeadLetterText {
                 "\(letters(total))\(total == 0 ? "" : ": " + reasons.joined(separator: ", ")); \(replayed) replayed\n")
     }
 
-    static func letters(_ count: Int) -> String { count == 1 ? "1 letter" : "\(count) letters" }
+    static func letters(_ count: Int) -> String { count == 1 ? "1 dead letter" : "\(count) dead letters" }
 
     private static func pad(_ text: String, _ width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.count))
@@ -34,11 +34,13 @@ package enum DeadLetterText {
     /// Appends all details of one dead letter.
     package static func appendWhole(_ letter: StoredDeadLetter, to buffer: ByteBuffer) {
         func line(_ name: String, _ value: String) { buffer.append(text: "\(pad(name, 10)) \(value)\n") }
-        line("letter", "\(letter.place)\(letter.isReplayed ? " (replayed)" : "")")
+        line("id", "\(letter.place)\(letter.isReplayed ? " (replayed)" : "")")
         line("record", escaped("\(letter.source)@\(letter.offset)"))
         line("time", letter.timestamp.map { CivilTime.text($0) } ?? "-")
         line("reason", "\(escaped(letter.reason)): \(escaped(letter.message))")
-        if letter.isTruncated { line("truncated", "the value is a note; the record itself may still be in its input") }
+        if letter.isTruncated {
+            line("truncated", "the value was replaced by a note; the original record may still be in its input")
+        }
         line("key", letter.record.key.map(text) ?? "none")
         for header in letter.ownHeaders {
             line("header", "\(escaped(header.name)): \(header.value.map(text) ?? "none")")

@@ -53,7 +53,8 @@ final class DiskFile: ImportFile {
 
     private static func keep(_ source: Int32, _ name: String) throws(FileFailure) -> Int32 {
         guard let file = tmpfile() else {
-            throw FileFailure(message: "cannot keep '\(name)': \(String(cString: strerror(errno)))")
+            throw FileFailure(
+                message: "cannot create a temporary file for '\(name)': \(String(cString: strerror(errno)))")
         }
         defer { fclose(file) }
         let output = Output(descriptor: fileno(file), name: "a temporary file for '\(name)'")

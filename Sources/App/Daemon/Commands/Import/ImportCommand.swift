@@ -39,13 +39,13 @@ enum ImportCommand {
 
     private static func prefixes(of shop: String, _ configuration: Configuration?) throws(FileFailure) -> ShopPrefixes {
         guard let sources = configuration?.sources else {
-            throw FileFailure(message: "--shop needs the configuration of your rfmd: --config FILE")
+            throw FileFailure(message: "--shop needs your rfmd configuration: add --config FILE")
         }
         let shops = Set(sources.map(\.shop)).sorted()
         guard shops.contains(shop) else {
             let known =
                 shops.isEmpty
-                ? "no input goes through the intake: leave it out" : "say one of \(shops.joined(separator: ", "))"
+                ? "no input uses the intake, so omit --shop" : "choose one of \(shops.joined(separator: ", "))"
             throw FileFailure(message: "--shop: the configuration has no shop '\(shop)'; \(known)")
         }
         return ShopPrefixes(sources.filter { $0.shop == shop })
@@ -62,13 +62,13 @@ enum ImportCommand {
         choices.otherStatuses = invocation.value("no-sales")?.split(separator: ",").map(String.init) ?? []
         if let text = invocation.value("exported") {
             guard let instant = CivilTime.parse(text) else {
-                throw Refusal("--exported: '\(text)' is no RFC 3339 time such as 2026-11-23T00:00:00Z")
+                throw Refusal("--exported: '\(text)' is not an RFC 3339 time such as 2026-11-23T00:00:00Z")
             }
             choices.exported = instant
         }
         if let text = invocation.value("dates") {
             guard let order = DateOrder(rawValue: text) else {
-                throw Refusal("--dates: '\(text)' is neither dmy (the day first) nor mdy (the month first)")
+                throw Refusal("--dates: '\(text)' is neither dmy (day first) nor mdy (month first)")
             }
             choices.dates = order
         }
@@ -80,7 +80,7 @@ enum ImportCommand {
         }
         if let text = invocation.value("decimal") {
             guard text == "," || text == "." else {
-                throw Refusal("--decimal: '\(text)' is neither , nor . (what stands before the cents)")
+                throw Refusal("--decimal: '\(text)' is neither , nor . (the decimal separator)")
             }
             choices.decimal = text.utf8.first
         }
@@ -98,7 +98,7 @@ enum ImportCommand {
         var file: StateFile?
         if let target, !isStream {
             for source in paths where StateFile.isSame(target, source) {
-                throw FileFailure(message: "--output '\(target)' is a file to read, and would be overwritten")
+                throw FileFailure(message: "--output '\(target)' is also an input file, and would be overwritten")
             }
             file = try StateFile(target)
         }
@@ -115,14 +115,16 @@ enum ImportCommand {
         tell(importer.report)
         if importer.isEmpty {
             throw FileFailure(
-                message: "no row is an order that counts: 'Left out' names the rows, and why\(importer.emptyHint)")
+                message:
+                    "no row is an order that counts; the report lists the rows that were left out, and why\(importer.emptyHint)"
+            )
         }
         for currency in importer.currencies where configuration?.knows(currency) == false {
             tell("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")
         }
         if invocation.value("shop") == nil, let shops = configuration?.shopsToName, !shops.isEmpty {
             tell(
-                "If these are the orders of \(shops.joined(separator: " or of ")), add --shop with that name: what its inputs tell of them would not find them otherwise\n"
+                "If these are the orders of \(shops.joined(separator: " or ")), add --shop with that name. Otherwise later updates and refunds from that shop's inputs will not match them\n"
             )
         }
         if isStream {
@@ -137,15 +139,15 @@ enum ImportCommand {
         if invocation.flags.contains("dry-run") { return }
         if invocation.flags.contains("send") {
             guard let configuration else {
-                throw FileFailure(message: "--send needs the configuration of your rfmd: --config FILE")
+                throw FileFailure(message: "--send needs your rfmd configuration: add --config FILE")
             }
             if let currency = importer.currencies.first(where: { !configuration.knows($0) }) {
-                throw FileFailure(message: "nothing is sent: \(currency) needs a rate in money.rates")
+                throw FileFailure(message: "nothing was sent: \(currency) needs a rate in money.rates")
             }
-            if let undecided = importer.undecided { throw FileFailure(message: "nothing is sent: \(undecided)") }
+            if let undecided = importer.undecided { throw FileFailure(message: "nothing was sent: \(undecided)") }
             tell(try ImportSender(configuration, shop: invocation.value("shop"), progress).send(importer))
         } else if target == nil {
-            tell("Nothing is written: add --output FILE, or --send\n")
+            tell("Nothing was written: add --output FILE or --send\n")
         }
     }
 }

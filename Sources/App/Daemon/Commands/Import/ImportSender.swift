@@ -29,19 +29,19 @@ struct ImportSender {
         guard let topic = hasIntake ? configuration.outputs.events : native else {
             throw FileFailure(
                 message:
-                    "nothing is sent: no input of the configuration takes rfmd's own events. Add one: - { topic: shop.history }"
+                    "nothing was sent: no configured input accepts rfmd's native events. Add one: - { topic: shop.history }"
             )
         }
         let live = try LiveTopics(configuration)
         defer { live.close() }
         guard let partitions = live.partitions(of: topic) else {
-            throw FileFailure(message: "nothing is sent: there is no topic '\(topic)' yet. Start rfmd first")
+            throw FileFailure(message: "nothing was sent: there is no topic '\(topic)' yet. Start rfmd first")
         }
         if let (source, count) = try IntakeReach(configuration).missing(in: live) {
             throw FileFailure(
                 message:
-                    "nothing is sent: the intake has yet to read \(count) records, as of '\(source)', and only they say how customers are named. "
-                    + "Start rfmd, and send when `rfmd status` tells of no lag")
+                    "nothing was sent: the intake has not yet read \(count) records, some of them in '\(source)', so the live customer ids are not known. "
+                    + "Start rfmd, and send again when `rfmd status` shows no lag")
         }
         let look = LiveTopicScan(importer, configuration.version.money)
         for mapping in mappings where live.partitions(of: mapping.topic) != nil {
@@ -52,8 +52,9 @@ struct ImportSender {
         guard let placement = look.placement(among: partitions) else {
             throw FileFailure(
                 message:
-                    "nothing is sent: the producers of the inputs place customers on partitions in a way that rfmd does not know. Write the "
-                    + "events to a file (--output), and send them with such a producer, with the header rfm-backfill")
+                    "nothing was sent: the producers of the inputs use a partitioner that rfmd does not know. Write the "
+                    + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
+            )
         }
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
@@ -63,13 +64,13 @@ struct ImportSender {
             let hint =
                 isTold
                 ? ""
-                : "The intake was not told who placed them: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
-                    + "'\(client.group)/'. Until then a refund that names one of these orders alone is a dead letter\n"
-            return "\(joined)\(count) events are sent to '\(topic)'\n\(hint)"
+                : "The customers of these orders could not be registered with the intake: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
+                    + "'\(client.group)/'. Until then, a refund that carries only the id of one of these orders becomes a dead letter\n"
+            return "\(joined)\(count) events were sent to '\(topic)'\n\(hint)"
         } catch {
             throw FileFailure(
                 message:
-                    "\(LiveTopics.failure(error, client.bootstrap).message)\nRun the same command again: what was sent counts once."
+                    "\(LiveTopics.failure(error, client.bootstrap).message)\nRun the same command again: events that were already sent are not counted twice."
             )
         }
     }

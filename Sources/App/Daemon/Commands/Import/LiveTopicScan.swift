@@ -84,9 +84,9 @@ final class LiveTopicScan {
     func join() throws(FileFailure) -> String {
         let told: String
         do throws(Refusal) { told = try records.join() } catch {
-            throw FileFailure(message: "nothing is sent: \(error.message)")
+            throw FileFailure(message: "nothing was sent: \(error.message)")
         }
-        if let problem = renumbered() { throw FileFailure(message: "nothing is sent: \(problem)") }
+        if let problem = renumbered() { throw FileFailure(message: "nothing was sent: \(problem)") }
         return told
     }
 
@@ -106,8 +106,8 @@ final class LiveTopicScan {
         }
         if count <= records.sharedOrders { return nil }
         return
-            "the order '\(example.0)' of the files is '\(example.1)' in the live records: it would count twice. Have the live input name orders as "
-            + "the files do (order_id, docs/mapping.md), and count anew (rfmd recount)"
+            "the order '\(example.0)' in the files has the id '\(example.1)' in the live records, so it would count twice. Map the live input to the same "
+            + "order ids as the files (order_id, docs/mapping.md), and rebuild the state (rfmd recount)"
     }
 
     /// Returns the partitioner that matches all sampled keys, or nil if none does. An existing customer must stay on

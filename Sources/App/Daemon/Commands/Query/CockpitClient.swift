@@ -33,14 +33,14 @@ struct CockpitClient {
 
     /// Explains why the cockpit cannot be reached.
     var whyNot: String {
-        LocalSocket.isForbidden(socket) ? "this user may not open \(socket)" : "no cockpit runs on this machine"
+        LocalSocket.isForbidden(socket) ? "this user may not open \(socket)" : "no cockpit is running on this machine"
     }
 
     func ask(_ question: HTTPRequest) throws(CockpitFailure) -> Answer {
         guard isAnswered else {
             throw CockpitFailure(
                 text:
-                    "no cockpit answers at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this as a user who may open that"
+                    "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user who may open the socket"
             )
         }
         var options = WebClient.Options(mostBytes: CockpitClient.mostBytes)

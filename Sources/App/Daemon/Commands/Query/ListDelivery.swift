@@ -97,7 +97,7 @@ struct ListDelivery {
         close(ends[1])
         var status: Int32 = 0
         while waitpid(child, &status, 0) < 0 && errno == EINTR {}
-        guard isWritten, status == 0 else { throw Failure(text: "\(program) did not take the mail") }
+        guard isWritten, status == 0 else { throw Failure(text: "\(program) did not accept the mail") }
     }
 
     private static func inPath(_ name: String) -> String? {

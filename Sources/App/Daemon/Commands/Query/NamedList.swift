@@ -9,13 +9,15 @@ struct NamedList {
     /// Looks up a list by name. If there is no such list, prints an error and returns nil.
     init?(_ name: String?, _ configuration: Configuration) {
         let lists = configuration.settings.cockpit.lists
-        let known = lists.isEmpty ? "there is none" : "there are \(lists.map(\.name).joined(separator: ", "))"
+        let known =
+            lists.isEmpty
+            ? "no lists are configured" : "the configured lists are \(lists.map(\.name).joined(separator: ", "))"
         guard let name else {
-            printError("rfmd query: --deliver: which list? Add --list NAME; in cockpit.lists \(known)\n")
+            printError("rfmd query: --deliver needs --list NAME, a list from cockpit.lists; \(known)\n")
             return nil
         }
         guard let list = lists.first(where: { $0.name == name }) else {
-            printError("rfmd query: --list: '\(name)' is no list in cockpit.lists: \(known)\n")
+            printError("rfmd query: --list: '\(name)' is not in cockpit.lists; \(known)\n")
             return nil
         }
         (self.list, self.configuration) = (list, configuration)

@@ -27,22 +27,24 @@ enum QueryCommand {
     static func run(_ invocation: Invocation) -> Int32 {
         let formats = ["count", "csv", "json"].filter(invocation.flags.contains)
         if formats.count > 1 {
-            printError("rfmd query: --\(formats[0]) and --\(formats[1]): one of them\n")
+            printError("rfmd query: --\(formats[0]) and --\(formats[1]) cannot be combined\n")
             return ExitCode.usage
         }
         if let limit = invocation.value("limit"), Int(limit).map({ $0 > 0 }) != true {
-            printError("rfmd query: --limit: '\(limit)' is no number from 1 on\n")
+            printError("rfmd query: --limit: '\(limit)' is not a positive integer\n")
             return ExitCode.usage
         }
         if invocation.value("sum") != nil, let format = formats.first, format != "count" {
-            printError("rfmd query: --\(format) has customers alone: --count tells the sum\n")
+            printError("rfmd query: --\(format) prints only customers; use --count to print the sum\n")
         }
         var parameters: [String: String] = [:]
         parameters["where"] = invocation.operands.first
         for name in ["sort", "sum", "limit", "moved", "on", "from", "to"] { parameters[name] = invocation.value(name) }
         if invocation.flags.contains("offsets") {
             guard formats == ["json"], parameters.isEmpty else {
-                printError("rfmd query: --offsets goes with --json alone: everybody comes, in no order\n")
+                printError(
+                    "rfmd query: --offsets needs --json, and takes no rule, filter, order, limit or sum: it exports all customers, unsorted\n"
+                )
                 return ExitCode.usage
             }
             parameters["offsets"] = "1"
@@ -76,7 +78,7 @@ enum QueryCommand {
             for line in TextTable.lines(rows) { printOut(line + "\n") }
             let count = try questions.ask(HTTPRequest("/v1/count.txt", parameters))
             let figures = count.text.split(separator: "\n").joined().split(separator: "\t")
-            let sum = figures.count > 1 ? "; \(parameters["sum"] ?? "") comes to \(figures[1])" : ""
+            let sum = figures.count > 1 ? "; the sum of \(parameters["sum"] ?? "") is \(figures[1])" : ""
             printOut("\n\(figures.first ?? "0") customers\(sum)\n")
             return ExitCode.done
         } catch {

@@ -53,7 +53,7 @@ final class LineReader {
             if searched > Limits.replayLineBytes {
                 throw FileFailure(
                     message: "'\(path)', line \(number + 1), is longer than \(Limits.replayLineBytes) bytes: "
-                        + "a file for replay is NDJSON, one event a line")
+                        + "expected NDJSON, one event per line")
             }
             try readMore()
         }
@@ -120,7 +120,7 @@ final class LineReader {
         let remedy = path == "-" ? other.remedy : other.remedy.replacing("FILE", with: ShellText.word(path))
         throw FileFailure(
             message:
-                "'\(path)' is \(other.what), where NDJSON is read, one event a line: \(remedy) | \(command) -")
+                "'\(path)' is \(other.what), not NDJSON (one event per line). Convert it: \(remedy) | \(command) -")
     }
 
     private func readMore() throws(FileFailure) {

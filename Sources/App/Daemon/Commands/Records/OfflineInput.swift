@@ -54,7 +54,9 @@ final class OfflineMapper {
             let outcome = mapper.read(source)
             guard case .waiting(let reason) = outcome else { return outcome }
             // Retry until the timeout. The registry client limits how often it sends a request.
-            if TrustedClock.monotonic() > until { throw FileFailure(message: "\(record.place) waits: \(reason)") }
+            if TrustedClock.monotonic() > until {
+                throw FileFailure(message: "cannot read \(record.place) yet: \(reason)")
+            }
             usleep(50_000)
         }
     }

@@ -16,7 +16,7 @@ struct OtherFile {
             return
         }
         if line.starts(with: OtherFile.zip), name.starts(with: "mimetypeapplication/vnd.oasis".utf8) {
-            self.init("a document of LibreOffice", OtherFile.importing)
+            self.init("a LibreOffice document", OtherFile.importing)
             return
         }
         for (begins, what, remedy) in OtherFile.known where line.starts(with: begins) {
@@ -26,7 +26,7 @@ struct OtherFile {
         let last = line.last { $0 != 0x20 && $0 != 0x09 }
         if line.first == UInt8(ascii: "{") {
             guard let last, "{[,:".utf8.contains(last) else { return nil }
-            self.init("JSON over several lines", "jq -c . FILE")
+            self.init("multi-line JSON", "jq -c . FILE")
         } else if !line.contains(UInt8(ascii: "{")), line.contains(where: { ",;\t|".utf8.contains($0) }) {
             self.init("a table (CSV)", OtherFile.importing)
         } else {
@@ -41,10 +41,10 @@ struct OtherFile {
 
     private static let zip = Array("PK\u{3}\u{4}".utf8)
     private static let known: [(begins: [UInt8], what: String, remedy: String)] = [
-        ([0x1F, 0x8B], "compressed by gzip", "zcat FILE"),
-        ([0x28, 0xB5, 0x2F, 0xFD], "compressed by zstd", "zstdcat FILE"),
-        (Array("BZh".utf8), "compressed by bzip2", "bzcat FILE"),
-        ([0xFD, 0x37, 0x7A, 0x58, 0x5A, 0], "compressed by xz", "xzcat FILE"),
+        ([0x1F, 0x8B], "compressed with gzip", "zcat FILE"),
+        ([0x28, 0xB5, 0x2F, 0xFD], "compressed with zstd", "zstdcat FILE"),
+        (Array("BZh".utf8), "compressed with bzip2", "bzcat FILE"),
+        ([0xFD, 0x37, 0x7A, 0x58, 0x5A, 0], "compressed with xz", "xzcat FILE"),
         (zip, "a ZIP archive", "unzip -p FILE"),
         ([0xFF, 0xFE, 0, 0], "in UTF-32", "iconv -f UTF-32 -t UTF-8 FILE"),
         (Array("[".utf8), "a JSON array", "jq -c '.[]' FILE"),

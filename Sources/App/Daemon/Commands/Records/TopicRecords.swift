@@ -24,7 +24,7 @@ final class LiveTopics {
 
     static func failure(_ failure: TransportFailure, _ bootstrap: String) -> FileFailure {
         if case .retriable(let text) = failure {
-            return FileFailure(message: "no answer from the brokers at \(bootstrap): \(text)")
+            return FileFailure(message: "no response from the brokers at \(bootstrap): \(text)")
         }
         return FileFailure(message: failure.text)
     }
@@ -38,7 +38,8 @@ final class LiveTopics {
             let others = partitions.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
             throw FileFailure(
-                message: "there is no topic '\(topic)' at \(bootstrap), or this user must not see it\(hint)")
+                message: "there is no topic '\(topic)' at \(bootstrap), or this user is not authorised to see it\(hint)"
+            )
         }
         let most = Int64(max(1, share / Int(max(1, count))))
         var all: [PartitionRecords] = []

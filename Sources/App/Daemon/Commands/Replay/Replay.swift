@@ -39,7 +39,7 @@ struct Replay {
         var until: Int64?
         if let text = invocation.value("until") {
             guard let instant = CivilTime.parse(text) else {
-                return usage("--until: '\(text)' is no RFC 3339 time such as 2026-11-23T00:00:00Z")
+                return usage("--until: '\(text)' is not an RFC 3339 time such as 2026-11-23T00:00:00Z")
             }
             until = instant
         } else if readsTopics && !configuration.settings.time.usesEventClock {
@@ -77,7 +77,7 @@ struct Replay {
         var state: StateFile?
         if let path {
             for file in files where file != "-" && StateFile.isSame(path, file) {
-                throw FileFailure(message: "--state '\(path)' is a file of events to read, and would be overwritten")
+                throw FileFailure(message: "--state '\(path)' is also an input file, and would be overwritten")
             }
             state = try StateFile(path)
         }
@@ -140,7 +140,7 @@ struct Replay {
             if reason == .unnamed { noteKind(mapper.mapper) }
             take(.skipped, record)
         case .rejected(let rejection): take(.rejected(rejection), record)
-        case .waiting(let reason): throw FileFailure(message: "\(record.place) waits: \(reason)")
+        case .waiting(let reason): throw FileFailure(message: "cannot read \(record.place) yet: \(reason)")
         }
     }
 
@@ -181,7 +181,7 @@ struct Replay {
         var reader = ByteReader(engine.effects.bytes)
         while reader.remaining > 0 {
             guard let effect = try? reader.readEffect() else {
-                preconditionFailure("the engine's own effects are whole")
+                preconditionFailure("the engine wrote an incomplete effect")
             }
             encoder.appendStructured(effect, idPrefix: Replay.idPrefix, position: emitted, to: output.buffer)
             output.buffer.append(UInt8(0x0A))
@@ -239,7 +239,7 @@ struct Replay {
         if otherKeys > 0 {
             errors.buffer.append(
                 text:
-                    "{\"warning\":\"key_mismatch\",\"records\":\(otherKeys),\"message\":\"their key is not their customer, so that a topic's would be rejected: the input needs intake: true\"}\n"
+                    "{\"warning\":\"key_mismatch\",\"records\":\(otherKeys),\"message\":\"the key of these records is not the customer id, so they would be rejected in a topic: set intake: true on the input\"}\n"
             )
         }
         let reasons = reasons.map { "\"\($0.name)\":\($0.count)" }.joined(separator: ",")
@@ -260,7 +260,8 @@ struct Replay {
         if counts.consumed == 0 { return "there are no records" }
         var parts = reasons.sorted { $0.count > $1.count }.map { "\($0.count) rejected: \($0.name)" }
         if counts.skipped > 0 {
-            let kinds = skippedKinds.isEmpty ? "" : ", of other kinds: \(skippedKinds.joined(separator: ", "))"
+            let kinds =
+                skippedKinds.isEmpty ? "" : ", with unmapped event types: \(skippedKinds.joined(separator: ", "))"
             parts.append("\(counts.skipped) skipped\(kinds)")
         }
         return DeadLetterText.escaped(

@@ -25,7 +25,9 @@ struct ReplayPlan {
         func input(_ topic: String, _ option: String) throws(Mistake) -> OfflineInput {
             if let input = configuration.input(topic) { return input }
             throw Mistake(
-                message: "\(option): '\(topic)' is no input; there are \(names.sorted().joined(separator: ", "))")
+                message:
+                    "\(option): '\(topic)' is not a configured input; the inputs are \(names.sorted().joined(separator: ", "))"
+            )
         }
         // Splitting at '=' is safe, because a topic name cannot contain one.
         let options = invocation.all("input").map { $0.split(separator: "=", maxSplits: 1).map(String.init) }

@@ -43,7 +43,7 @@ enum SavedState {
         if isText(path) {
             throw FileFailure(
                 message:
-                    "'\(path)' holds lines for people and programs, and no state that can be asked: give 'rfmd replay --state' a name that ends with "
+                    "'\(path)' is an NDJSON export and cannot be queried: give 'rfmd replay --state' a file name that ends with "
                     + "\(ending)")
         }
         var made: (engine: Engine, version: Version)?
@@ -58,16 +58,20 @@ enum SavedState {
                         throw .io(
                             file: path,
                             reason:
-                                "it belongs to a daemon, and is of one partition: ask that ('rfmd query' without --state)"
+                                "it is a daemon's snapshot of a single partition: query the daemon instead ('rfmd query' without --state)"
                         )
                     }
                     guard version.engineNumber == Engine.number, let rules = try? version.ruleset() else {
-                        throw .io(file: path, reason: "it was written by another rfmd: run 'rfmd replay' again")
+                        throw .io(
+                            file: path, reason: "it was written by a different version of rfmd: run 'rfmd replay' again"
+                        )
                     }
                     made = (Engine(rules: rules, limits: version.limits, key: 0), version)
                 },
                 { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
-                    guard let engine = made?.engine else { preconditionFailure("the identity comes first") }
+                    guard let engine = made?.engine else {
+                        preconditionFailure("a snapshot chunk arrived before the snapshot's identity")
+                    }
                     do throws(Engine.DamagedState) {
                         if hasHeader { return try engine.restoreCustomers(chunk) }
                         hasHeader = true
@@ -75,7 +79,7 @@ enum SavedState {
                     } catch { throw .damaged(file: path, reason: error.reason) }
                 })
             guard let (engine, version) = made, hasHeader else {
-                throw .damaged(file: path, reason: "there is no state in it")
+                throw .damaged(file: path, reason: "it contains no state")
             }
             do throws(Engine.DamagedState) { try engine.finishRestore() } catch {
                 throw .damaged(file: path, reason: error.reason)

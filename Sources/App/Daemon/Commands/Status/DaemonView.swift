@@ -26,7 +26,7 @@ struct DaemonView {
         let up = figures.process("start_time_seconds").map { ", up \(DaemonView.time(nowSeconds - $0))" } ?? ""
         var lines = ["rfmd \(figures.version) at \(address)\(up)", state]
         if figures["config_last_reload_successful"] == 0 {
-            lines.append("the last reload was refused: the configuration before it is in force, and the log says why")
+            lines.append("the last reload was rejected and the previous configuration is still active; see the log")
         }
         lines.append("")
         lines += TextTable.lines(summary(since: before))
@@ -67,7 +67,7 @@ struct DaemonView {
             [
                 "sent",
                 "\(number("events_total")) events\(rate("events_total", since: before)), \(letters) dead letters; "
-                    + "\(number("deadlines_fired_total")) deadlines fired",
+                    + "\(number("deadlines_fired_total")) timers fired",
             ],
             ["commits", "\(number("batches_total")) batches, \(meanCommit(since: before))"],
             ["snapshots", snapshots],
@@ -86,7 +86,8 @@ struct DaemonView {
                 + results("intake_records_total", ["used", "skipped", "rejected"])
             rows.append([
                 "intake",
-                isHere == 1 ? told : problems.isEmpty ? "in another process of the group" : "not at work here",
+                isHere == 1
+                    ? told : problems.isEmpty ? "in another process of the group" : "not running in this process",
             ])
         }
         return rows
@@ -98,7 +99,9 @@ struct DaemonView {
     }
 
     private func lag(_ records: String, _ seconds: String) -> String {
-        guard let lag = figures.sum(records) else { return "not known: no broker says where the inputs end" }
+        guard let lag = figures.sum(records) else {
+            return "unknown: no broker has reported the end offsets of the inputs"
+        }
         let age = figures.most(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonView.time($0)) old" : nil } ?? ""
         return "\(DaemonView.number(lag)) records\(age)"
     }
@@ -107,7 +110,7 @@ struct DaemonView {
         guard let before, let now = figures.sum(name), let then = before.figures.sum(name), now >= then,
             askedAt > before.askedAt
         else { return "" }
-        return " (\(DaemonView.number((now - then) / (askedAt - before.askedAt))) a second)"
+        return " (\(DaemonView.number((now - then) / (askedAt - before.askedAt))) per second)"
     }
 
     private func meanCommit(since before: DaemonView?) -> String {
@@ -115,12 +118,12 @@ struct DaemonView {
         let earlier = before.map { ($0.figures[sum] ?? 0, $0.figures[count] ?? 0) } ?? (0, 0)
         let taken = (figures[sum] ?? 0) - earlier.0
         let times = (figures[count] ?? 0) - earlier.1
-        return times > 0 ? "\(DaemonView.time(taken / times)) each" : "none just now"
+        return times > 0 ? "\(DaemonView.time(taken / times)) each" : "none recently"
     }
 
     private var snapshots: String {
         guard let oldest = figures.all("snapshot_last_success_timestamp_seconds").map(\.value).min() else {
-            return "none yet of the shards that it has"
+            return "none yet for the assigned shards"
         }
         let failures = figures["snapshot_failures_total"] ?? 0
         return
@@ -147,7 +150,7 @@ struct DaemonView {
                 figures["snapshot_unsaved_seconds", shard].map(DaemonView.time) ?? "-",
             ]
         }
-        return left > 0 ? rows + [["and \(left) more that are less behind"]] : rows
+        return left > 0 ? rows + [["and \(left) more with less lag"]] : rows
     }
 
     // MARK: Number formatting

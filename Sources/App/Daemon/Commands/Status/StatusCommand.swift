@@ -18,13 +18,14 @@ struct StatusCommand {
             guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
                 throw FileFailure(
                     message:
-                        "\(path) does not say where the daemon answers. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
+                        "\(path) does not set the daemon's HTTP address. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
                 )
             }
             if address.port == 0 {
                 throw FileFailure(
                     message:
-                        "http.listen has port 0, another one at each start: write one such as 9469, and restart rfmd")
+                        "http.listen has port 0, so the port changes at each start. Set a fixed port such as 9469, and restart rfmd"
+                )
             }
             let verb = StatusCommand(address: address)
             if invocation.verb == "top" { return try verb.top() }
@@ -45,7 +46,7 @@ struct StatusCommand {
         do throws(WebClient.Failure) {
             let metrics = try ask("/metrics")
             guard metrics.contains("rfmd_build_info") else {
-                throw WebClient.Failure(text: "what answers there is no rfmd")
+                throw WebClient.Failure(text: "the server at this address is not rfmd")
             }
             return DaemonView(
                 askedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
@@ -53,8 +54,8 @@ struct StatusCommand {
         } catch {
             throw FileFailure(
                 message:
-                    "no daemon answers at \(url): \(error.text). Is it running (systemctl status rfmd), and was it started since http.listen was "
-                    + "written?")
+                    "cannot reach the daemon at \(url): \(error.text). Is it running (systemctl status rfmd), and was it restarted after "
+                    + "http.listen was set?")
         }
     }
 
@@ -69,7 +70,9 @@ struct StatusCommand {
 
     private func top() throws(FileFailure) -> Int32 {
         guard isatty(STDOUT_FILENO) == 1 else {
-            throw FileFailure(message: "needs a terminal; 'rfmd status' tells once, and --json for programs")
+            throw FileFailure(
+                message:
+                    "needs a terminal; use 'rfmd status' to print the status once, or 'rfmd status --json' in scripts")
         }
         var before = try ask()
         let signals = StopSignals()
@@ -81,7 +84,7 @@ struct StatusCommand {
                 let view = try ask()
                 screen.show(view.text(at: url, since: before, rows: screen.rows))
                 before = view
-            } catch { screen.show("\(error.message)\n\nLooking again each second. q ends.\n") }
+            } catch { screen.show("\(error.message)\n\nRetrying every second. Press q to quit.\n") }
             if outputIsLost { break }
         }
         return ExitCode.done

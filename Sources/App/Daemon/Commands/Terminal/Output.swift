@@ -35,7 +35,7 @@ final class Output {
                 written += count
             } else if errno == EPIPE {
                 // The reader closed the pipe, as `head` does once it has enough lines.
-                (failure, isUnread) = ("nobody reads \(name) any more", true)
+                (failure, isUnread) = ("\(name) was closed by its reader", true)
             } else if errno != EINTR {
                 failure = "cannot write to \(name): \(String(cString: strerror(errno)))"
             }

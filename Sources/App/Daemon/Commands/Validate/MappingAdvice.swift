@@ -16,7 +16,7 @@ struct MappingAdvice {
         guard let (fields, names) = accountant.missing else { return nil }
         let lines = fields.map { "\($0.name): /…" }.joined(separator: ", ")
         return advice(
-            "The first record that was rejected has these, which nothing looks at: \(names.joined(separator: ", ")). If they hold what is missing, say so in this input:",
+            "The first rejected record has fields that the mapping does not read: \(names.joined(separator: ", ")). If they contain the missing values, map them in this input:",
             "fields: { \(lines) }")
     }
 
@@ -28,7 +28,7 @@ struct MappingAdvice {
             return "\(name): [\(own.map { "'\($0.replacing("'", with: "''"))'" }.joined(separator: ", "))]"
         }
         return advice(
-            "All these orders count, as no place that is looked at says how one stands. If \(place) does, say in this input's fields what its values mean, by moving them to their lists:",
+            "All these orders count as sales, because the mapping reads no status. If \(place) is the status, add this line to the input's fields, and move each value to the right list:",
             "status: { at: \(place), \(lists.joined(separator: ", ")) }")
     }
 
@@ -40,7 +40,7 @@ struct MappingAdvice {
         }
         guard !names.isEmpty else { return nil }
         return advice(
-            "Not looked at: \(names.joined(separator: ", ")). If one of them says that an order does not count, say so in this input, as in:",
+            "The mapping does not read these fields: \(names.joined(separator: ", ")). If one of them shows that an order should not count, add a rule to this input, for example:",
             "events: [{ type: order, when: { /\(names[0]): '…' }, fields: { status: { value: gone } } }]")
     }
 

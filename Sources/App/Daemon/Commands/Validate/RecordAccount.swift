@@ -28,8 +28,8 @@ struct RecordAccount {
         case .event(let kind): kind
         case .skipped(let why): "skipped: \(why)"
         // Many refunds may each name a different unknown order. Count them as one category.
-        case .rejected(let rejection, _) where rejection.expected?.hasPrefix("the customer of the order") == true:
-            "rejected: \(rejection.reason.name): an order of which no record was read"
+        case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true:
+            "rejected: \(rejection.reason.name): it refers to an order that is not in the records read"
         case .rejected: "rejected: \(why)"
         }
     }
@@ -96,7 +96,7 @@ final class RecordAccountant {
             let place = field.flatMap { finding?.places[$0] }
             return [RecordAccount(outcome: .rejected(rejection, at: place.map { "at \($0)" } ?? ""))]
         case .skipped(let reason): return [skipped(reason, mapper.mapper.findings)]
-        case .waiting(let reason): throw FileFailure(message: "\(record.place) waits: \(reason)")
+        case .waiting(let reason): throw FileFailure(message: "cannot read \(record.place) yet: \(reason)")
         case .events:
             let findings = mapper.mapper.findings
             return mapper.mapper.events.map { mapped($0, findings[$0.number], record) }
@@ -146,17 +146,17 @@ final class RecordAccountant {
         let why =
             switch reason {
             case .tombstone: "it has no value"
-            case .unnamed: findings.isEmpty ? "no event lies in it" : "none of the mapping's events: \(told)"
-            case .asked: "the mapping says so: \(told)"
-            case .test: "a test"
+            case .unnamed: findings.isEmpty ? "it contains no event" : "it matches no event in the mapping: \(told)"
+            case .asked: "the mapping skips it: \(told)"
+            case .test: "a test order"
             case .pending: "an order that is not paid yet"
-            case .nobody: "whoever it was gave no name"
+            case .nobody: "the customer is anonymous"
             }
         return RecordAccount(outcome: .skipped(why))
     }
 
     private static func text(_ sight: RecordMapper.Sight) -> String {
-        let what = sight.value.map { "'\($0.prefix(64))'" } ?? (sight.isThere ? "there" : "not there")
+        let what = sight.value.map { "'\($0.prefix(64))'" } ?? (sight.isThere ? "present" : "missing")
         return "\(sight.place) is \(what)"
     }
 
@@ -199,10 +199,11 @@ final class RecordAccountant {
             return RecordAccountant.text(sight)
         }
         guard case .pointers(let pointers) = mapping.kindAt, let sight = finder.first(pointers, in: value) else {
-            return "its kind is none of the mapping's"
+            return "its event type is not in the mapping"
         }
         let isKnown = mapping.kinds[mapping.plainKind(sight.value ?? "")] != nil
-        return isKnown ? "an order that is pending" : "\(RecordAccountant.text(sight)), which is no kind of the mapping"
+        return isKnown
+            ? "a pending order" : "\(RecordAccountant.text(sight)), which is not an event type in the mapping"
     }
 
     private func compareKey(_ record: OfflineRecord, _ customer: String) -> (text: String, remark: String)? {
@@ -211,10 +212,10 @@ final class RecordAccountant {
             return nil
         }
         let key = record.key.map { String(decoding: $0, as: UTF8.self) }
-        if key == customer { return (customer, "the customer, as it is to be") }
+        if key == customer { return (customer, "matches the customer id") }
         otherKeys += 1
         otherKey = otherKey ?? (key ?? "", customer)
-        return (key ?? "none", "not the customer")
+        return (key ?? "none", "does not match the customer id")
     }
 
     private func place(_ field: Field, _ record: OfflineRecord) -> String {
@@ -259,7 +260,7 @@ final class RecordAccountant {
     }
 
     private func amount(_ event: DecodedEvent) -> String {
-        guard let amount = event.amount else { return "all that is left of the order" }
+        guard let amount = event.amount else { return "the remaining amount of the order" }
         let base = money(amount)
         return isForeign ? "\(base) for \(paid(decoder.paid.pointee.units))" : base
     }

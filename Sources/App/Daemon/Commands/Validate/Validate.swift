@@ -24,7 +24,7 @@ struct Validate {
         let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
         if sample != nil && topic != nil { return usage("either --sample FILE or --topic TOPIC, not both") }
         if invocation.value("input") != nil && sample == nil && topic == nil {
-            return usage("--input says how --sample or --topic is read")
+            return usage("--input needs --sample or --topic: it selects the mapping for their records")
         }
         // Only --topic connects to the brokers, so only then must all secrets be readable.
         guard let configuration = loadConfiguration(path, secrets: topic == nil ? .reachable : .all) else {
@@ -41,9 +41,11 @@ struct Validate {
         let name = invocation.value("input") ?? topic ?? topics[0]
         guard let input = configuration.input(name) else {
             let option = invocation.value("input") == nil ? "--topic" : "--input"
-            let advice = option == "--topic" ? ". Name one of them with --input to read the topic by its mapping" : ""
+            let advice =
+                option == "--topic" ? ". Name one of them with --input to read the topic with that input's mapping" : ""
             return usage(
-                "\(option): '\(name)' is no input; there are \(topics.sorted().joined(separator: ", "))\(advice)")
+                "\(option): '\(name)' is not a configured input; the inputs are \(topics.sorted().joined(separator: ", "))\(advice)"
+            )
         }
         do throws(FileFailure) {
             let validate = Validate(path: path, configuration: configuration, input: input)
@@ -156,19 +158,20 @@ struct Validate {
         var reason: String?
         if let other = accountant.otherKey {
             reason =
-                "\(accountant.otherKeys) have a key that is not their customer: one has the key '\(other.key)', and the customer is '\(other.customer)'."
+                "\(accountant.otherKeys) have a key that is not the customer id. For example, the key is '\(other.key)' and the customer is '\(other.customer)'."
         } else if let need = IntakeNeed.allCases.first(where: { accountant.needs[$0] != nil }) {
             let count = accountant.needs[need] ?? 0
             reason =
-                "\(count) \(count == 1 ? "record is" : "records are") not read right directly: \(need.rawValue)."
+                "\(count) \(count == 1 ? "record" : "records") cannot be read directly: \(need.rawValue)."
         }
         if let reason {
             let place = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.place
-            let text = "\(reason) Such records go through the intake. Add to this input (\(path):\(place?.line ?? 1)):"
+            let text =
+                "\(reason) Such records need the intake. Add this line to the input (\(path):\(place?.line ?? 1)):"
             printOut("\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    intake: true\n")
         } else if accountant.unknownKeys > 0 {
             let text =
-                "The file has no keys. In Kafka each record's key must be its customer; --topic looks at them. If it is not, add to this input: intake: true"
+                "The file has no keys. In Kafka, each record's key must be its customer id; use --topic to check. If it is not, add this line to the input: intake: true"
             printOut("\n\(TextTable.wrapped(text, indent: 0))\n")
         }
     }
