@@ -123,7 +123,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(manual.hasPrefix(".TH RFMD 8 \"2026-11-30\" \"rfmd 1.2.3\" "))
         let synopsis = manual.components(separatedBy: ".SH ")[2]
         #expect(
-            synopsis.contains(".B rfmd run\n[\\-\\-config FILE] [\\-\\-rebuild]\n.br\n.B rfmd reload\nPID\n"),
+            synopsis.contains(".B rfmd run\n[\\-\\-config FILE] [\\-\\-rebuild]\n.br\n.B rfmd cockpit\n"),
             "\(synopsis)")
         for line in manual.split(separator: "\n") { #expect(!line.hasPrefix(" "), "\(line)") }
     }

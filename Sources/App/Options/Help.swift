@@ -1,37 +1,88 @@
 // Generates the help texts and the man page from the option table.
 
 package enum Help {
+    /// The maximum length of a line of help.
+    private static let width = 100
+
     package static var overview: String {
-        var text =
-            "rfmd tracks each customer's recency, frequency and monetary value, and emits changes exactly once.\n\nUsage: rfmd COMMAND [OPTIONS]\n\n"
-        for verb in OptionTable.verbs { text += "  \(padded(verb.name, 12))\(verb.summary)\n" }
+        var text = wrapped(
+            "rfmd tracks each customer's recency, frequency and monetary value, and emits changes exactly once.")
+        text += "\nUsage: rfmd COMMAND [OPTIONS]\n"
+        let nameWidth = OptionTable.verbs.map(\.name.count).max() ?? 0
+        for group in CommandGroup.allCases {
+            text += "\n\(group.heading):\n"
+            for command in group.commands { text += row(command.name, command.summary, labelWidth: nameWidth) }
+        }
         return text + "\nRun 'rfmd COMMAND --help' for the details of a command.\n"
     }
 
-    static func usageLine(_ verb: CommandSpec) -> String {
-        var text = "Usage: rfmd \(verb.name)"
-        for option in verb.options {
-            let body =
-                "\(option.letter.map { "-\($0)|" } ?? "")--\(option.name)\(option.argument.map { " \($0)" } ?? "")"
-            text += option.isRequired ? " \(body)" : " [\(body)]"
-        }
-        return text + (verb.operands.isEmpty ? "" : " \(verb.operands)") + "\n"
+    static func usageLine(_ command: CommandSpec) -> String {
+        wrapped("Usage: rfmd \(command.name) \(synopsis(command))", indent: "Usage: rfmd".count)
     }
 
-    package static func text(_ verb: CommandSpec) -> String {
-        var text = usageLine(verb) + "\n\(capitalized(verb.summary)).\n"
-        if !verb.details.isEmpty { text += "\n\(verb.details)\n" }
+    /// Returns the options and operands of a command as its usage line shows them. If they do not fit on one line, the
+    /// options that are not required are summarised as `[OPTIONS]`.
+    private static func synopsis(_ command: CommandSpec) -> String {
+        let operands: [String] = command.operands.isEmpty ? [] : [command.operands]
+        let options: [String] = command.options.map { option in
+            let usage = label(option, separator: "|")
+            return option.isRequired ? usage : "[\(usage)]"
+        }
+        let full = (options + operands).joined(separator: " ")
+        if "Usage: rfmd \(command.name) \(full)".count <= width { return full }
+        var words: [String] = command.options.filter(\.isRequired).map { label($0, separator: "|") }
+        words.append("[OPTIONS]")
+        return (words + operands).joined(separator: " ")
+    }
+
+    package static func text(_ command: CommandSpec) -> String {
+        var text = usageLine(command) + "\n" + wrapped("\(capitalized(command.summary)).")
+        if !command.details.isEmpty {
+            text += "\n"
+            for line in lines(of: command.details) { text += wrapped(line) }
+        }
         text += "\nOptions:\n"
-        for option in verb.options {
+        let options = command.options + [Option("help", letter: "h", help: "print this help")]
+        let labelWidth = options.map { label($0, separator: ", ").count }.max() ?? 0
+        for option in options {
             let fallback = option.fallback.map { " (default: \($0))" } ?? ""
-            text +=
-                "  \(padded("\(option.letter.map { "-\($0), " } ?? "")--\(option.name)\(option.argument.map { " \($0)" } ?? "")", 20))\(option.help)\(fallback)\n"
+            text += row(label(option, separator: ", "), option.help + fallback, labelWidth: labelWidth)
         }
-        return text + "  \(padded("--help", 20))print this help\n"
+        return text
     }
 
-    private static func padded(_ text: String, _ width: Int) -> String {
-        text + String(repeating: " ", count: max(1, width - text.count))
+    /// Returns the spellings of an option followed by its placeholder, such as `-c, --config FILE`.
+    private static func label(_ option: Option, separator: String) -> String {
+        let short = option.letter.map { "-\($0)\(separator)" } ?? ""
+        let argument = option.argument.map { " \($0)" } ?? ""
+        return "\(short)--\(option.name)\(argument)"
+    }
+
+    /// Returns one row of a two-column list. The description wraps within its own column.
+    private static func row(_ label: String, _ description: String, labelWidth: Int) -> String {
+        let prefix = "  " + label + String(repeating: " ", count: labelWidth - label.count + 2)
+        return wrapped(description, after: prefix, indent: prefix.count)
+    }
+
+    /// Wraps `text` between words, and ends it with a line feed. The first line starts with `prefix`, and the others
+    /// with `indent` spaces.
+    private static func wrapped(_ text: String, after prefix: String = "", indent: Int = 0) -> String {
+        var result = ""
+        var line = prefix
+        for (index, word) in text.split(separator: " ").enumerated() {
+            if index > 0 && line.count + 1 + word.count > width {
+                result += line + "\n"
+                line = String(repeating: " ", count: indent)
+            } else if index > 0 {
+                line += " "
+            }
+            line += word
+        }
+        return result + line + "\n"
+    }
+
+    private static func lines(of text: String) -> [String] {
+        text.split(separator: "\n", omittingEmptySubsequences: false).map { String($0) }
     }
 
     private static func capitalized(_ text: String) -> String { text.prefix(1).uppercased() + text.dropFirst() }
@@ -47,20 +98,17 @@ package enum Help {
             .SH SYNOPSIS
 
             """
-        for verb in OptionTable.verbs {
-            // roff starts a new output line at a leading space, so drop it.
-            let operands = usageLine(verb).dropFirst("Usage: rfmd \(verb.name)".count).drop { $0 == " " }
-            text += ".B rfmd \(verb.name)\n\(operands == "\n" ? "" : roff(String(operands))).br\n"
-        }
-        text += ".SH COMMANDS\n"
-        for verb in OptionTable.verbs {
-            text += ".SS \(verb.name)\n\(roff(capitalized(verb.summary))).\n"
-            if !verb.details.isEmpty { text += "\(roff(verb.details))\n" }
-            for option in verb.options {
-                text +=
-                    ".TP\n.B \\-\\-\(option.name)\(option.letter.map { ", \\-\($0)" } ?? "")\(option.argument.map { " " + $0 } ?? "")\n\(roff(capitalized(option.help))).\n"
-                if let fallback = option.fallback { text += "Default: \(roff(fallback)).\n" }
+        for group in CommandGroup.allCases {
+            for command in group.commands {
+                let arguments = synopsis(command)
+                text += ".B rfmd \(command.name)\n"
+                if !arguments.isEmpty { text += "\(roff(arguments))\n" }
+                text += ".br\n"
             }
+        }
+        for group in CommandGroup.allCases {
+            text += ".SH COMMANDS: \(group.heading.uppercased())\n"
+            for command in group.commands { text += manualSection(command) }
         }
         return text + """
             .SH EXIT STATUS
@@ -74,6 +122,26 @@ package enum Help {
             The default folder for snapshots.
 
             """
+    }
+
+    /// Returns the subsection of the man page that describes one command.
+    private static func manualSection(_ command: CommandSpec) -> String {
+        var text = ".SS \(command.name)\n\(roff(capitalized(command.summary))).\n"
+        var startsParagraph = true
+        for line in lines(of: command.details) {
+            if !line.isEmpty {
+                text += startsParagraph ? ".PP\n" : ".br\n"
+                text += "\(roff(line))\n"
+            }
+            startsParagraph = line.isEmpty
+        }
+        for option in command.options {
+            let short = option.letter.map { ", \\-\($0)" } ?? ""
+            let argument = option.argument.map { " \($0)" } ?? ""
+            text += ".TP\n.B \\-\\-\(option.name)\(short)\(argument)\n\(roff(capitalized(option.help))).\n"
+            if let fallback = option.fallback { text += "Default: \(roff(fallback)).\n" }
+        }
+        return text
     }
 
     private static func roff(_ text: String) -> String {

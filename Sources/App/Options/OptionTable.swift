@@ -27,9 +27,29 @@ package struct Option: Sendable {
     var takesFile: Bool { argument == "FILE" }
 }
 
+/// A heading under which help and the man page list related commands. Groups appear in the order of the cases.
+package enum CommandGroup: CaseIterable, Sendable {
+    case service, data, customers, operations, other
+
+    package var heading: String {
+        switch self {
+        case .service: "Run the service"
+        case .data: "Try it and load data"
+        case .customers: "Query customers"
+        case .operations: "Operate"
+        case .other: "Other"
+        }
+    }
+
+    /// The commands of this group, in the order of the table.
+    var commands: [CommandSpec] { OptionTable.verbs.filter { $0.group == self } }
+}
+
 package struct CommandSpec: Sendable {
     package var name: String
     package var summary: String
+    package var group: CommandGroup
+    /// The long description. Each line is wrapped separately, and an empty line starts a new paragraph.
     package var details: String
     package var options: [Option]
     /// The operands as the usage line shows them. It is empty if the command takes none.
@@ -37,11 +57,12 @@ package struct CommandSpec: Sendable {
     package var operandCount: ClosedRange<Int>
 
     init(
-        _ name: String, _ summary: String, details: String = "", options: [Option] = [], operands: String = "",
-        operandCount: ClosedRange<Int> = 0...0
+        _ name: String, _ summary: String, group: CommandGroup, details: String = "", options: [Option] = [],
+        operands: String = "", operandCount: ClosedRange<Int> = 0...0
     ) {
         self.name = name
         self.summary = summary
+        self.group = group
         self.details = details
         self.options = options
         self.operands = operands
@@ -68,7 +89,7 @@ package enum OptionTable {
 
     package static let verbs: [CommandSpec] = [
         CommandSpec(
-            "run", "read events from Kafka and publish changes until SIGTERM",
+            "run", "read events from Kafka and publish changes until SIGTERM", group: .service,
             details: """
                 Recovers each assigned shard from its snapshot and journal, and then processes records. On SIGTERM or \
                 SIGINT it commits the pending batch, writes a final snapshot and exits. On SIGHUP it reloads the \
@@ -84,21 +105,22 @@ package enum OptionTable {
                 ),
             ]),
         CommandSpec(
-            "reload", "apply a changed configuration to a running daemon without a restart",
+            "reload", "apply a changed configuration to a running daemon without a restart", group: .operations,
             details: """
                 'systemctl reload rfmd' runs this command with the daemon's process id. If the new configuration is \
                 rejected, the command prints the reason and exits with 1, and the previous configuration stays active.
                 """, operands: "PID", operandCount: 1...1),
         CommandSpec(
-            "status", "show the running daemon's lag, records, snapshots, shards and problems",
+            "status", "show the running daemon's lag, records, snapshots, shards and problems", group: .operations,
             details: """
                 Connects to the address in the configuration's 'http.listen'. Exits with 1 if no daemon responds there.
                 """,
             options: [config, Option("json", help: "print all metrics as one JSON object")]),
         CommandSpec(
-            "top", "show the daemon's status, refreshed every second, until q or Ctrl-C", options: [config]),
+            "top", "show the daemon's status, refreshed every second, until q or Ctrl-C", group: .operations,
+            options: [config]),
         CommandSpec(
-            "demo", "run a demo with an embedded broker and simulated shoppers",
+            "demo", "run a demo with an embedded broker and simulated shoppers", group: .data,
             details: """
                 Needs only this binary. The embedded broker (librdkafka's mock cluster) has no real transactions, so \
                 the demo shows the data flow but not the exactly-once guarantee. On a terminal it then serves the \
@@ -110,7 +132,7 @@ package enum OptionTable {
                 Option("json", help: "print the summary as JSON"),
             ]),
         CommandSpec(
-            "validate", "check a configuration, and show how it maps the first records of an input",
+            "validate", "check a configuration, and show how it maps the first records of an input", group: .data,
             details: """
                 Without --sample or --topic, it also prints the topics that rfmd creates and the Kafka ACLs that it \
                 needs. With either option, it prints the value and JSON path of each field in the first records, or \
@@ -127,13 +149,13 @@ package enum OptionTable {
                     help: "use this input's mapping (default: the input for --topic, or else the first input)"),
             ], operands: "[FILE]", operandCount: 0...1),
         CommandSpec(
-            "formats", "list the built-in input formats, or print one",
+            "formats", "list the built-in input formats, or print one", group: .data,
             details: """
                 Each format is a file in the mapping language (docs/mapping.md). To customise one, print it to a \
                 file, edit the file, and set it as the format of an input.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
-            "import", "convert a shop's order exports (CSV, TSV, XLSX) to events, and write or send them",
+            "import", "convert a shop's order exports (CSV, TSV, XLSX) to events, and write or send them", group: .data,
             details: """
                 First prints a report: the meaning of each column, the number of orders and customers, and which \
                 rows were left out and why. If the files are ambiguous, the import stops and names the option that \
@@ -189,6 +211,7 @@ package enum OptionTable {
             ], operands: "FILE...|-", operandCount: 1...10_000),
         CommandSpec(
             "replay", "run files or live topics through the daemon's decoder and engine, and commit nothing",
+            group: .data,
             details: """
                 Uses a single shard and the event clock. Changes go to standard output. Rejected records go to \
                 standard error, followed by the totals. Exits with 1 if no record could be used.
@@ -217,7 +240,7 @@ package enum OptionTable {
                 ),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
-            "cockpit", "serve the web page and the API for customer queries",
+            "cockpit", "serve the web page and the API for customer queries", group: .service,
             details: """
                 Runs as a separate, read-only process that follows the daemon without affecting it. It rebuilds the \
                 daemon's state from the snapshots, the journal and the inputs. The page is served at cockpit.listen.
@@ -234,6 +257,7 @@ package enum OptionTable {
             ], operands: "[link|user [NAME]]", operandCount: 0...2),
         CommandSpec(
             "query", "find customers that match a rule, such as 'tier == \"high_value\" && recency > 40'",
+            group: .customers,
             details: """
                 RULE uses the rule language of the configuration (docs/rules.md). In addition, warned("overdue") is \
                 true while that warning is active. Without a rule, all customers match. The query goes to the running \
@@ -265,12 +289,13 @@ package enum OptionTable {
             ], operands: "[RULE]", operandCount: 0...1),
         CommandSpec(
             "explain", "explain a customer's current state, and what happens next if they stay inactive",
+            group: .customers,
             options: [config, Option("json", help: "print JSON"), state], operands: "CUSTOMER", operandCount: 1...1),
         CommandSpec(
-            "whatif", "preview the customer moves and events that a new configuration would cause",
+            "whatif", "preview the customer moves and events that a new configuration would cause", group: .customers,
             options: [config, Option("json", help: "print JSON"), state], operands: "NEW.yaml", operandCount: 1...1),
         CommandSpec(
-            "dlq", "inspect dead letters, and replay them to their input topics",
+            "dlq", "inspect dead letters, and replay them to their input topics", group: .operations,
             details: """
                 'list' prints one line per dead letter, and 'show' prints dead letters in full. 'replay' resends them \
                 to their input topics, where they are processed like any other record.
@@ -288,7 +313,7 @@ package enum OptionTable {
                 Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
         CommandSpec(
-            "recount", "delete all state, so that the next start rebuilds it from the inputs",
+            "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
             details: """
                 Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. It deletes the \
                 group's committed offsets, the journal, the intake's topics and the snapshots. The next start reads \
@@ -301,7 +326,7 @@ package enum OptionTable {
                     help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
             ]),
         CommandSpec(
-            "bench", "run benchmarks on this machine",
+            "bench", "run benchmarks on this machine", group: .operations,
             details: """
                 Without an operand, it runs every benchmark that can run here. Each result is shown with its ratio to \
                 a limit or a baseline that was measured in the same run.
@@ -330,9 +355,12 @@ package enum OptionTable {
                 Option("json", help: "print the results as JSON"),
             ], operands: "engine|decode|workers|snapshot|restore|deadlines|questions|end-to-end|latency|asked...",
             operandCount: 0...10),
-        CommandSpec("version", "print the version"),
-        CommandSpec("help", "list the commands, or explain one", operands: "[COMMAND]", operandCount: 0...1),
-        CommandSpec("man", "print the man page in roff format"),
-        CommandSpec("completion", "print a shell completion script", operands: "bash|zsh|fish", operandCount: 1...1),
+        CommandSpec("version", "print the version", group: .other),
+        CommandSpec(
+            "help", "list the commands, or explain one", group: .other, operands: "[COMMAND]", operandCount: 0...1),
+        CommandSpec("man", "print the man page in roff format", group: .other),
+        CommandSpec(
+            "completion", "print a shell completion script", group: .other, operands: "bash|zsh|fish",
+            operandCount: 1...1),
     ]
 }
