@@ -2,28 +2,6 @@
 import CSimdJSON
 import Model
 
-/// An event as it stands in a record. Texts are valid until the decoder's next call.
-package struct DecodedEvent {
-    package var kind: Mapping.Kind
-    package var customer: UnsafeRawBufferPointer
-    package var event: UnsafeRawBufferPointer
-    package var order: UnsafeRawBufferPointer
-    package var occurredAt: Int64
-    /// Minor units of the base currency.
-    package var amount: Int64?
-    /// `RecordDecoder.paid` has what it was in another currency, or in that of its order.
-    package var isForeign: Bool
-    package var isBackfill: Bool
-}
-
-package enum Decoded {
-    /// `RecordDecoder.event` has it.
-    case event
-    /// A tombstone, a kind that the mapping does not name, or an order that is not placed yet.
-    case skipped
-    case rejected(Rejection)
-}
-
 /// Decodes the records of one topic. Not for two threads at once.
 package final class RecordDecoder {
     package let mapping: Mapping
@@ -261,13 +239,6 @@ package final class RecordDecoder {
         }
     }
 
-    /// Most often the records are another system's, and their input has no format.
-    private static let noKind = Rejection(
-        .missingField, field: "type",
-        expected:
-            "a word that says what the record is. Records of other systems need their format ('rfmd formats' lists "
-            + "them), a table of orders needs 'intake: true'")
-
     private func kind(_ header: [UInt8]?) throws(Rejection) -> Mapping.Kind? {
         if let value = first(skippedSlots), value.type == CSJ_STRING.rawValue,
             mapping.skippedValues.contains(String(decoding: RecordDecoder.text(value), as: UTF8.self))
@@ -365,25 +336,6 @@ package final class RecordDecoder {
             return constants[field.rawValue].map { ($0, false) }
         }
         return try scalar(value, field)
-    }
-
-    func wrong(_ field: Field) -> Rejection {
-        let expected =
-            switch field {
-            case .eventID, .customerID, .orderID: "a text, or a whole number by its digits"
-            case .amount, .returned: "a decimal such as \"12.50\""
-            case .status: "counts, gone or pending"
-            case .currency: "a currency's code as a text"
-            case .occurredAt, .updatedAt:
-                switch mapping.timeUnit {
-                case .rfc3339: "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""
-                case .utc: "an RFC 3339 time, such as \"2026-11-23T10:00:00\""
-                case .seconds: "a number of seconds since 1970"
-                case .milliseconds: "a number of milliseconds since 1970"
-                case .microseconds: "a number of microseconds since 1970"
-                }
-            }
-        return Rejection(.wrongField, field: field.name, expected: expected)
     }
 
     /// In binary mode the header takes the attribute's place.

@@ -1,0 +1,29 @@
+// Builds the rejections that describe a missing or invalid field. Only bad records reach this code.
+
+extension RecordDecoder {
+    /// Most often the records are another system's, and their input has no format.
+    static let noKind = Rejection(
+        .missingField, field: "type",
+        expected:
+            "a word that says what the record is. Records of other systems need their format ('rfmd formats' lists "
+            + "them), a table of orders needs 'intake: true'")
+
+    func wrong(_ field: Field) -> Rejection {
+        let expected =
+            switch field {
+            case .eventID, .customerID, .orderID: "a text, or a whole number by its digits"
+            case .amount, .returned: "a decimal such as \"12.50\""
+            case .status: "counts, gone or pending"
+            case .currency: "a currency's code as a text"
+            case .occurredAt, .updatedAt:
+                switch mapping.timeUnit {
+                case .rfc3339: "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""
+                case .utc: "an RFC 3339 time, such as \"2026-11-23T10:00:00\""
+                case .seconds: "a number of seconds since 1970"
+                case .milliseconds: "a number of milliseconds since 1970"
+                case .microseconds: "a number of microseconds since 1970"
+                }
+            }
+        return Rejection(.wrongField, field: field.name, expected: expected)
+    }
+}
