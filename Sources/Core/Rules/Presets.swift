@@ -1,7 +1,7 @@
-// The ladders and warnings that a configuration gets without writing any.
+// The built-in ladders and warnings, which a configuration can use without defining its own.
 
 package enum Presets {
-    /// Tiers by value and recency, the lifecycle, and two warnings.
+    /// The ladders of the preset: a tier by value and recency, and a lifecycle stage. Its two warnings follow below.
     package static let fourTierLadders: [LadderSource] = [
         LadderSource(
             name: "tier",
@@ -36,7 +36,8 @@ package enum Presets {
             rule: "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap"),
     ]
 
-    /// The preset's ladders and warnings with those of a configuration in place of the ones of the same name, or after them.
+    /// Merges configured ladders and warnings into a preset. Each one replaces the preset's entry of the same name, or
+    /// is appended if there is none.
     package static func merge(
         ladders: [LadderSource], warnings: [WarningSource],
         into preset: (ladders: [LadderSource], warnings: [WarningSource])

@@ -1,14 +1,14 @@
-// A question about customers: which of them, in which order, and what something comes to. It is written as rules are, and worked out by the code that
-// decides.
+// A query over customers: a filter, a sort order, and values to sum or return. Queries use the rule language and are
+// evaluated by the same code as rules.
 import Model
 
 package final class Query: Sendable {
     package struct Source: Sendable, Hashable {
-        /// nil: everybody.
+        /// The filter. nil selects all customers.
         package var condition: String?
         package var order: String?
         package var sum: String?
-        /// What else is to be known of each customer.
+        /// Further expressions to evaluate for each customer.
         package var values: [String] = []
 
         package init(condition: String? = nil, order: String? = nil, sum: String? = nil, values: [String] = []) {
@@ -23,11 +23,12 @@ package final class Query: Sendable {
         package var problem: RuleProblem
     }
 
-    /// A whole number for each customer: millionths of a number, minor units, ms, or the place of a rung.
+    /// An expression that yields an integer for each customer: a number in millionths, money in minor units, a duration
+    /// in ms, or the index of a rung.
     package struct Value: Sendable {
         fileprivate let rule: CompiledRule
         package let unit: ValueType
-        /// Of a ladder, the place of each rung by the number of its text.
+        /// If the expression is a ladder, maps the string index of each rung's name to the rung's index in the ladder.
         private let places: [Int32: Int64]
 
         fileprivate init(_ rule: CompiledRule, _ scope: RuleScope) {
@@ -45,7 +46,7 @@ package final class Query: Sendable {
                 })
         }
 
-        /// nil if there is none, or it is out of range.
+        /// Returns the customer's value, or nil if it is absent or out of range.
         package func measure(_ features: Features, _ constants: RuleConstants) -> Int64? {
             let code = rule.code
             if unit == .text { return places[code.text(code.root, features)] }
@@ -54,7 +55,7 @@ package final class Query: Sendable {
     }
 
     package let source: Source
-    /// Those to whom it is asked; its windows begin with theirs.
+    /// The ruleset that the query was compiled against. The query's windows start with the ruleset's windows.
     package let rules: Ruleset
     private let condition: CompiledRule?
     package let order: Value?
@@ -83,7 +84,7 @@ package final class Query: Sendable {
         shared = SharedConstants(zone: rules.zone, windows: scope.windows, halfLives: scope.halfLives)
     }
 
-    /// About everybody.
+    /// Creates a query that selects all customers.
     package convenience init(to rules: Ruleset) {
         do throws(Problem) { try self.init(Source(), to: rules) } catch {
             preconditionFailure("nothing is refused where nothing is asked")

@@ -1,11 +1,11 @@
-// What a configuration decides about customers, compiled: ladders, warnings and the constants that their rules share.
+// The compiled rules of a configuration: its ladders, its warnings and the constants that their rules share.
 import Model
 
-/// Source text of a ladder, before it is compiled. The last rung has no rule.
+/// The definition of a ladder before it is compiled. The last rung has no rule.
 package struct LadderSource: Sendable, Equatable {
     package struct Rung: Sendable, Equatable {
         package var name: String
-        /// Label per language.
+        /// The display label, by language code.
         package var labels: [String: String]
         package var rule: String?
 
@@ -31,7 +31,7 @@ package struct WarningSource: Sendable, Equatable {
     package var name: String
     package var severity: Severity
     package var rule: String
-    /// ms from the raise.
+    /// The cooldown in ms, counted from the time the warning was raised.
     package var cooldown: Int64
 
     package static let defaultCooldown: Int64 = 7 * 86_400_000
@@ -44,7 +44,7 @@ package struct WarningSource: Sendable, Equatable {
     }
 }
 
-/// Which rule is refused: `ladder` and `rung` or `warning` are indexes into the sources.
+/// Why a ruleset is invalid. The integers are the indexes of the ladder, rung or warning in the definitions.
 package enum RulesetProblem: Error, Equatable, Sendable {
     case rung(ladder: Int, rung: Int, RuleProblem)
     case warning(Int, RuleProblem)
@@ -53,7 +53,7 @@ package enum RulesetProblem: Error, Equatable, Sendable {
 
 package final class Ladder: Sendable {
     package let source: LadderSource
-    /// One per rung but the last.
+    /// One rule for each rung except the last.
     let compiled: [CompiledRule]
     package let code: LadderCode
 
@@ -65,14 +65,14 @@ package final class Ladder: Sendable {
 
     deinit { code.deallocate() }
 
-    /// What a customer on `rung` fulfils; nil on the last.
+    /// Returns the rule of `rung`, or nil for the last rung, which has none.
     package func rule(of rung: Int) -> CompiledRule? { rung < compiled.count ? compiled[rung] : nil }
 }
 
 package final class Warning: Sendable {
     package let source: WarningSource
     package let compiled: CompiledRule
-    /// Names the warning in the state, whatever its place in the configuration.
+    /// A hash of the name. It identifies the warning in the state, regardless of its position in the configuration.
     package let key: UInt64
 
     init(source: WarningSource, compiled: CompiledRule, key: UInt64) {
@@ -82,22 +82,23 @@ package final class Warning: Sendable {
     }
 }
 
-/// Immutable after `init`; shared by worker and committer.
+/// All compiled ladders and warnings. It is immutable after `init`, so the worker and the committer can share it.
 package final class Ruleset: Sendable {
     package let ladders: [Ladder]
     package let warnings: [Warning]
-    /// The same as plain memory, for decisions; valid as long as the ruleset.
+    /// The ladders and warnings as raw memory, for fast evaluation. The table is valid for the lifetime of the ruleset.
     package let decisions: DecisionTable
     private let shared: SharedConstants
     package let constants: RuleConstants
     package let currencyExponent: Int
-    /// A rule reads activity_trend, the only feature that a click may lower: then a click that came late can change a decision.
+    /// True if a rule reads a feature that a late click may lower, so that such a click can change a decision. The only
+    /// such feature is activity_trend.
     package let readsTrend: Bool
-    /// Days; never below Limits.leastLongestWindow.
+    /// The length of the longest window in days. It is never less than `Limits.leastLongestWindow`.
     package let longestWindow: Int
     package let texts: [String]
 
-    /// Windows in days, as state and events list them.
+    /// The length of each window in days, by window index. The state and the effects list windows in this order.
     package var windows: [Int] { shared.windows }
     package var zone: ZoneTable { shared.zone }
 
@@ -123,10 +124,10 @@ package final class Ruleset: Sendable {
 
     deinit { decisions.deallocate() }
 
-    /// Names that mean something else in a rule: no ladder is called so.
+    /// Names that already have a meaning in rules, and so cannot name a ladder.
     package static let reservedNames = Set(Feature.names + ["true", "false"])
 
-    /// Every rule that is refused, in the order of the sources.
+    /// Returns the problem of every invalid rule, in the order of the definitions.
     package static func problems(
         ladders: [LadderSource], warnings: [WarningSource], currencyExponent: Int, halfLives: [Int64]
     ) -> [RulesetProblem] {
@@ -184,7 +185,8 @@ package final class Ruleset: Sendable {
         if Set(warnings.map(\.name)).count != warnings.count { throw .shape("two warnings have one name") }
     }
 
-    /// Warnings whose rule, and rungs whose rule, read a window of more than `days`: for messages about history that is not kept.
+    /// Returns the names of the rungs and warnings whose rules read a window longer than `days`. Messages about orders
+    /// that are no longer kept list them.
     package func users(ofWindowsOver days: Int) -> [String] {
         let long = constants.windows.enumerated().reduce(UInt32(0)) {
             $1.element > days ? $0 | 1 << UInt32($1.offset) : $0

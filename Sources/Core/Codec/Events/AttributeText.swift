@@ -1,8 +1,9 @@
-// A customer id as an attribute of CloudEvents, whose texts hold neither control characters nor what Unicode calls noncharacters.
+// Escapes a customer id for use in a CloudEvents attribute, which may not contain control characters or Unicode
+// noncharacters.
 import Model
 
 enum AttributeText {
-    /// What stands for `id`, which is valid UTF-8, if it cannot stand there itself: the same with such characters percent-encoded.
+    /// Returns `id` with the forbidden characters percent-encoded, or nil if it has none. `id` must be valid UTF-8.
     @inline(__always)
     static func replacement(of id: UnsafeRawBufferPointer) -> [UInt8]? {
         var farthest: UInt8 = 0
@@ -10,7 +11,7 @@ enum AttributeText {
         return farthest <= 0x7E - 0x20 ? nil : escaped(id)
     }
 
-    /// Not only ASCII that is seen: mostly letters of other alphabets.
+    /// The slow path, for ids that are not all printable ASCII. Most of them just contain letters of other alphabets.
     private static func escaped(_ id: UnsafeRawBufferPointer) -> [UInt8]? {
         let text = String(decoding: id, as: UTF8.self)
         if text.unicodeScalars.allSatisfy({ isAllowed($0.value) }) { return nil }
@@ -26,6 +27,6 @@ enum AttributeText {
 }
 
 enum PercentEncoding {
-    /// RFC 3986: `%0A`.
+    /// Returns the RFC 3986 encoding of a byte, such as `%0A`.
     static func text(of byte: UInt8) -> String { (byte < 0x10 ? "%0" : "%") + String(byte, radix: 16, uppercase: true) }
 }

@@ -1,6 +1,6 @@
-// CloudEvents' binary mode: the attributes of an event are headers of its record, named `ce_` and the attribute.
+// Reads the attributes of a CloudEvent in binary mode, where each attribute is a record header with the prefix `ce_`.
 
-/// The attributes that rfmd reads; nil for those that have no header.
+/// The attributes that rfmd reads. Each is nil if the record has no header for it.
 package struct CloudEventAttributes: Sendable {
     package private(set) var type: [UInt8]?
     package private(set) var id: [UInt8]?
@@ -9,10 +9,10 @@ package struct CloudEventAttributes: Sendable {
 
     package init() {}
 
-    /// Only a record that names its type by a header is in binary mode.
+    /// True if the record is in binary mode, which it is only if it has a `ce_type` header.
     package var isBinary: Bool { type != nil }
 
-    /// Takes a header of the record; others than those above are left alone, and of two the last counts.
+    /// Stores a record header if it is one of the attributes above. If a header occurs twice, the last one wins.
     package mutating func take(_ name: String, _ value: [UInt8]?) {
         switch name {
         case "ce_type": type = value
@@ -23,7 +23,7 @@ package struct CloudEventAttributes: Sendable {
         }
     }
 
-    /// What stands in for a field that the record itself does not have.
+    /// Returns the attribute that is used when the record's data lacks `field`.
     subscript(field: Field) -> [UInt8]? {
         switch field {
         case .eventID: id
@@ -33,8 +33,8 @@ package struct CloudEventAttributes: Sendable {
         }
     }
 
-    /// Where a record in structured mode has the attribute. In binary mode the value is the data alone, and what stands at that place is a field of
-    /// the shop's.
+    /// Returns the JSON pointer of the field's attribute in structured mode. In binary mode the record value holds only
+    /// the data, so the same pointer refers to one of the shop's own fields.
     static func pointer(_ field: Field) -> String? {
         switch field {
         case .eventID: "/id"

@@ -1,12 +1,13 @@
-// Decisions as CloudEvents 1.0 in JSON: docs/events.md.
+// Encodes effects as CloudEvents 1.0 in JSON (docs/events.md).
 import Model
 import Rules
 
-/// Writes the events of one version: what is the same in all events of a kind is prepared once. Immutable after `init`.
+/// Writes the events of one rules version. The parts that all events of a kind share are prepared once. It is immutable
+/// after `init`.
 package final class EventEncoder: Sendable {
     package enum Format: String, Sendable { case structured, binary }
 
-    /// CloudEvents' `source`: /rfmd/<cluster>/<group>.
+    /// The CloudEvents `source` attribute: /rfmd/<cluster>/<group>.
     package let source: String
 
     let texts: EventTexts
@@ -18,19 +19,20 @@ package final class EventEncoder: Sendable {
         exponent = rules.currencyExponent
     }
 
-    /// For a warning that the version of `other` does not have.
+    /// Creates an encoder for a warning that the rules version of `other` no longer has.
     private init(removed name: String, _ other: EventEncoder) {
         source = other.source
         texts = EventTexts(removed: name, of: other.texts)
         exponent = other.exponent
     }
 
-    /// A URI reference, as CloudEvents wants it: a group may be called anything.
+    /// Returns the `source` attribute. CloudEvents requires a URI reference, and a group may have any name, so both
+    /// names are escaped.
     package static func source(cluster: String, group: String) -> String {
         "/rfmd/\(escaped(cluster))/\(escaped(group))"
     }
 
-    /// A segment of a URI's path: all but what RFC 3986 calls unreserved is percent-encoded.
+    /// Escapes a URI path segment by percent-encoding everything except the unreserved characters of RFC 3986.
     private static func escaped(_ segment: String) -> String {
         segment.utf8.map { byte in
             switch byte {
@@ -40,8 +42,9 @@ package final class EventEncoder: Sendable {
         }.joined()
     }
 
-    /// Which ladder or warning of the version an effect is of: a number below `subjects`. All warnings that the version does not have, whose
-    /// open episodes it resolves, share the last.
+    /// Returns the index of the effect's ladder or warning, which is less than `subjectCount`. Ladders come first, then
+    /// warnings. The last index is shared by all warnings that this rules version has removed, whose open episodes it
+    /// still resolves.
     package func subject(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged:
@@ -66,7 +69,7 @@ package final class EventEncoder: Sendable {
 
     package var subjects: Int { texts.ladders.count + texts.warnings.count + 1 }
 
-    /// CloudEvents' `type`: `rfm.NAME.changed.v1` for a ladder.
+    /// Returns the CloudEvents `type` attribute, which is `rfm.NAME.changed.v1` for a ladder.
     package func type(of effect: Effect) -> String {
         switch effect.kind {
         case .rungChanged: texts.ladders[subject(of: effect)].type
@@ -75,13 +78,14 @@ package final class EventEncoder: Sendable {
         }
     }
 
-    /// CloudEvents' `subject` and `partitionkey`: the customer id, as far as it may stand there.
+    /// Returns the CloudEvents `subject` and `partitionkey` attributes: the customer id with forbidden characters
+    /// escaped.
     package static func attribute(ofCustomer id: UnsafeRawBufferPointer) -> [UInt8] {
         AttributeText.replacement(of: id) ?? Array(id)
     }
 
-    /// Structured mode: the whole event. Its id is `idPrefix` and `position`, unique for ever; the prefix needs no escapes. `subject` is the
-    /// effect's.
+    /// Appends the whole event in structured mode. The event id is `idPrefix` followed by `position`, and is never
+    /// reused. The prefix must not need JSON escaping. `subject` must be the result of `subject(of:)` for this effect.
     package func appendStructured(
         _ effect: Effect, subject: Int, idPrefix: [UInt8], position: Int, to buffer: ByteBuffer
     ) {
@@ -92,7 +96,7 @@ package final class EventEncoder: Sendable {
         appendStructured(effect, subject: subject(of: effect), idPrefix: idPrefix, position: position, to: buffer)
     }
 
-    /// The data alone: the value in binary mode.
+    /// Appends only the event's data, which is the record value in binary mode.
     package func appendData(_ effect: Effect, to buffer: ByteBuffer) {
         write(effect, subject(of: effect), to: buffer) { $0.appendData(effect, $1) }
     }

@@ -1,8 +1,8 @@
-// One event as it is written: fixed pieces and values by turns.
+// Writes one event by alternating prepared pieces of JSON with the effect's values.
 import Model
 import Rules
 
-/// Valid while the fixed bytes are.
+/// The writer of a single event. It is valid only while the bytes behind `fixed` are.
 struct EventText {
     let encoder: EventEncoder
     let fixed: FixedBytes
@@ -47,7 +47,8 @@ struct EventText {
         }
     }
 
-    /// The data from behind the customer on. `decidedAt`: where this instant stands already.
+    /// Appends the data fields that follow the customer id. `decidedAt` is the range of the buffer that already holds
+    /// the decision time, if there is one.
     private func appendRest(_ effect: Effect, _ subject: Int, decidedAt: Range<Int>?) {
         switch effect.kind {
         case .rungChanged:
@@ -73,8 +74,8 @@ struct EventText {
         out.append(contentsOf: "}")
     }
 
-    /// The rule of the rung that the customer left: after a fall it says what does not hold any more. null if he had no rung, and if that rung has no
-    /// rule or is not in this version.
+    /// Appends the rule of the rung that the customer left. After a downgrade, this is the rule that no longer holds.
+    /// It is null if the customer had no rung, or if that rung has no rule or is not in this rules version.
     private func appendRule(ofRung name: UnsafeRawBufferPointer?, _ ladder: LadderText) {
         out.append(contentsOf: ",\"from_rule\":")
         if let name, let known = ladder.rules.first(where: { $0.rung.elementsEqual(name) }) {
@@ -88,9 +89,9 @@ struct EventText {
         if let place { out.appendAgain(place) } else { out.appendInstant(effect.decidedAt) }
     }
 
-    /// An episode is named by its customer, its warning and the instant of its raise.
+    /// Appends the episode id, which is a digest of the customer, the warning and the time at which it was raised.
     private func appendEpisode(_ effect: Effect) {
-        // The end of the buffer serves as working memory: the digest is then written over what it was made of.
+        // Use the end of the buffer as scratch space for the digest's input, and then overwrite it.
         let start = out.count
         out.appendCounted(effect.customer)
         out.appendCounted(effect.name)
@@ -164,7 +165,7 @@ struct EventText {
         }
     }
 
-    /// A JSON number without zeros at its end: `3`, `-0.5`.
+    /// Appends a value in millionths as a JSON number without trailing zeros, such as `3` or `-0.5`.
     @inline(__always)
     private func appendMillionths(_ value: Int64) {
         var (rest, digits) = (value, 6)

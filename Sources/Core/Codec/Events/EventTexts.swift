@@ -1,72 +1,73 @@
-// The fixed parts of a version's events: what stands between two values is one piece (docs/events.md shows an event whole).
+// Prepares the constant parts of the events of one rules version. All the JSON between two values is stored as one
+// piece. docs/events.md shows a complete event.
 import Model
 import Rules
 
-/// Of the events of one ladder.
+/// The constant parts of one ladder's events.
 struct LadderText {
-    /// The name as effects have it, and CloudEvents' `type`.
+    /// The ladder's name as it appears in effects. `type` is the CloudEvents `type` attribute.
     var name: [UInt8]
     var type: String
-    /// From behind the id up to the customer, in the structured form.
+    /// The JSON between the event id and the customer id, in structured mode.
     var head: FixedTexts.Piece
-    /// Place of its first rung in `EventTexts.rungs`.
+    /// The index of the ladder's first rung in `EventTexts.rungs`.
     var firstRung: Int
-    /// Of each rung its name, as effects have it, and its rule as JSON.
+    /// For each rung, its name as it appears in effects and its rule as JSON.
     var rules: [(rung: [UInt8], rule: FixedTexts.Piece)]
 }
 
-/// What follows the cause in the event of a change to one rung. Pieces about a neighbour that the rung does not have, or whose rule has no
-/// comparison, are empty.
+/// The JSON that follows the cause in the event for a change to one rung. The pieces for a neighbouring rung are empty
+/// if there is no such rung or its rule has no comparisons.
 struct RungText {
-    /// The rule, and the way up to the rung above as far as its first value.
+    /// The rule, and the start of the distance to the rung above, up to its first value.
     var rule = FixedTexts.Piece.none
-    /// Conditions of the rung above, by place in `EventTexts.conditions`.
+    /// The conditions of the rung above, as indexes into `EventTexts.conditions`.
     var next = 0..<0
-    /// From there to the first value of the way down.
+    /// The JSON between those conditions and the first value of the distance to the rung below.
     var between = FixedTexts.Piece.none
     var previous = 0..<0
-    /// From there to the instant of the decision.
+    /// The JSON between the last condition and the decision time.
     var end = FixedTexts.Piece.none
 }
 
-/// One comparison of a rule, around its values.
+/// The JSON that surrounds the values of one comparison.
 struct ConditionText {
-    /// Up to the value, with what separates it from the condition before.
+    /// The JSON before the value, including the comma after the previous condition.
     var head: FixedTexts.Piece
     var unit: ValueType
-    /// What follows the threshold.
+    /// The JSON after the threshold, in one variant for each result.
     var holds: FixedTexts.Piece
     var fails: FixedTexts.Piece
 }
 
-/// Of one warning's events.
+/// The constant parts of one warning's events.
 struct WarningText {
     var name: [UInt8]
     var raisedHead: FixedTexts.Piece
     var resolvedHead: FixedTexts.Piece
-    /// From behind the customer to the severity.
+    /// The JSON between the customer id and the severity.
     var severity: FixedTexts.Piece
-    /// From the cause to the instant of the decision.
+    /// The JSON between the cause and the decision time.
     var rule: FixedTexts.Piece
 
     static let raisedType = "rfm.churn.warning.raised.v1"
     static let resolvedType = "rfm.churn.warning.resolved.v1"
 }
 
-/// Everything fixed about a version's events. Immutable after `init`.
+/// All constant parts of the events of one rules version. It is immutable after `init`.
 struct EventTexts {
     private(set) var fixed = FixedTexts()
     private(set) var ladders: [LadderText] = []
     private(set) var rungs: [RungText] = []
     private(set) var conditions: [ConditionText] = []
     private(set) var warnings: [WarningText] = []
-    /// By number: the texts that rules compare, as JSON.
+    /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
     private(set) var compared: [FixedTexts.Piece] = []
-    /// In ascending order of days: a window's number, and its key with what separates it from the one before.
+    /// The index and the JSON key of each window, shortest window first. Each key includes the comma before it.
     private(set) var windows: [(number: Int, key: FixedTexts.Piece)] = []
-    /// The version's name, as JSON.
+    /// The short digest of the rules version, as JSON.
     private(set) var version = FixedTexts.Piece.none
-    /// What leads to the instant of the decision.
+    /// The JSON that comes directly before the decision time.
     private let decided: String
     private let source: String
 
@@ -83,7 +84,7 @@ struct EventTexts {
         for warning in rules.warnings { addWarning(warning.source.name, warning.source.rule) }
     }
 
-    /// The texts for a warning that a new version does not have any more: its open episodes are still to be resolved.
+    /// Creates the texts for a warning that a new rules version has removed. Its open episodes must still be resolved.
     init(removed name: String, of other: EventTexts) {
         self = other
         warnings = []
@@ -116,12 +117,14 @@ struct EventTexts {
         ladders.append(
             LadderText(
                 name: Array(name.utf8), type: type, head: fixed.add(head(type)), firstRung: rungs.count, rules: rules))
-        // Each rule is told of twice: as the way up to its rung, and as the way down from it. The last rung has none.
+        // Each rule appears twice: in the distance up to its rung, and in the distance down from it. The last rung has
+        // no rule.
         let ranges = sources.indices.map { add(ladder.rule(of: $0)) }
         for (place, rung) in sources.enumerated() {
             var text = RungText()
             var open = EventTexts.rule(["ladder": name, "rung": rung.name], rung.rule) + ",\"distance\":{\"next\":"
-            // A rise takes the rule of the rung above; a fall begins when the rung's own rule ends.
+            // A customer moves up when the rule of the rung above starts to hold, and down when their own rung's rule
+            // stops holding.
             if place > 0, let above = sources[place - 1].rule {
                 text.rule = fixed.add(open + EventTexts.way(sources[place - 1].name, above))
                 text.next = ranges[place - 1]

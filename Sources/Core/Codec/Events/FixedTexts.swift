@@ -1,9 +1,10 @@
-// What is the same in all events of a version, written once, one run of bytes behind the other.
+// Stores the constant parts of a rules version's events one after the other in a single byte array.
 import Model
 
-/// Built up when a version is made known; events then take their fixed parts from it, in as few pieces as they have.
+/// The byte array is built once for each rules version. Events then copy their constant parts from it in as few pieces
+/// as possible.
 struct FixedTexts {
-    /// Where one part lies.
+    /// The location of one piece in `bytes`.
     struct Piece {
         fileprivate var start: Int
         fileprivate var count: Int
@@ -18,7 +19,7 @@ struct FixedTexts {
         return Piece(start: bytes.count, count: text.utf8.count)
     }
 
-    /// `text` as a JSON string.
+    /// Returns `text` as a JSON string.
     static func json(_ text: String) -> String {
         let buffer = ByteBuffer(capacity: 64)
         buffer.appendJSON(text)
@@ -26,7 +27,7 @@ struct FixedTexts {
     }
 }
 
-/// The bytes of `FixedTexts` while an event is written.
+/// A borrowed view of the bytes of `FixedTexts`, used while an event is written.
 struct FixedBytes {
     private let base: UnsafeRawBufferPointer
 

@@ -1,8 +1,8 @@
-// JSON written into a reused buffer.
+// Appends JSON values to a reusable buffer.
 import Model
 
 extension ByteBuffer {
-    /// A JSON string with its quotes. `text` is valid UTF-8.
+    /// Appends `text` as a quoted JSON string. `text` must be valid UTF-8.
     package func appendJSON(_ text: UnsafeRawBufferPointer) {
         if JSONText.isPlain(text) {
             let to = extend(text.count + 2)
@@ -42,7 +42,7 @@ extension ByteBuffer {
         copy.withUTF8 { appendJSON(UnsafeRawBufferPointer($0)) }
     }
 
-    /// An RFC 3339 instant as a JSON string, or null.
+    /// Appends a timestamp as an RFC 3339 JSON string, or null.
     package func appendInstant(_ instant: Int64?) {
         guard let instant else { return append(contentsOf: "null" as StaticString) }
         append(UInt8(0x22))
@@ -50,7 +50,7 @@ extension ByteBuffer {
         append(UInt8(0x22))
     }
 
-    /// Minor units as a JSON string with the currency's digits.
+    /// Appends an amount in minor units as a JSON string with the currency's number of decimal places.
     package func appendMoney(_ minorUnits: Int64, exponent: Int) {
         append(UInt8(0x22))
         Decimal.append(minorUnits, exponent: exponent, to: self)
@@ -59,7 +59,7 @@ extension ByteBuffer {
 }
 
 private enum JSONText {
-    /// True if no byte needs an escape: a quote, a backslash, or a control.
+    /// Returns true if no byte needs escaping, that is, if there is no quote, backslash or control character.
     @inline(__always)
     static func isPlain(_ text: UnsafeRawBufferPointer) -> Bool {
         var at = 0
@@ -67,7 +67,8 @@ private enum JSONText {
             if !isPlain(text.loadUnaligned(fromByteOffset: at, as: UInt64.self)) { return false }
             at += 8
         }
-        // The last eight bytes, some of which were seen before: one step in place of up to seven.
+        // Check the last eight bytes in one step instead of up to seven single bytes. Some of them were already
+        // checked.
         if text.count >= 8 { return isPlain(text.loadUnaligned(fromByteOffset: text.count - 8, as: UInt64.self)) }
         if text.count >= 4 {
             let first = text.loadUnaligned(fromByteOffset: 0, as: UInt32.self)
@@ -80,11 +81,12 @@ private enum JSONText {
     @inline(__always)
     static func needsEscape(_ byte: UInt8) -> Bool { byte < 0x20 || byte == 0x22 || byte == 0x5C || byte == 0x7F }
 
-    /// The same of eight bytes at once.
+    /// Checks eight bytes at once.
     @inline(__always)
     private static func isPlain(_ word: UInt64) -> Bool {
         let (ones, highs): (UInt64, UInt64) = (0x0101_0101_0101_0101, 0x8080_8080_8080_8080)
-        // Sets the high bit of bytes below `limit`. Above such a byte it may also be set of others, but it is never set when there is none.
+        // Sets the high bit of each byte that is below `limit`. A borrow may also set it in more significant bytes, but
+        // no high bit is set unless some byte is below the limit.
         func below(_ limit: UInt64, _ bytes: UInt64) -> UInt64 { (bytes &- ones &* limit) & ~bytes }
         let found =
             below(0x20, word) | below(1, word ^ (ones &* 0x22)) | below(1, word ^ (ones &* 0x5C))

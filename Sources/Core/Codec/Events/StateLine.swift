@@ -1,4 +1,4 @@
-// A customer's state as one line of NDJSON.
+// Writes a customer's state as one line of NDJSON.
 import Model
 import Rules
 
@@ -16,7 +16,8 @@ package struct StateLine {
         buffer.append(contentsOf: "}\n")
     }
 
-    /// Without the end of the object, so that more can follow. Every key is always there; what is absent is null.
+    /// Appends the object without its closing brace, so that the caller can add fields. Every key is always written,
+    /// with null for an absent value.
     package func appendOpen(_ customer: CustomerView, to buffer: ByteBuffer) {
         buffer.append(contentsOf: "{\"customer_id\":")
         buffer.appendJSON(customer.id)

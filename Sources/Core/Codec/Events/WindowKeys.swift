@@ -1,10 +1,10 @@
-// What was ordered and spent in each window, as events and state lines show it.
+// Writes the order count and the spend of each window, as events and state lines show them.
 import Model
 import Rules
 
-/// The windows of a version in ascending order, with their keys written once.
+/// The windows of a rules version from shortest to longest, with their JSON keys prepared in advance.
 struct WindowKeys {
-    /// A window's number, and its key with what separates it from the one before.
+    /// The index and the JSON key of each window. Each key includes the comma before it.
     let keys: [(number: Int, key: [UInt8])]
     private let exponent: Int
 
@@ -16,7 +16,8 @@ struct WindowKeys {
         exponent = rules.currencyExponent
     }
 
-    /// `"orders":{"30d":1,"90d":2},"spend":{"30d":"9.90","90d":"19.80"}`; `values` answers for a window's number.
+    /// Appends JSON such as `"orders":{"30d":1,"90d":2},"spend":{"30d":"9.90","90d":"19.80"}`. `values` returns the
+    /// totals for a window index.
     @inline(__always)
     func append(to buffer: ByteBuffer, _ values: (Int) -> (orders: Int64, spend: Int64)) {
         buffer.append(contentsOf: "\"orders\":{")

@@ -1,21 +1,23 @@
-// The journal: one small record per shard and batch, from which everything can be applied again.
+// The journal's record format. Each shard writes one small record per batch, which is enough to replay that batch.
 import Model
 
-/// How a shard began. Every journal record repeats it.
+/// The starting point of a shard's state. Every journal record repeats it.
 package struct Genesis: Sendable, Equatable {
-    /// Random; part of every event's id, and the key of the state's hashes.
+    /// A random id. It is part of every event id, and is the key for the hashes in the state.
     package var id: Digest
-    /// The consumer group whose journal it is.
+    /// The consumer group that owns the journal.
     package var group: String
-    /// The machine's clock when it was written, ms.
+    /// The wall-clock time at which the genesis was written, in ms.
     package var at: Int64
-    /// Records and deadlines before it emit nothing; ms, .min for none.
+    /// Records and timers before this time emit no events. It is in ms, or .min if there is no such limit.
     package var emitFrom: Int64
-    /// Where each input begins, by topic.
+    /// The offset at which each input starts, by topic.
     package var starts: [String: Int64]
-    /// After `--rebuild`: what was committed before it and emits nothing again.
+    /// After `--rebuild`, the offsets that had already been committed, by topic. Records before them do not emit their
+    /// events again.
     package var rebuiltPositions: [String: Int64] = [:]
-    /// Deadlines due at or before it emit nothing again; ms, .min for none.
+    /// After `--rebuild`, timers that are due at or before this time do not emit their events again. It is in ms, or
+    /// .min if there is no such limit.
     package var rebuiltUpTo: Int64 = .min
 
     package init(id: Digest, group: String, at: Int64, emitFrom: Int64, starts: [String: Int64]) {
@@ -27,17 +29,18 @@ package struct Genesis: Sendable, Equatable {
     }
 }
 
-/// What was applied in one go, fixed before its first record was.
+/// A unit of input that is applied in one step. All of its fields are fixed before its first record is applied.
 package struct Slice: Sendable, Equatable {
-    /// The version in force, or with which it comes into force.
+    /// The rules version that is in effect, or that this slice installs.
     package var version: Digest
-    /// It holds no record and puts `version` in force.
+    /// True if the slice contains no records and puts `version` into effect.
     package var installs = false
-    /// The machine's clock, ms.
+    /// The wall-clock time of the slice, in ms.
     package var reading: Int64
-    /// The instant by which every input was known to be read to its end, ms; nil if one was not.
+    /// The time, in ms, as of which every input was known to be read to its end offset. It is nil if some input was
+    /// behind.
     package var endedAt: Int64?
-    /// Per input of the version, by topic name: offsets from ..< to.
+    /// The half-open range of offsets for each input of the rules version, ordered by topic name.
     package var ranges: [Range<Int64>]
 
     package init(version: Digest, reading: Int64, endedAt: Int64?, ranges: [Range<Int64>]) {
@@ -51,18 +54,18 @@ package struct Slice: Sendable, Equatable {
 package struct JournalRecord: Sendable, Equatable {
     package var genesis: Genesis
     package var shard: Int32
-    /// 0 is the genesis itself.
+    /// The batch number. Batch 0 is the genesis itself.
     package var batch: UInt64
     package var slices: [Slice]
     /// The next offset of every input after the batch, by topic.
     package var positions: [String: Int64]
-    /// The version in force after the batch.
+    /// The rules version that is in effect after the batch.
     package var version: Digest
-    /// The shard's clock after the batch; nil before the first accepted record.
+    /// The shard's clock after the batch. It is nil until the first record has been accepted.
     package var clock: Int64?
-    /// Of everything that the batch sent.
+    /// The digest of everything that the batch sent.
     package var effects: Digest
-    /// Over all records of this genesis up to this one.
+    /// A hash chain over all records since the genesis, including this one.
     package var chain: Digest = .zero
 
     package init(
@@ -80,10 +83,10 @@ package struct JournalRecord: Sendable, Equatable {
         self.effects = effects
     }
 
-    // Format 2: docs/development/formats/journal.md.
+    // docs/development/formats/journal.md describes format 2.
     private static let format: UInt8 = 2
 
-    /// Sets `chain` from that of the record before (zero for a genesis) and returns the record's bytes.
+    /// Computes `chain` from the previous record's chain, which is zero for a genesis, and returns the encoded record.
     package mutating func seal(after previous: Digest) -> [UInt8] {
         let buffer = ByteBuffer(capacity: 512)
         buffer.append(previous)
@@ -123,7 +126,7 @@ package struct JournalRecord: Sendable, Equatable {
         }
     }
 
-    /// nil if the bytes are no whole record.
+    /// Decodes a record. Returns nil unless the bytes are exactly one valid record.
     package init?(_ bytes: UnsafeRawBufferPointer) {
         do {
             var reader = ByteReader(bytes)
@@ -139,7 +142,7 @@ package struct JournalRecord: Sendable, Equatable {
             let version = try reader.readDigest()
             let hasClock: UInt8 = try reader.read()
             let clock: Int64 = try reader.read()
-            // Unused fields must be 0: bytes in another form would be the same record with another digest.
+            // Unused fields must be 0. Otherwise the same record would have several encodings with different digests.
             guard hasClock <= 1, hasClock == 1 || clock == 0 else { return nil }
             let effects = try reader.readDigest()
             var slices: [Slice] = []
@@ -168,7 +171,7 @@ package struct JournalRecord: Sendable, Equatable {
         } catch { return nil }
     }
 
-    /// True if the record follows one whose chain is `previous`.
+    /// Returns true if this record directly follows the record whose chain is `previous`.
     package func follows(_ previous: Digest) -> Bool {
         var copy = self
         _ = copy.seal(after: previous)
@@ -193,7 +196,8 @@ extension ByteReader {
         for _ in 0..<(try read(UInt32.self)) {
             let damaged = Damaged(offset: offset)
             let topic = try readText()
-            // Names ascend, or the same record could be written in several ways, with several digests.
+            // Topics must be in ascending order. Otherwise the same record would have several encodings with different
+            // digests.
             if let last, !last.utf8.lexicographicallyPrecedes(topic.utf8) { throw damaged }
             guard positions.updateValue(try read(), forKey: topic) == nil else { throw damaged }
             last = topic

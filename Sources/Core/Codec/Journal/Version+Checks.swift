@@ -1,14 +1,14 @@
-// Checks a version that was read from Kafka as strictly as the configuration is checked: a damaged one must be refused, and not end the process
-// later.
+// Validates a rules version that was read from Kafka as strictly as a configuration file. A corrupt one must be
+// rejected here, or it could crash the process later.
 import Model
 import Rules
 
 extension Version {
-    /// Digits after the point: no currency of ISO 4217 has more.
+    /// No ISO 4217 currency has more decimal places than this.
     private static let mostCurrencyDigits = 4
     private static let mostRateDigits = 18
 
-    /// True if everything that is computed with it stays inside its bounds.
+    /// True if all values are in range, so that no computation with them can overflow.
     var isPossible: Bool {
         let day = CivilTime.millisecondsPerDay
         let longest = 36_500 * day
@@ -29,7 +29,7 @@ extension Version {
 }
 
 extension Mapping {
-    /// Values of one record that are looked up.
+    /// The maximum number of JSON pointers that are looked up in one record.
     static let mostPointers = 64
 
     fileprivate var isPossible: Bool {
@@ -40,7 +40,7 @@ extension Mapping {
             && (0...36_500 * CivilTime.millisecondsPerDay).contains(clickDeduplication)
     }
 
-    /// RFC 6901.
+    /// Returns true if `text` is a valid JSON pointer (RFC 6901).
     private static func isPointer(_ text: String) -> Bool {
         var rest = text.utf8[...]
         guard rest.first == 0x2F else { return rest.isEmpty }

@@ -1,25 +1,27 @@
-// Everything of a configuration that can change an effect or a rejection, whole: what rfm.versions keeps and the journal names.
+// A rules version: all the configuration that can change an effect or a rejection. The topic rfm.versions stores it,
+// and the journal refers to it by its digest.
 import Model
 import Rules
 
 package enum ClockMode: UInt8, Sendable { case wall, event }
 
 package struct Version: Sendable, Equatable {
-    /// Engine.number of the program that made it.
+    /// The `Engine.number` of the program that created this version.
     package var engineNumber: UInt32
-    /// Limits of that program which decide about records and effects, in the order of docs/development/formats/version.md.
+    /// The built-in limits of that program that affect records and effects, in the order of
+    /// docs/development/formats/version.md.
     package var programLimits = Version.ownLimits
     package var ladders: [LadderSource]
     package var warnings: [WarningSource]
-    /// ms, ascending.
+    /// The half-lives in ms, in ascending order.
     package var halfLives: [Int64]
     package var zone: ZoneTable
     package var clockMode: ClockMode
-    /// ms.
+    /// How far in the future an event's time may be, in ms.
     package var maxFuture: Int64
     package var limits: StateLimits
     package var money: MoneyRules
-    /// One per input topic, in the order of the topics' names.
+    /// One mapping for each input topic, ordered by topic name.
     package var mappings: [Mapping]
 
     package init(
@@ -46,15 +48,15 @@ package struct Version: Sendable, Equatable {
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives)
     }
 
-    /// The digest of `encoded`: the version's name.
+    /// The digest of `encoded`, which identifies the version.
     package var digest: Digest { Digest(of: encoded) }
 
     package static let kind = "rules"
 
-    // MARK: Bytes, documented in docs/development/formats/version.md.
+    // MARK: Encoding (docs/development/formats/version.md)
 
-    /// Format 2 adds the limits of the configuration. A version that has the program's own keeps format 1, and with it the name that it has
-    /// always had.
+    /// True if the configuration overrides the default state limits, which requires format 2. A version with the
+    /// default limits stays in format 1, so that its digest does not change.
     private var hasOwnLimits: Bool { limits != StateLimits() }
 
     package var encoded: [UInt8] {
@@ -96,8 +98,8 @@ package struct Version: Sendable, Equatable {
         return buffer.array
     }
 
-    /// Those of this program. A release may raise those that bound the state, and never lower them: a snapshot is checked by the program that reads
-    /// it.
+    /// The built-in limits of this program. A release may raise the limits that bound the state but must never lower
+    /// them, because a snapshot is checked against the limits of the program that reads it.
     package static let ownLimits: [Int64] = [
         Int64(Limits.customersPerShard), Int64(Limits.entriesPerCustomer), Limits.spendMinorUnits,
         Limits.amountMinorUnits,
@@ -105,7 +107,7 @@ package struct Version: Sendable, Equatable {
         Limits.latestTime, Int64(Limits.deadlinesPerSlice), Int64(Limits.agedOrders),
     ]
 
-    /// Reads what `encoded` wrote; nil if it is damaged or of another format.
+    /// Decodes the output of `encoded`. Returns nil if the bytes are corrupt or have an unknown format.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
         do {
             var reader = ByteReader(bytes)
@@ -167,7 +169,7 @@ package struct Version: Sendable, Equatable {
                 zone: ZoneTable(name: zoneName, transitions: transitions, offsets: offsets), clockMode: clockMode,
                 maxFuture: maxFuture, limits: limits, money: money, mappings: mappings)
             self.programLimits = programLimits
-            // Bytes in any other form would be the same version under another digest.
+            // Accept only the canonical encoding. Any other would give the same version a different digest.
             guard encoded.elementsEqual(bytes), isPossible else { return nil }
         } catch { return nil }
     }
@@ -209,12 +211,12 @@ extension Mapping {
         buffer.appendStrings(backfillValues.sorted())
         buffer.appendStrings(skippedAt)
         buffer.appendStrings(skippedValues.sorted())
-        // The last flags are written only if they are set. Else every mapping from before there were these flags would get another digest, and with
-        // it a new version.
+        // The last two flags are written only if they are needed. Otherwise every mapping that predates them would get
+        // a different digest, and so a new rules version.
         let last: [Int64] = listsProducts ? [amountsAreMinor ? 1 : 0, 1] : amountsAreMinor ? [1] : []
         buffer.appendIntegers(
             [addsToOrder ? 1 : 0, clickDeduplication, kindsAreLoose ? 1 : 0, readsCloudEventHeaders ? 1 : 0] + last)
-        // For the same reason these are written only where orders come in.
+        // For the same reason, the order fields are written only for mappings that read order updates.
         if readsOrders { append(Field.ofOrders, to: buffer) }
     }
 

@@ -1,23 +1,23 @@
 // The result of decoding one record.
 
-/// An event as it stands in a record. Texts are valid until the decoder's next call.
+/// An event as it was read from a record. Its buffers are valid until the next call to the decoder.
 package struct DecodedEvent {
     package var kind: Mapping.Kind
     package var customer: UnsafeRawBufferPointer
     package var event: UnsafeRawBufferPointer
     package var order: UnsafeRawBufferPointer
     package var occurredAt: Int64
-    /// Minor units of the base currency.
+    /// The amount in minor units of the base currency.
     package var amount: Int64?
-    /// `RecordDecoder.paid` has what it was in another currency, or in that of its order.
+    /// True if `RecordDecoder.paid` holds the amount in a foreign currency, or in the currency of the refunded order.
     package var isForeign: Bool
     package var isBackfill: Bool
 }
 
 package enum Decoded {
-    /// `RecordDecoder.event` has it.
+    /// The record is an event, which is available in `RecordDecoder.event`.
     case event
-    /// A tombstone, a kind that the mapping does not name, or an order that is not placed yet.
+    /// The record is a tombstone, has a kind that the mapping does not name, or is an order that is still pending.
     case skipped
     case rejected(Rejection)
 }

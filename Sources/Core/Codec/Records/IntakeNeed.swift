@@ -1,13 +1,13 @@
-// What records hold that are read directly and need the intake: who did not ask for it is told the line to write.
+// Recognises records that are read directly but need the intake, so that the operator can be advised to enable it.
 
-/// Each is mended by `intake: true` at the input.
+/// A reason why an input needs the intake. Setting `intake: true` on the input fixes each of them.
 package enum IntakeNeed: String, CaseIterable, Sendable {
-    /// A schema registry's serializer wrote a zero and the number of a schema before the value.
+    /// A schema registry serializer has prefixed the value with a zero byte and a schema id.
     case schema = "a schema registry's serializer wrote them"
-    /// A text holds the document in which a field stands.
+    /// The fields are in a JSON document that is embedded in a string.
     case document = "they hold documents in texts"
 
-    /// nil if the intake would not read the record either, as far as that can be seen.
+    /// Diagnoses a rejected record. Returns nil if nothing suggests that the intake could read it.
     init?(_ rejection: Rejection, _ value: UnsafeRawBufferPointer) {
         switch rejection.reason {
         case .notJSON where IntakeNeed.hasSchema(value): self = .schema
@@ -16,7 +16,7 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
         }
     }
 
-    /// The one that a rejection names already.
+    /// Returns the need that a rejection's message already names, or nil if it names none.
     package init?(namedBy rejection: Rejection) {
         guard let need = [IntakeNeed.schema, .document].first(where: { $0.expected == rejection.expected }) else {
             return nil
@@ -24,7 +24,7 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
         self = need
     }
 
-    /// For people, behind "expected".
+    /// The text that follows "expected" in the rejection's message.
     var expected: String {
         switch self {
         case .schema:
@@ -36,7 +36,7 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
 
     private static func hasSchema(_ value: UnsafeRawBufferPointer) -> Bool { value.count > 5 && value[0] == 0 }
 
-    /// `"{\"`: a text that begins as an object does.
+    /// Returns true if the value contains `"{\"`, which is the start of a string that holds a JSON object.
     private static func holdsDocument(_ value: UnsafeRawBufferPointer) -> Bool {
         let begins: [UInt8] = [0x22, 0x7B, 0x5C, 0x22]
         return value.indices.dropLast(begins.count - 1).contains { at in

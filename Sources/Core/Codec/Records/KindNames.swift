@@ -1,7 +1,7 @@
-// The kinds of a mapping by the names that records have for them.
+// Looks up the kind of an event by the name that its record uses.
 import Model
 
-/// Plain memory, in which no reference is counted: who made it frees it.
+/// A lookup table in raw memory, which avoids reference counting. The owner must call `deallocate`.
 struct KindNames {
     private struct Name {
         var text: UnsafeRawBufferPointer
@@ -41,7 +41,8 @@ struct KindNames {
 
     // MARK: CloudEvents
 
-    /// `com.shop.purchase` is a purchase. Of several names at the end of a type the longest says most.
+    /// Matches a kind name at the end of a dotted type, so that `com.shop.purchase` is a purchase. If several names
+    /// match, the longest wins.
     private func find(atEndOf type: UnsafeRawBufferPointer) -> Mapping.Kind? {
         var (kind, length) = (nil as Mapping.Kind?, -1)
         for place in names.indices where names[place].text.count > length {
@@ -54,7 +55,7 @@ struct KindNames {
         return kind
     }
 
-    /// `com.shop.purchase.v2` is one too: types may end in the revision of their data.
+    /// Removes a trailing schema revision from a type, so that `com.shop.purchase.v2` is a purchase too.
     private static func withoutRevision(_ type: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         guard let point = type.lastIndex(of: 0x2E) else { return type }
         let last = type[(point + 1)...]

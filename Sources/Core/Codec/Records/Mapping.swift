@@ -1,9 +1,9 @@
-// Where a topic's records keep what rfmd reads: JSON pointers, constants and units.
+// Describes where rfmd finds each field in the records of a topic, using JSON pointers, constants and units.
 import Model
 
 package enum Field: Int, CaseIterable, Sendable {
     case eventID, customerID, orderID, amount, currency, occurredAt
-    /// Of orders alone.
+    /// Only order updates have these fields.
     case status, updatedAt, returned
 
     package static let ofEvents: [Field] = [.eventID, .customerID, .orderID, .amount, .currency, .occurredAt]
@@ -27,14 +27,14 @@ package enum Field: Int, CaseIterable, Sendable {
 /// How the records of one input topic are read.
 package struct Mapping: Sendable, Equatable {
     package enum Source: Sendable, Equatable {
-        /// The first of these JSON pointers that is there and not null.
+        /// Uses the first of these JSON pointers whose value is present and not null.
         case pointers([String])
         case constant(String)
     }
 
     package enum Kind: Int, Sendable, Equatable, CaseIterable {
         case purchase, refund, click
-        /// An order as it now stands.
+        /// An order update, which carries the current state of an order.
         case order
 
         package var name: String {
@@ -53,28 +53,30 @@ package struct Mapping: Sendable, Equatable {
     }
 
     package var topic: String
-    /// Where the value stands that tells the kinds apart.
+    /// Where to find the value that names the kind of the event.
     package var kindAt: Source
     package var kinds: [String: Kind]
-    /// Kind names are compared trimmed and without regard to case (Segment).
+    /// If true, kind names are trimmed and compared case-insensitively. The Segment format needs this.
     package var kindsAreLoose = false
     package var fields: [Field: Source]
     package var timeUnit: TimeUnit
-    /// Amounts are whole numbers of the smallest unit of their currency: cents.
+    /// If true, amounts are integers in the smallest unit of their currency, such as cents.
     package var amountsAreMinor = false
     package var addsToOrder: Bool
-    /// ms; 0 for none.
+    /// The period for which clicks are deduplicated, in ms. 0 disables deduplication.
     package var clickDeduplication: Int64
-    /// A record whose value at this pointer is one of these texts changes state and emits nothing (Debezium: snapshot reads).
+    /// A record is backfill if its value at this pointer is in `backfillValues`. It then updates the state but emits no
+    /// events. The Debezium format uses this for snapshot reads.
     package var backfillAt: String?
     package var backfillValues: Set<String> = []
-    /// A record whose value at the first of these pointers is one of these texts is skipped: it is no event of a customer (Debezium: a
-    /// deleted row; Segment: an `identify` call).
+    /// A record is skipped if its value at the first of these pointers that is present is in `skippedValues`. Such a
+    /// record is not a customer event. Examples are a deleted row in Debezium and an `identify` call in Segment.
     package var skippedAt: [String] = []
     package var skippedValues: Set<String> = []
-    /// A refund without an amount may list what goes back (Segment): `ProductList.pointer`.
+    /// If true, a refund without an amount may list the refunded products at `ProductList.pointer`, as in Segment.
     package var listsProducts = false
-    /// CloudEvents: attributes may stand in headers (binary mode), and then the value is the data alone.
+    /// If true, CloudEvents attributes may be in the record's headers (binary mode). The value then holds only the
+    /// data.
     package var readsCloudEventHeaders = false
 
     package init(
@@ -90,18 +92,19 @@ package struct Mapping: Sendable, Equatable {
         self.clickDeduplication = clickDeduplication
     }
 
-    /// The name of a kind as names are compared.
+    /// Returns a kind name in the form in which names are compared.
     package func plainKind(_ name: String) -> String {
         kindsAreLoose ? String(decoding: KindNames.lowercasedAndTrimmed(Array(name.utf8)), as: UTF8.self) : name
     }
 
-    /// With the envelope and without.
+    /// The backfill pointer with and without Debezium's `payload` envelope.
     var backfillPointers: [String] { backfillAt.map { [$0, String($0.dropFirst("/payload".count))] } ?? [] }
 
-    /// Orders as they stand come in.
+    /// True if the topic may contain order updates.
     package var readsOrders: Bool { kinds.values.contains(.order) }
 
-    /// Without the places of what only orders say, if none come in: a mapping has one form, whatever its format could read.
+    /// The mapping without the order fields if it reads no order updates. This gives a mapping one canonical form,
+    /// whichever fields its format supports.
     var withoutIdleFields: Mapping {
         if readsOrders { return self }
         var mapping = self
@@ -109,10 +112,11 @@ package struct Mapping: Sendable, Equatable {
         return mapping
     }
 
-    /// What happened, by the names of the kinds. How an order stands is read by the native format alone, unless the configuration names its kind.
+    /// The kinds that all flat formats share. Only the native format adds order updates, unless the configuration maps
+    /// a name to that kind.
     private static let happenings: [String: Kind] = ["purchase": .purchase, "refund": .refund, "click": .click]
 
-    /// Flat JSON with the names of docs/inputs.md. `prefixes` are the places where the record may stand.
+    /// Returns the mapping for flat JSON with the field names of docs/inputs.md.
     package static func native(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: [""])
         mapping.kinds["order"] = .order
@@ -126,9 +130,11 @@ package struct Mapping: Sendable, Equatable {
             topic: topic, kindAt: .pointers(prefixes.map { "\($0)/type" }), kinds: happenings, fields: fields)
     }
 
-    /// CloudEvents 1.0, structured (the record under `data`) or binary (the record is the value). The attribute `type`
-    /// names the kind, as `purchase` or with anything before it that ends in a point (`com.example.purchase`). What the
-    /// record does not say itself, the attributes `id`, `subject` and `time` say.
+    /// Returns the mapping for CloudEvents 1.0. The fields are under `data` in structured mode, and in the record value
+    /// in binary mode.
+    ///
+    /// The `type` attribute names the kind, either alone (`purchase`) or after a dotted prefix
+    /// (`com.example.purchase`). The attributes `id`, `subject` and `time` supply fields that the data lacks.
     package static func cloudEvents(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: ["/data", ""])
         mapping.kindAt = .pointers(["/type"])
@@ -139,7 +145,7 @@ package struct Mapping: Sendable, Equatable {
         return mapping
     }
 
-    /// Segment and RudderStack `track` calls of the e-commerce specification.
+    /// Returns the mapping for Segment and RudderStack `track` calls that follow the e-commerce specification.
     package static func segment(topic: String) -> Mapping {
         var mapping = Mapping(
             topic: topic, kindAt: .pointers(["/event"]),
@@ -158,7 +164,8 @@ package struct Mapping: Sendable, Equatable {
                 .orderID: .pointers(["/properties/order_id", "/properties/orderId"]),
                 .amount: .pointers(["/properties/total", "/properties/revenue"]),
                 .currency: .pointers(["/properties/currency"]),
-                // `originalTimestamp` is told by the clock of the customer's device, which may be years off: so it comes second.
+                // `originalTimestamp` comes second because it is set by the customer's device, whose clock may be years
+                // off.
                 .occurredAt: .pointers(["/timestamp", "/originalTimestamp"]),
             ])
         mapping.kindsAreLoose = true
@@ -168,8 +175,11 @@ package struct Mapping: Sendable, Equatable {
         return mapping
     }
 
-    /// Debezium change events of a table with the native names as columns, with or without the `payload` envelope. Rows that a snapshot
-    /// read (`op` r) change state and emit nothing. A deleted row (d), a truncated table (t) and a message (m) are no events.
+    /// Returns the mapping for Debezium change events, with or without the `payload` envelope. The table's columns must
+    /// have the native field names.
+    ///
+    /// Rows from a snapshot read (`op` r) update the state but emit no events. Deletes (d), truncations (t) and
+    /// messages (m) are skipped.
     package static func debezium(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: ["/payload/after", "/after"])
         mapping.backfillAt = "/payload/op"
@@ -180,12 +190,12 @@ package struct Mapping: Sendable, Equatable {
     }
 }
 
-/// The base currency and what foreign amounts are worth in it.
+/// The base currency, and the exchange rates of foreign currencies.
 package struct MoneyRules: Sendable, Equatable {
     package var currency: String
-    /// Digits after the point of the base currency (ISO 4217).
+    /// The number of decimal places of the base currency (ISO 4217).
     package var exponent: Int
-    /// Price of one unit of a foreign currency in the base currency, and that currency's digits after the point.
+    /// For each foreign currency, the price of one unit in the base currency and its number of decimal places.
     package var rates: [String: Rate]
 
     package struct Rate: Sendable, Equatable {

@@ -1,18 +1,18 @@
-// Ids that name nobody: what programs write where they do not know the customer.
+// Recognises the placeholder ids that producers write when they do not know the customer or the order.
 
 extension UnsafeRawBufferPointer {
-    /// In small letters; they are compared without regard to case.
+    /// The known placeholders in lower case. They are compared case-insensitively.
     private static let names: [StaticString] = [
         "undefined", "null", "none", "nil", "nan", "unknown", "anonymous", "guest", "n/a", "(null)", "<nil>", "-1",
         "[object object]", "(not set)",
     ]
 
-    /// True for nothing, for one of those names and for zeros alone, as of an empty UUID.
+    /// True if the id is empty, is a known placeholder, or consists only of zeros and hyphens, like the nil UUID.
     @inline(__always)
     package var isNobody: Bool {
         guard let first else { return true }
         switch first | 0x20 {
-        // Of `0`, `-`, `(`, `<`, `[`, and the letters that names begin with.
+        // A placeholder starts with `0`, `-`, `(`, `<`, `[`, `a`, `g`, `n` or `u`.
         case 0x30, 0x2D, 0x28, 0x3C, 0x7B, 0x61, 0x67, 0x6E, 0x75: return isZeros || isNamedNobody
         default: return false
         }

@@ -1,10 +1,11 @@
-// CloudEvents' `data_base64`: reads a record anew with its data in the clear. Seldom needed, so it is simple, not fast.
+// Handles the `data_base64` attribute of CloudEvents by decoding it and parsing the record again. It is rarely needed,
+// so it is simple rather than fast.
 import CSimdJSON
 import Model
 
 package final class PackedData {
     private let parser: OpaquePointer = csj_parser_new(UInt32(Limits.jsonDepth))
-    /// Finds nothing, and so tells only whether something is a JSON object.
+    /// A plan that extracts no values. Parsing with it only checks that the input is a JSON object.
     private let nothing: OpaquePointer = csj_plan_new()
 
     deinit {
@@ -12,8 +13,9 @@ package final class PackedData {
         csj_plan_free(nothing)
     }
 
-    /// Replaces `values` by those that `plan` finds in `record` when what `text` packs stands at `/data`; they are valid until the next call. Data
-    /// that are no JSON object have no fields to be read, and change nothing.
+    /// Decodes the Base64 in `text`, inserts it into `record` at `/data`, and replaces `values` with the values that
+    /// `plan` then finds. They are valid until the next call. If the data is not a JSON object, it has no fields to
+    /// read and nothing changes.
     func unpack(
         _ text: UnsafeRawBufferPointer, of record: UnsafeRawBufferPointer, _ plan: OpaquePointer,
         into values: UnsafeMutablePointer<csj_value>
@@ -21,9 +23,9 @@ package final class PackedData {
         guard let data = PackedData.unpacked(text), read(data, nothing, values),
             let end = record.lastIndex(of: UInt8(ascii: "}"))
         else { return }
-        // Of two keys with one name the last counts.
+        // If a key occurs twice the last one wins, so this overrides any existing `data`.
         let whole = record[..<end] + Array(",\"data\":".utf8) + data + [UInt8(ascii: "}")]
-        // One level deeper they may be too deep.
+        // Check the record first, because the data is now one level deeper and may exceed the depth limit.
         if read(Array(whole), nothing, values) { _ = read(Array(whole), plan, values) }
     }
 
@@ -34,7 +36,7 @@ package final class PackedData {
         }
     }
 
-    /// RFC 4648 with its first alphabet; nil if it is not that, or nothing.
+    /// Decodes Base64 with the standard alphabet of RFC 4648. Returns nil if the input is invalid or empty.
     package static func unpacked(_ text: some Sequence<UInt8>) -> [UInt8]? {
         var bytes: [UInt8] = []
         var (bits, count, padding) = (0 as UInt32, 0, 0)

@@ -1,10 +1,10 @@
-// What the products of a list come to: a refund may name them instead of an amount.
+// Computes the total price of a product list, which a refund may give instead of an amount.
 import CSimdJSON
 import Model
 
-/// Not for two threads at once.
+/// Parses product lists. It is not thread-safe.
 final class ProductList {
-    /// Where such a list stands (Segment and RudderStack).
+    /// The JSON pointer of the list in Segment and RudderStack events.
     static let pointer = "/properties/products"
 
     private let plan: OpaquePointer
@@ -26,8 +26,8 @@ final class ProductList {
         csj_parser_free(parser)
     }
 
-    /// The sum of price times quantity, which is 1 if it is not there; nil if a price is missing or no number, or the sum is too large.
-    /// `array` is JSON that was checked.
+    /// Returns the sum of price times quantity, where the quantity defaults to 1. Returns nil if a price is missing or
+    /// not a number, or if the sum is too large. `array` must be valid JSON.
     func sum(of array: UnsafeRawBufferPointer) -> Decimal? {
         var sum = Decimal(coefficient: 0, scale: 0)
         for product in ProductList.elements(of: array) {

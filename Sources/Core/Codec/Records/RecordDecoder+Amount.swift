@@ -1,9 +1,10 @@
-// What a record says of money: in the base currency, and in the one in which it was paid.
+// Reads the amounts of a record, both in the base currency and in the currency that was paid.
 import CSimdJSON
 import Model
 
 extension RecordDecoder {
-    /// Minor units of the base currency; nil for a refund of all that is left. If `event` says that it is foreign, `paid` has what it was.
+    /// Returns the amount in minor units of the base currency, or nil for a refund of the order's whole remaining
+    /// amount. If this sets `event.isForeign`, `paid` holds the original amount.
     func amount(ofRefund isRefund: Bool) throws(Rejection) -> Int64? {
         let field = Field.amount.name
         guard let (text, isNumber) = try scalar(.amount) else {
@@ -13,14 +14,15 @@ extension RecordDecoder {
         }
         var amount = try decimal(text, isNumber, .amount)
         if amount.coefficient < 0 {
-            // What goes back is written with a minus by some, and without by others.
+            // Some producers write a refund as a negative amount and others as a positive one.
             guard isRefund else { throw Rejection(.negativeAmount, field: field) }
             amount.coefficient = -amount.coefficient
         }
         return try minorUnits(amount, ofRefund: isRefund, isMinor: mapping.amountsAreMinor)
     }
 
-    /// What went back of an order whose amount was just read, in minor units of the same currency; nil if it is not told.
+    /// Returns the refunded amount of an order update, or nil if the record has none. Call it after `amount`. The
+    /// result is in minor units of the currency in which the order was paid.
     func returned() throws(Rejection) -> Int64? {
         guard let (text, isNumber) = try scalar(.returned) else { return nil }
         var returned = try decimal(text, isNumber, .returned)
@@ -39,14 +41,15 @@ extension RecordDecoder {
         let amount: Decimal
         do throws(Decimal.Failure) { amount = try Decimal(text) } catch {
             if error == .notANumber { throw wrong(field) }
-            // It has more digits than any amount. The rejection says whether they are too many behind the point, or the amount is too large.
+            // The number has more digits than any valid amount. Report whether it has too many decimal places or is too
+            // large.
             let places = Decimal.places(text)
             throw Rejection(places > Decimal.mostPlaces ? .tooManyDigits : .amountOutOfRange, field: field.name)
         }
         return isNumber ? amount.withoutNoise : amount
     }
 
-    /// What a refund without an amount gives back by its products; nil if it lists none.
+    /// Returns the total price of the products that a refund without an amount lists, or nil if it lists none.
     private func productSum() throws(Rejection) -> Decimal? {
         guard let products, let value = first(products.slots), value.type == CSJ_CONTAINER.rawValue, value.length > 0
         else { return nil }
@@ -83,7 +86,7 @@ extension RecordDecoder {
         case rejected(Rejection)
     }
 
-    /// ISO 4217 writes capitals, Stripe small letters.
+    /// Compares currency codes. ISO 4217 uses upper case and Stripe uses lower case, so both are accepted.
     private static func isSameCode(_ code: some Collection<UInt8>, _ text: UnsafeRawBufferPointer) -> Bool {
         code.count == text.count
             && zip(code, text).allSatisfy { $0 == $1 || $1 >= 0x61 && $1 <= 0x7A && $0 == $1 - 32 }
@@ -119,7 +122,8 @@ extension RecordDecoder {
         }
     }
 
-    /// A refund that names no currency: what it is if its order was paid in the base currency.
+    /// Handles a refund without a currency, which is in the currency of its order. It stores the amount as written in
+    /// `paid`, and returns its value if that currency is the base currency.
     private func inTheOrdersCurrency(_ amount: Decimal, isMinor: Bool) throws(Decimal.MoneyFailure) -> Int64 {
         let digits = isMinor ? 0 : mostDigits
         let written = min(max(0, amount.scale), digits)
@@ -129,7 +133,7 @@ extension RecordDecoder {
         return paid.minorUnits(places: money.exponent)
     }
 
-    /// Larger amounts are kept in the base currency alone.
+    /// Stores the amount in its original currency. An amount above the limit is kept only in the base currency.
     private func keep(_ paid: Paid) {
         if paid.units > Limits.amountMinorUnits { return }
         writablePaid.pointee = paid

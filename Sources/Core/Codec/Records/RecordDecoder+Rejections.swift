@@ -1,7 +1,8 @@
 // Builds the rejections that describe a missing or invalid field. Only bad records reach this code.
 
 extension RecordDecoder {
-    /// Most often the records are another system's, and their input has no format.
+    /// The rejection for a record without a kind. The usual cause is an input that has another system's records but no
+    /// configured format.
     static let noKind = Rejection(
         .missingField, field: "type",
         expected:

@@ -1,63 +1,65 @@
-// One record in, one event out: or a reason why not, or that it is none of rfmd's business.
+// Decodes a record into an event, or reports that the record is rejected or skipped.
 import CSimdJSON
 import Model
 
-/// Decodes the records of one topic. Not for two threads at once.
+/// Decodes the records of one topic. It is not thread-safe.
 package final class RecordDecoder {
     package let mapping: Mapping
-    /// What was decoded if `decode` has just said `.event`; valid until the next call of it or of `readAhead`. It is read where it was
-    /// written, for a copy of it waits (docs/development/performance.md).
+    /// The event for which `decode` has just returned `.event`. It is valid until the next `decode` or `readAhead`.
+    /// Callers read it in place, because a copy would stall on the preceding writes (docs/development/performance.md).
     package let event: UnsafePointer<DecodedEvent>
     let writableEvent: UnsafeMutablePointer<DecodedEvent>
-    /// What was paid if `event` says that it was in another currency.
+    /// The amount in its original currency, if `event.isForeign` is set.
     package let paid: UnsafePointer<Paid>
     let writablePaid: UnsafeMutablePointer<Paid>
-    /// How the order stands if `event` is one.
+    /// The state of the order, if `event` is an order update.
     package let standing: UnsafePointer<OrderState>
     private let writableStanding: UnsafeMutablePointer<OrderState>
     let money: MoneyRules
     private let plan: OpaquePointer
     private let parser: OpaquePointer
     private let values: UnsafeMutablePointer<csj_value>
-    /// Records that were read ahead and not yet decoded, those without a value aside.
+    /// The number of records that were read ahead and are not decoded yet. Records without a value do not count.
     private var added = 0
-    // What every record needs is plain memory, in which no reference is counted.
+    // The tables that every record needs are in raw memory, which avoids reference counting.
     private let slots: UnsafeMutablePointer<Int>
     private let kindSlots: SlotRange
     private let backfillSlots: SlotRange
     private let skippedSlots: SlotRange
-    /// CloudEvents in structured mode: data that are packed as base64.
+    /// The slot of `data_base64`, for CloudEvents in structured mode.
     private let packedSlots: SlotRange
     private let packedData: PackedData?
     private let fieldSlots: UnsafeMutablePointer<SlotRange>
-    /// Owned copies, so that a constant is handed out like a text of the record.
+    /// Copies of the mapping's constants, so that they can be returned as buffers like the strings in a record.
     private let constants: UnsafeMutablePointer<UnsafeRawBufferPointer?>
     private let kinds: KindNames
-    /// The kind of every record, if the mapping gives one; nil if each record names its own, or if the given name is none that is mapped.
+    /// The kind of every record, if the mapping has a constant kind. It is nil if each record names its own kind, or if
+    /// the constant is not a mapped name.
     private let constantKind: Mapping.Kind?
     private let kindIsConstant: Bool
-    /// CloudEvents' attribute `type` names the kind, which may stand in a header.
+    /// True if the kind comes from the CloudEvents `type` attribute, which may be in a header.
     private let kindIsAttribute: Bool
-    /// Per field, the slot of an attribute of CloudEvents; -1 if it has none.
+    /// For each field, the slot of its CloudEvents attribute, or -1 if it has none.
     private let attributeSlots: [Int]
-    /// Per field, the attribute's header in binary mode.
+    /// For each field, the value of its attribute's header in binary mode.
     private var attributes: [UnsafeRawBufferPointer?]
     private let attributeBytes = ByteBuffer()
     private var isBinary = false
-    /// Kinds that no mapping names, as records had them: the first few, each cut off after some bytes.
+    /// The first few kind names that were seen but are not in the mapping, each truncated to `skippedKindBytes`.
     package private(set) var skippedKinds: [[UInt8]] = []
     package static let mostSkippedKinds = 8
-    /// What it met that only the intake reads right.
+    /// The reasons found so far why this topic needs the intake.
     package private(set) var needs: Set<IntakeNeed> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer
     let rates: [(name: [UInt8], rate: PaidRate)]
-    /// Digits after the point that an amount may have whose currency is not named: it may be in that of its order.
+    /// The most decimal places of any configured currency. A refund without a currency may have this many, because it
+    /// is in the currency of its order.
     let mostDigits: Int
-    /// Where a refund may list products, and who adds them up; nil if nothing is said of that.
+    /// The slots of a refund's product list, and the parser that sums it. It is nil if the mapping has no product list.
     let products: (slots: SlotRange, list: ProductList)?
 
-    /// `mapping`'s pointers are valid JSON pointers (the configuration checks them).
+    /// The pointers in `mapping` must be valid JSON pointers. The configuration checks this.
     package init(_ mapping: Mapping, money: MoneyRules) {
         self.mapping = mapping
         self.money = money
@@ -143,10 +145,10 @@ package final class RecordDecoder {
         currencyName.deallocate()
     }
 
-    /// Those of a mapping, one for packed data and one for a list of products.
+    /// The slots of a mapping, plus one for `data_base64` and one for a product list.
     private static let mostSlots = Mapping.mostPointers + 2
 
-    /// Places in `slots` of what one thing is looked for at, in their order.
+    /// The range of `slots` in which one field is looked up, in order of preference.
     struct SlotRange: BitwiseCopyable {
         var first: Int
         var end: Int
@@ -164,12 +166,12 @@ package final class RecordDecoder {
         return UnsafeRawBufferPointer(copy)
     }
 
-    /// Records at most that are read ahead, and bytes after which no more are.
+    /// Reading ahead stops after this many records, or once it has reached `maxReadAheadBytes`.
     package static let mostAhead = 8
     private static let mostBytesAhead = 16_384
 
-    /// Reads records ahead, which is faster than one by one: `value` gives the first `count`. As many as it says
-    /// are then to be decoded before any other, in their order.
+    /// Queues up to `count` records for parsing together, which is faster than one by one, and returns how many it
+    /// took. `value` returns the value of record n. The caller must decode exactly those records next, in order.
     @inline(__always)
     package func readAhead(_ count: Int, _ value: (Int) -> UnsafeRawBufferPointer?) -> Int {
         precondition(added == 0, "what was read ahead before is decoded first")
@@ -185,7 +187,7 @@ package final class RecordDecoder {
         return read
     }
 
-    /// Reads one record. `headers` are those of CloudEvents, if it has any.
+    /// Decodes one record. `headers` holds its CloudEvents headers, if it has any.
     package func decode(_ value: UnsafeRawBufferPointer?, headers: CloudEventAttributes? = nil) -> Decoded {
         let headers = mapping.readsCloudEventHeaders ? headers : nil
         if let value {
@@ -198,7 +200,7 @@ package final class RecordDecoder {
                 packedData?.unpack(RecordDecoder.text(data), of: value, plan, into: values)
             }
         } else {
-            // In binary mode an event without data is a message without a value.
+            // In binary mode, an event without data is a record without a value.
             guard headers?.isBinary == true else { return .skipped }
             values.update(repeating: csj_value(), count: RecordDecoder.mostSlots)
         }
@@ -213,7 +215,7 @@ package final class RecordDecoder {
         }
     }
 
-    /// Names the line that is missing from the configuration, if it would mend this record.
+    /// Adds advice to set `intake: true` to a rejection, if the intake could read the record.
     @inline(never)
     private func advised(_ rejection: Rejection, _ value: UnsafeRawBufferPointer?) -> Rejection {
         guard let value, let need = IntakeNeed(rejection, value) else { return rejection }
@@ -223,7 +225,7 @@ package final class RecordDecoder {
         return rejection
     }
 
-    /// Keeps the attributes of a record in binary mode until the next one.
+    /// Stores the attributes of a binary-mode record until the next record is decoded.
     private func keep(_ headers: CloudEventAttributes?) {
         isBinary = headers?.isBinary ?? false
         for field in Field.allCases { attributes[field.rawValue] = nil }
@@ -273,7 +275,8 @@ package final class RecordDecoder {
         let id = try eventIdentifier(.eventID, required: true)
         writableEvent.pointee.event = id
         let order = kind == .click ? id : try eventIdentifier(.orderID, required: kind == .refund || kind == .order)
-        // Programs write 0 or undefined where they have no number, too: a customer's orders would all be one.
+        // Producers also write placeholders such as 0 or undefined for a missing order id. Taking them as ids would
+        // merge all of a customer's orders into one.
         let hasNumber = order.count > 0 && !order.isNobody
         if !hasNumber && (kind == .refund || kind == .order) {
             throw Rejection(
@@ -293,7 +296,8 @@ package final class RecordDecoder {
         }
     }
 
-    /// False for an order that is pending: nobody knows yet whether it will count, and it takes nothing away from one that does.
+    /// Reads the status of an order update. Returns false for a pending order, which is skipped: it may never count,
+    /// and it must not override an update that does.
     private func readStatus() throws(Rejection) -> Bool {
         guard let (text, _) = try scalar(.status) else { throw Rejection(.missingField, field: Field.status.name) }
         switch String(decoding: text, as: UTF8.self) {
@@ -328,7 +332,7 @@ package final class RecordDecoder {
         UnsafeRawBufferPointer(start: value.bytes, count: Int(value.length))
     }
 
-    /// The field's text or digits; nil when it is absent.
+    /// Returns the field's string or number as text, or nil if the field is absent.
     @inline(__always)
     func scalar(_ field: Field) throws(Rejection) -> (text: UnsafeRawBufferPointer, isNumber: Bool)? {
         if isBinary && attributeSlots[field.rawValue] >= 0 { return try attributeOrScalar(field) }
@@ -338,7 +342,7 @@ package final class RecordDecoder {
         return try scalar(value, field)
     }
 
-    /// In binary mode the header takes the attribute's place.
+    /// Reads a field in binary mode, where the header replaces the attribute's JSON pointer.
     private func attributeOrScalar(_ field: Field) throws(Rejection) -> (text: UnsafeRawBufferPointer, isNumber: Bool)?
     {
         let range = fieldSlots[field.rawValue]
@@ -365,7 +369,7 @@ package final class RecordDecoder {
         return (RecordDecoder.text(value), value.type == CSJ_NUMBER.rawValue)
     }
 
-    /// A string, or an integer by its digits.
+    /// Reads an id, which is either a string or the digits of an integer.
     private func identifier(_ field: Field, required: Bool) throws(Rejection) -> UnsafeRawBufferPointer {
         guard let (text, isNumber) = try scalar(field) else {
             if required { throw Rejection(.missingField, field: field.name) }
@@ -379,7 +383,8 @@ package final class RecordDecoder {
         return text
     }
 
-    /// The first that names somebody: RudderStack writes an empty `userId` for those who are not known yet. `nobody` is the first that is written.
+    /// Returns the first customer id that is not a placeholder, given that the preferred one is. For example,
+    /// RudderStack writes an empty `userId` for visitors who are not identified yet.
     private func laterCustomer(_ nobody: UnsafeRawBufferPointer) throws(Rejection) -> UnsafeRawBufferPointer {
         let range = fieldSlots[Field.customerID.rawValue]
         for at in range.first..<range.end {
@@ -402,12 +407,12 @@ package final class RecordDecoder {
         return text
     }
 
-    /// nil if it is absent.
+    /// Reads a timestamp in ms, or returns nil if the field is absent.
     @inline(__always)
     private func time(_ field: Field) throws(Rejection) -> Int64? {
         guard let (text, isNumber) = try scalar(field) else { return nil }
         let instant: Int64?
-        // CloudEvents' own `time` is always RFC 3339.
+        // The CloudEvents `time` attribute is always RFC 3339.
         let isAttribute = isBinary && text.baseAddress == attributes[field.rawValue]?.baseAddress
         let isText = mapping.timeUnit == .rfc3339 || mapping.timeUnit == .utc || isAttribute
         if isText {
@@ -416,7 +421,8 @@ package final class RecordDecoder {
             instant = mapping.timeUnit.instant(text)
         }
         guard let instant else { throw wrong(field) }
-        // Nobody shopped in January 1970: these are seconds that are read as milliseconds, or milliseconds that are read as microseconds.
+        // A time in January 1970 means that the unit is wrong: seconds were read as milliseconds, or milliseconds as
+        // microseconds.
         if !isText && instant >= 0 && instant < 31 * CivilTime.millisecondsPerDay {
             throw Rejection(
                 .wrongField, field: field.name,
@@ -435,7 +441,7 @@ package final class RecordDecoder {
         return instant
     }
 
-    /// 1970-01-01 and 1900-01-01, in whatever zone.
+    /// Returns true for 1970-01-01 and 1900-01-01 in any time zone, which systems write for a missing date.
     @inline(__always)
     private static func isNoDate(_ instant: Int64) -> Bool {
         let day = CivilTime.millisecondsPerDay

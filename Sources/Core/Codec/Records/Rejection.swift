@@ -1,4 +1,4 @@
-// Why a record cannot be used: the closed list of reasons that dead letters, counters and replay name.
+// The fixed list of reasons why a record can be rejected. Dead letters, metrics and `rfmd replay` report them.
 
 package enum RejectionReason: UInt8, CaseIterable, Sendable {
     case notJSON = 1
@@ -20,10 +20,11 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     case unknownSchema
     case notOfSchema
 
-    /// Limits of a whole shard: whoever meets one is to be told (`limits` in docs/configuration.md).
+    /// The limits that apply to a whole shard. The operator is notified when one is reached (`limits` in
+    /// docs/configuration.md).
     package static let ofTheState: [RejectionReason] = [.limitCustomers, .limitBytes]
 
-    /// Stable: stands in dead letters, logs and summaries.
+    /// The stable name that appears in dead letters, logs and summaries.
     package var name: String {
         switch self {
         case .notJSON: "not_json"
@@ -47,7 +48,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         }
     }
 
-    /// One sentence for people.
+    /// A one-sentence explanation for users.
     package var message: String {
         switch self {
         case .notJSON: "the value is not one JSON object of valid UTF-8"
@@ -74,11 +75,11 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     }
 }
 
-/// A rejection, with the field that it is about if there is one.
+/// The reason why a record was rejected, and the field that caused it, if there is one.
 package struct Rejection: Error, Equatable, Sendable {
     package var reason: RejectionReason
     package var field: String?
-    /// What should have stood there, for people.
+    /// A description for users of what the field should have contained.
     package var expected: String?
 
     package init(_ reason: RejectionReason, field: String? = nil, expected: String? = nil) {
@@ -87,7 +88,7 @@ package struct Rejection: Error, Equatable, Sendable {
         self.expected = expected
     }
 
-    /// `code`: what the record says.
+    /// `code` is the currency code in the record.
     package init(unknownCurrency code: String, _ money: MoneyRules) {
         self.init(
             .unknownCurrency, field: Field.currency.name,

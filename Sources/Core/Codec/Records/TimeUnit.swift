@@ -1,17 +1,18 @@
-// Units in which records may tell a time.
+// The formats and units in which a record can give a time.
 import Model
 
 package enum TimeUnit: String, Sendable, CaseIterable {
     case rfc3339
-    /// RFC 3339, but that a time without a zone is in UTC.
+    /// Like RFC 3339, except that a time without a zone is taken as UTC.
     case utc
     case seconds = "s"
     case milliseconds = "ms"
     case microseconds = "us"
 
-    /// Milliseconds since 1970 of a number in this unit; what is finer is cut off. nil if it is no number.
+    /// Converts a number in this unit to milliseconds since 1970, dropping any finer precision. Returns nil if `text`
+    /// is not a number.
     package func instant(_ text: UnsafeRawBufferPointer) -> Int64? {
-        // At most 15 digits: no unit takes them out of Int64.
+        // With at most 15 digits, the conversion cannot overflow Int64 in any unit.
         if text.count <= 15, let number = Decimal.wholeNumber(text) {
             switch self {
             case .seconds: return number * 1_000

@@ -1,14 +1,14 @@
-// A compiled rule: its nodes in one block of memory, evaluated without allocation.
+// A compiled rule. Its nodes are stored in one block of memory and are evaluated without allocating.
 
-/// Owns the nodes of one rule.
+/// Owns the memory that holds the nodes of one rule.
 package final class CompiledRule: @unchecked Sendable {
-    /// Written once in `init`, only read after.
+    /// Written only in `init`, and read-only afterwards.
     let nodes: UnsafeMutableBufferPointer<Node>
     package let code: Code
-    /// How each of `conditions` is written.
+    /// The source text of each comparison in `conditions`.
     package let conditionTexts: [String]
 
-    /// Parses and checks `text`. `scope` learns the windows and texts that it names.
+    /// Parses and type-checks `text`, and adds the windows and strings that it uses to `scope`.
     package init(_ text: String, as expected: Expected = .condition, scope: inout RuleScope) throws(RuleProblem) {
         var parser = try Parser(text, scope: scope)
         try parser.parse(expected)
@@ -25,7 +25,7 @@ package final class CompiledRule: @unchecked Sendable {
         for number in nodes.indices { mark(&nodes[number]) }
     }
 
-    /// Marks what evaluation can do in a short way. Operands come first.
+    /// Records the node's evaluation cost and whether it has a fast path. Its operands must already be annotated.
     private func mark(_ node: inout Node) {
         let operands = [node.left, node.right].filter { $0 >= 0 }.map { nodes[Int($0)] }
         node.heedsClicks = node.clickEffect.changesValue || operands.contains { $0.heedsClicks }
@@ -45,7 +45,7 @@ package final class CompiledRule: @unchecked Sendable {
         conditions.deallocate()
     }
 
-    /// Every comparison in it, in the order of its text; valid as long as the rule.
+    /// Every comparison in the rule, in source order. The buffer is valid for the lifetime of the rule.
     package var conditions: UnsafeBufferPointer<Condition> { code.conditions }
 
     /// Bit n is set if the rule reads window n.
@@ -63,7 +63,7 @@ package final class CompiledRule: @unchecked Sendable {
     }
 }
 
-/// The nodes of a rule as plain memory, which no reference is counted for; valid as long as its rule.
+/// A view of a rule's nodes as raw memory, which avoids reference counting. It is valid for the lifetime of its rule.
 package struct Code: BitwiseCopyable, @unchecked Sendable {
     let nodes: UnsafePointer<Node>
     let root: Int
@@ -73,7 +73,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
     func pointer(_ number: Int) -> UnsafePointer<Node> { nodes + number }
 
     func holds(_ number: Int, _ features: Features, _ constants: RuleConstants) -> Bool {
-        // A pointer: a node is too long to copy at each step.
+        // Use a pointer, because a node is too large to copy at every step.
         let node = pointer(number)
         switch node.pointee.kind {
         case .always: return true
@@ -95,7 +95,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         }
     }
 
-    /// A comparison of numbers, at `features.instant`.
+    /// Evaluates a numeric comparison at `features.time`.
     @inline(__always)
     func comparisonHolds(_ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> Bool {
         if node.pointee.isWhole {
@@ -115,7 +115,8 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         return node.pointee.comparison.holds(Exact.compare(left, right))
     }
 
-    /// Of a comparison of a whole feature with a constant, as most of them are: what is compared; nil if it is absent.
+    /// Returns the feature's value for the most common kind of comparison, an integer feature against a constant.
+    /// Returns nil if the value is absent.
     @inline(__always)
     func wholeValue(of comparison: UnsafePointer<Node>, _ features: Features) -> Int64? {
         whole(comparison.pointee.feature, Int(comparison.pointee.index), features)
@@ -143,7 +144,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         }
     }
 
-    /// A feature that is a whole number; nil if it is absent.
+    /// Returns the value of an integer feature, or nil if it is absent.
     @inline(__always)
     func whole(_ feature: Feature, _ index: Int, _ features: Features) -> Int64? {
         switch feature {
@@ -184,7 +185,8 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         return node.pointee.kind == .constant ? index : features.ladderTexts[Int(index)]
     }
 
-    // Decaying features: Double, NaN for absent (a comparison with NaN is false, as it must be).
+    // Decaying features are computed as Double. NaN stands for an absent value, so comparisons with it are false, as
+    // the rule language requires.
 
     func inexactHolds(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at instant: Int64
@@ -221,7 +223,10 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         }
     }
 
-    /// activity(h) = sum of 2^(-age/h); activity_trend = (activity(h0)/h0) / (activity(h1)/h1), one exponential of its own.
+    /// Returns the value of a decaying feature at `time`.
+    ///
+    /// activity(h) is the sum of 2^(-age/h) over all clicks. activity_trend is (activity(h0)/h0) / (activity(h1)/h1),
+    /// which is itself a single exponential.
     func decaying(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at instant: Int64
     ) -> Double {
@@ -245,6 +250,6 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         (features.activity0 / constants.halfLife0) / (features.activity1 / constants.halfLife1)
     }
 
-    /// Halvings of activity_trend per ms.
+    /// Returns the decay rate of activity_trend, in halvings per ms.
     static func trendRate(_ constants: RuleConstants) -> Double { 1 / constants.halfLife0 - 1 / constants.halfLife1 }
 }

@@ -1,21 +1,22 @@
-// The comparisons of a rule one by one: what a customer has, what it is compared with, and whether it holds.
+// Reports each comparison of a rule separately: the customer's value, the threshold, and whether the comparison holds.
 import Model
 
-/// One comparison of a rule, as nodes; valid as long as the rule.
+/// One comparison of a rule, as indexes of its nodes. It is valid for the lifetime of the rule.
 package struct Condition: BitwiseCopyable, Sendable {
     /// The type of both sides.
     package let unit: ValueType
-    /// Also what the value is compared with is not the same for all.
+    /// True if the threshold also differs from customer to customer.
     package let dependsOnCustomer: Bool
     private let node: Int32
     private let value: Int32
     private let threshold: Int32
 
-    /// People read `value` as what the customer has, and `threshold` as what he needs. So the value is the left side as the rule is written, except
-    /// in a rule like `5 <= orders`, where only the right side depends on the customer.
+    /// Chooses which side is reported as the customer's value and which as the threshold. The value is the left side as
+    /// written, except in a rule like `5 <= orders`, where only the right side depends on the customer.
     init(_ comparison: Int32, _ nodes: [Node]) {
         let node = nodes[Int(comparison)]
-        // The checker may have exchanged the sides. In the rule's text the left side begins before the operator: so the places tell which it was.
+        // The checker may have swapped the sides. The original left side starts before the operator in the source text,
+        // so the offsets reveal a swap.
         let isExchanged = nodes[Int(node.left)].offset > node.offset
         let (left, right) = isExchanged ? (node.right, node.left) : (node.left, node.right)
         let isTurned = Condition.isFixed(left, nodes) && !Condition.isFixed(right, nodes)
@@ -25,18 +26,18 @@ package struct Condition: BitwiseCopyable, Sendable {
         dependsOnCustomer = !Condition.isFixed(threshold, nodes)
     }
 
-    /// True if the number is the same for every customer: no feature is in it.
+    /// Returns true if the expression reads no feature or ladder, and so has the same value for every customer.
     private static func isFixed(_ number: Int32, _ nodes: [Node]) -> Bool {
         let node = nodes[Int(number)]
         if node.kind == .feature || node.kind == .ladder { return false }
         return [node.left, node.right].allSatisfy { $0 < 0 || isFixed($0, nodes) }
     }
 
-    /// Effects hold whole numbers alone. A plain number may have a fraction, and is told in millionths; money is in minor units and a duration in ms
-    /// already.
+    /// Effects store only integers, so a plain number, which may have a fraction, is reported in millionths. Money is
+    /// already in minor units and a duration in ms.
     package static let numberScale: Int64 = 1_000_000
 
-    /// As it is at `features.instant`.
+    /// Returns the value, the threshold and the result of the comparison at `features.time`.
     package func measure(_ code: Code, _ features: Features, _ constants: RuleConstants) -> EffectCondition {
         let holds = code.holds(Int(node), features, constants)
         if unit == .text {

@@ -1,11 +1,12 @@
-// Ladders and warnings as plain memory: what the engine runs through for every decision, with no reference to count.
+// Ladders and warnings as raw memory, so that the engine can evaluate them for every decision without reference
+// counting.
 
-/// A ladder; valid as long as the `Ladder` that owns it.
+/// A ladder in raw memory. It is valid for the lifetime of the `Ladder` that owns it.
 package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
-    /// One per rung but the last.
+    /// One rule for each rung except the last.
     private let rules: UnsafeMutablePointer<Code>
     private let ruleCount: Int
-    /// Text number of each rung's name.
+    /// For each rung, the index of its name in `Ruleset.texts`.
     private let texts: UnsafeMutablePointer<Int32>
 
     init(_ rules: [Code], _ texts: [Int32]) {
@@ -23,7 +24,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
 
     package var rungCount: Int { ruleCount + 1 }
 
-    /// The first rung whose rule holds, and how long that is sure to stay.
+    /// Returns the first rung whose rule holds, the earliest time at which that can change without a new event, and
+    /// whether a click could change it sooner.
     package func decide(_ features: Features, _ constants: RuleConstants) -> (
         rung: Int, until: Int64, heedsClicks: Bool
     ) {
@@ -38,25 +40,25 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         return (ruleCount, until, heedsClicks)
     }
 
-    /// What must come to hold for a customer on `rung` to rise by one: the rule of the rung above. nil on the first.
+    /// Returns the rule that a customer on `rung` must meet to move up by one rung, or nil for the top rung.
     package func rule(above rung: Int) -> Code? { rung == 0 ? nil : rules[rung - 1] }
 
-    /// What holds as long as a customer stays on `rung` or rises. nil on the last.
+    /// Returns the rule of `rung` itself, or nil for the last rung, which has none.
     package func rule(of rung: Int) -> Code? { rung < ruleCount ? rules[rung] : nil }
 
     @inline(__always)
     package func text(ofRung rung: Int) -> Int32 { texts[rung] }
 }
 
-/// A warning; valid as long as the `Warning` that owns its rule.
+/// A warning in raw memory. It is valid for the lifetime of the `Warning` that owns its rule.
 package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     package let rule: Code
     package let key: UInt64
-    /// ms from the raise.
+    /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64
 }
 
-/// All of them, in the order in which they are decided.
+/// All ladders and warnings, in the order in which they are evaluated.
 package struct DecisionTable: @unchecked Sendable {
     package let ladders: UnsafeMutableBufferPointer<LadderCode>
     package let warnings: UnsafeMutableBufferPointer<WarningCode>

@@ -1,36 +1,37 @@
-// What a rule reads: the features of one customer at one instant, and what all rules of a version share.
+// The inputs of a rule: one customer's features at one point in time, and the constants that all rules share.
 import Model
 
-/// What a rule sees of one customer at one instant. Filled by the engine, read here.
+/// The state of one customer at one point in time, as rules see it. The engine fills it in.
 package struct Features {
-    /// The instant, ms.
+    /// The time of the evaluation, in ms since 1970.
     package var instant: Int64
-    /// Day(instant), and the first later instant at which it is another.
+    /// The calendar day of `time` in the configured time zone. `dayEndsAt` is the next time at which the day changes.
     package var day: Int64
     package var dayEnds: Int64
-    /// True if Day goes back when the day ends (a clock set back over midnight).
+    /// True if the date moves backwards at `dayEndsAt`, because the clocks are set back across midnight.
     package var dayGoesBack: Bool
 
     package var ordersTotal: Int64 = 0
     package var spendTotal: Int64 = 0
-    /// ms; valid if ordersTotal > 0.
+    /// The times of the first and last order in ms, and the day of the last. They are valid only if `ordersTotal` > 0.
     package var firstOrder: Int64 = 0
     package var lastOrder: Int64 = 0
     package var lastOrderDay: Int64 = 0
-    /// Latest event of any kind, ms.
+    /// The time of the latest event of any kind, in ms.
     package var lastEvent: Int64 = 0
 
-    /// Decayed counts at `activityAt`, for the two half-lives; negative if there never was a click.
+    /// The decayed click counts at `activityAt`, one for each half-life. They are negative if the customer never
+    /// clicked.
     package var activity0: Double = -1
     package var activity1: Double = -1
     package var activityAt: Int64 = 0
 
-    /// For questions: bit n is set if an episode of warning n is open.
+    /// Bit n is set if warning n has an open episode. Only queries read this.
     package var openWarnings: UInt32 = 0
 
-    /// Per window, by its number: orders, spend, and the earliest day of an order inside (Int64.max if none).
+    /// The totals of each window, by window index.
     package var windows: UnsafeMutablePointer<WindowValues>
-    /// Text number of the rung of each ladder decided so far.
+    /// For each ladder decided so far, the index of the rung's name in `Ruleset.texts`.
     package var ladderTexts: UnsafeMutablePointer<Int32>
 
     package init(
@@ -51,24 +52,25 @@ package struct Features {
 package struct WindowValues {
     package var orders: Int64 = 0
     package var spend: Int64 = 0
-    /// Day of the oldest order inside.
+    /// The day of the oldest order in the window, or Int64.max if the window is empty.
     package var oldestDay: Int64 = .max
-    /// The latest day that is outside.
+    /// The most recent day that is outside the window.
     package var lastDayOutside: Int64
-    /// When the oldest leaves, ms; .min until it was asked for (NextChange.swift).
+    /// Caches the time, in ms, at which the oldest order leaves the window. It is .min until NextChange.swift computes
+    /// it.
     var oldestLeaves: Int64 = .min
 
     package init(lastDayOutside: Int64) { self.lastDayOutside = lastDayOutside }
 }
 
-/// What the rules of one version share. Owned here; read by `constants`.
+/// Owns the constants that all rules of one rules version share. Evaluation reads them through `constants`.
 package final class SharedConstants: Sendable {
     package let zone: ZoneTable
-    /// Days of each window, by its number.
+    /// The length of each window in days, by window index.
     package let windows: [Int]
     package let constants: RuleConstants
 
-    /// Half-lives in ms, two of them.
+    /// `halfLives` holds the two half-lives in ms.
     package init(zone: ZoneTable, windows: [Int], halfLives: [Int64]) {
         self.zone = zone
         self.windows = windows
@@ -78,7 +80,8 @@ package final class SharedConstants: Sendable {
     deinit { constants.deallocate() }
 }
 
-/// The same as plain memory, which no reference is counted for; valid as long as its `SharedConstants`.
+/// The shared constants as raw memory, which avoids reference counting. They are valid for the lifetime of their
+/// `SharedConstants`.
 package struct RuleConstants: BitwiseCopyable, @unchecked Sendable {
     private struct Values: BitwiseCopyable {
         var zone: ZoneCalendar
@@ -103,9 +106,9 @@ package struct RuleConstants: BitwiseCopyable, @unchecked Sendable {
     }
 
     @inline(__always) package var zone: ZoneCalendar { values.pointee.zone }
-    /// Days of each window, by its number.
+    /// The length of each window in days, by window index.
     @inline(__always) package var windows: UnsafeMutableBufferPointer<Int> { values.pointee.windows }
-    /// ms.
+    /// The two half-lives in ms.
     @inline(__always) package var halfLife0: Double { values.pointee.halfLife0 }
     @inline(__always) package var halfLife1: Double { values.pointee.halfLife1 }
 }

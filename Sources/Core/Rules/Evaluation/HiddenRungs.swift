@@ -1,9 +1,11 @@
-// Rungs that nobody reaches, because a rung above takes everybody whom they would take.
+// Finds unreachable rungs. A rung is hidden if a higher rung matches every customer that it would match.
 import Model
 
 extension Ladder {
-    /// Each such rung with the one that hides it, as places in the ladder. Only comparisons of a feature with a number are looked at, and only at the
-    /// top of a rule. So some hidden rungs are not found, but every one that is told is hidden.
+    /// The index of each hidden rung, with the index of the rung that hides it.
+    ///
+    /// Only top-level comparisons of an integer feature with a constant are analysed. Some hidden rungs are therefore
+    /// missed, but every rung that is reported really is hidden.
     package var hiddenRungs: [(rung: Int, by: Int)] {
         compiled.indices.compactMap { rung in
             let required = compiled[rung].bounds(joinedBy: .and)
@@ -16,10 +18,10 @@ extension Ladder {
     }
 }
 
-/// The values of a feature for which a comparison holds.
+/// The range of a feature's values for which a comparison holds.
 private struct Bound {
     var feature: Feature
-    /// Of its window.
+    /// The index of the feature's window.
     var index: Int32
     var values: ClosedRange<Int64>
 
@@ -30,7 +32,8 @@ private struct Bound {
 }
 
 extension CompiledRule {
-    /// The values that each comparison allows, of those that the rule joins by `joint` at its top; a rule that is a single comparison has that one.
+    /// Returns the bounds of the comparisons that `connective` joins at the top level of the rule. A rule that is a
+    /// single comparison yields the bound of that comparison.
     fileprivate func bounds(joinedBy joint: Node.Kind) -> [Bound] {
         var bounds: [Bound] = []
         var left = [code.root]

@@ -1,19 +1,23 @@
-// For every rule the next instant at which it can change if nothing happens: what makes silence an event.
+// Computes the next time at which a rule's result can change if the customer does nothing. The engine sets its timers
+// from this, which is how inactivity can trigger an event.
 import Model
 
-/// What a rule says, and how long it surely says so if no purchase or refund comes.
+/// The current result of a rule, and how long it is guaranteed to last if no purchase or refund arrives.
 package struct Outlook {
     package var holds: Bool
-    /// A lower bound, later than the instant asked about, of the first instant at which the rule does not hold as it holds now;
-    /// Int64.max if it stays as it is. Exact for one comparison of a moving feature; a comparison of windows answers with the next
-    /// order that leaves.
+    /// A lower bound for the time at which `holds` changes, or Int64.max if it never changes. It is always later than
+    /// the time of the evaluation.
+    ///
+    /// The bound is exact for a single comparison of a growing or decaying feature. For a comparison of windowed
+    /// features it is the time at which the next order leaves a window.
     package var until: Int64
-    /// A click may change it sooner. False: whatever clicks come in their turn (`Engine.countClick`), it stays as it is until then.
+    /// True if a click may change the result sooner. If false, clicks that arrive in order (see `Engine.countClick`)
+    /// cannot change the result before `until`.
     package var heedsClicks: Bool
 }
 
 extension Code {
-    /// What the rule says at `features.instant`, and until when it goes on saying so.
+    /// Returns the rule's result at `features.time`, and the earliest time at which it can change.
     package func outlook(_ features: Features, _ constants: RuleConstants) -> Outlook {
         outlook(root, features, constants)
     }
@@ -27,21 +31,22 @@ extension Code {
             inner.holds.toggle()
             return inner
         case .and, .or:
-            // The side that is cheaper to work out comes first: if it decides the rule alone, the other need not be looked at.
+            // Evaluate the cheaper side first. If it decides the rule by itself, the other side may not be needed.
             let isLeftFirst =
                 pointer(Int(node.pointee.left)).pointee.cost <= pointer(Int(node.pointee.right)).pointee.cost
             let first = Int(isLeftFirst ? node.pointee.left : node.pointee.right)
             let second = Int(isLeftFirst ? node.pointee.right : node.pointee.left)
-            // `decisive` is the value of one side that decides alone. As long as a decisive side keeps it, nothing changes.
+            // `decisive` is the result with which one side decides the rule by itself: true for `||`, false for `&&`.
+            // The rule cannot change while either side keeps that result.
             let decisive = node.pointee.kind == .or
             let one = outlook(first, features, constants)
-            // This side alone decides the rule until it changes. If clicks move the other side, it is better not to ask how long that one holds: the
-            // rule is looked at again when this side changes, and until then no click matters.
+            // If the first side is decisive and the second depends on clicks, skip the second. The rule is evaluated
+            // again when the first side changes, and until then clicks can be ignored.
             if one.holds == decisive && (one.until == .max || pointer(second).pointee.heedsClicks) { return one }
             if one.holds == decisive && lasts(first, longerThan: second) { return one }
             let other = outlook(second, features, constants)
             switch (one.holds == decisive, other.holds == decisive) {
-            // Each side alone is enough for the answer, so it stands until the second of them changes.
+            // Both sides are decisive, so the result lasts until the later of them changes.
             case (true, true):
                 return Outlook(
                     holds: decisive, until: max(one.until, other.until),
@@ -62,8 +67,9 @@ extension Code {
         }
     }
 
-    /// True if comparison `number` surely stands at least as long as `other`, which then need not be worked out: `number` changes only when an order
-    /// leaves one of its windows, and `other` reads all of these windows too.
+    /// Returns true if the comparison at `nodeIndex` is certain to keep its result at least as long as `other`, which
+    /// then need not be evaluated. That is so if it changes only when an order leaves one of its windows, and `other`
+    /// reads all of those windows too.
     @inline(__always)
     private func lasts(_ number: Int, longerThan other: Int) -> Bool {
         let node = pointer(number)
@@ -104,9 +110,12 @@ extension Code {
             holds: holds, until: at, heedsClicks: areClicksToBeHeeded(node, holds, features, constants))
     }
 
-    /// A click that comes in its turn raises a decaying feature, now and for all time to come: `activity` by what it counts, and
-    /// `activity_trend` because that is the mean of what all clicks give, and none gives more than the latest. So as long as such a feature
-    /// itself is above what it is compared with, a click only puts off when it comes down, and need not be heeded.
+    /// Returns true if a click can change the comparison's result before its timer fires.
+    ///
+    /// A click that arrives in order raises a decaying feature, both now and at every later time. It adds to
+    /// `activity`. It raises `activity_trend` because the trend is a mean over all clicks, to which the newest click
+    /// contributes the highest value. So while the feature itself is above its threshold, a click only postpones the
+    /// crossing and can be ignored.
     @inline(__always)
     private func areClicksToBeHeeded(
         _ comparison: UnsafePointer<Node>, _ holds: Bool, _ features: Features, _ constants: RuleConstants
@@ -124,14 +133,14 @@ extension Code {
         }
     }
 
-    /// When the next order leaves one of the windows.
+    /// Returns the time at which the next order leaves one of the windows.
     private func nextWindowChange(_ windows: UInt32, _ features: Features, _ constants: RuleConstants) -> Int64 {
         if features.dayGoesBack && features.ordersTotal > 0 { return features.dayEnds }
         var (next, rest) = (Int64.max, windows)
         while rest != 0 {
             let window = rest.trailingZeroBitCount
             rest &= rest - 1
-            // Rules ask about the same few windows.
+            // Cache the result, because many rules use the same few windows.
             if features.windows[window].oldestLeaves == .min {
                 let oldest = features.windows[window].oldestDay
                 let leaves =
@@ -151,8 +160,9 @@ extension Code {
     ) -> Int64 {
         if comparison.pointee.kind == .compareInexact { return decayCrossing(comparison, features, constants) }
         if comparison.pointee.wideLimbs > 0 { return wideCrossing(comparison, features, constants) }
-        // Solved for its moving feature: what is done to that is undone, from the outside to the inside. WideEvaluation.swift does the same in
-        // wide numbers, and `solvesNarrow` (Checker.swift) counts its bits: the three change together.
+        // Solve the comparison for its time-varying feature by undoing each operation, from the outermost inwards.
+        // WideEvaluation.swift does the same with wide numbers, and `canSolveInInt128` in Checker.swift counts the bits
+        // that this needs. Change all three together.
         var target = exact(Int(comparison.pointee.right), features)
         var operation = comparison.pointee.comparison
         var at = pointer(Int(comparison.pointee.left))
@@ -182,14 +192,17 @@ extension Code {
         }
         if target.isAbsent { return .max }
         let whole = target.floorAndCeiling
-        // `<` and `>=` change at the first step that reaches the target, `<=` and `>` at the first beyond it, `==` at both.
+        // `<` and `>=` change at the first integer that reaches the target, `<=` and `>` at the first integer above it,
+        // and `==` at both.
         return crossing(
             at.pointee.feature, reaches: Int64(clamping: whole.ceiling), passes: Int64(clamping: whole.floor + 1),
             operation, features, constants)
     }
 
-    /// When a feature that grows by whole steps (days or ms) next passes a value at which `operation` changes: `reaches` is the first step
-    /// at the value or beyond it, `passes` the first beyond it. Both are clamped to what an Int64 holds, which is beyond the horizon.
+    /// Returns the time at which a feature that grows in whole days or ms next changes the result of `operation`.
+    ///
+    /// `reaches` is the first integer at or above the threshold, and `passes` is the first one above it. Both are
+    /// clamped to Int64, which is harmless because its limit lies beyond the horizon for timers.
     func crossing(
         _ feature: Feature, reaches: Int64, passes: Int64, _ operation: Comparison, _ features: Features,
         _ constants: RuleConstants
@@ -263,7 +276,8 @@ extension Code {
         }
     }
 
-    /// When a decaying feature crosses: the closed form finds the place, the comparison itself the millisecond.
+    /// Returns the time at which a decaying feature crosses its threshold. A closed formula estimates the time, and a
+    /// search with the comparison itself finds the exact millisecond.
     private func decayCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
@@ -293,9 +307,11 @@ extension Code {
         return flip(of: comparison, near: estimate, since: curve.start, features, constants)
     }
 
-    /// The first ms at which a decaying comparison holds otherwise than now; `estimate` is ms after the reference instant.
+    /// Returns the first millisecond at which the result of a decaying comparison differs from its current result.
+    /// `estimate` is in ms after `start`.
     ///
-    /// The comparison itself decides, and its rounding: next to a large number a decaying one stands still for many ms.
+    /// The search evaluates the comparison itself, so it agrees with the comparison's rounding. For example, when a
+    /// decaying value is added to a large number, the sum stays the same for many ms.
     private func flip(
         of comparison: UnsafePointer<Node>, near estimate: Double, since start: Int64, _ features: Features,
         _ constants: RuleConstants
@@ -305,7 +321,8 @@ extension Code {
         func hasFlipped(_ instant: Int64) -> Bool {
             inexactHolds(comparison, features, constants, at: instant) != holdsNow
         }
-        // A decaying value falls all its life, so the comparison flips once at most: it has, if it is as it will be in the end.
+        // A decaying value only falls, so the result flips at most once. If it is unchanged in the far future, it never
+        // flips.
         let end = max(now, start) + 100_000_000_000_000
         guard hasFlipped(end) else { return .max }
         let guess = estimate.isFinite ? min(max(estimate, 0), 1e14) : 0

@@ -1,9 +1,10 @@
-// Comparisons whose numbers may leave Int128: the same evaluation and the same solving, in wide numbers (WideExact.swift).
+// Evaluates and solves comparisons whose numbers may overflow Int128, using wide numbers (WideExact.swift).
 //
-// The checker marks them (`Node.wideLimbs`); all others never come here.
+// The checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
 
 extension Code {
-    /// A wide comparison, at `features.instant`. Never inlined: every other comparison would take its large memory on the stack, too.
+    /// Evaluates a wide comparison at `features.time`. It is never inlined, because every other comparison would then
+    /// reserve its large stack buffer too.
     @inline(never)
     func wideHolds(_ comparison: UnsafePointer<Node>, _ features: Features) -> Bool {
         withArena(comparison) { arena in
@@ -14,19 +15,20 @@ extension Code {
         }
     }
 
-    /// An exact part of a decaying comparison.
+    /// Returns the value of an exact subexpression of a decaying comparison as a Double.
     func double(ofExact number: Int, _ features: Features) -> Double {
         let node = pointer(number)
         if node.pointee.wideLimbs == 0 { return exact(number, features).double }
         return withArena(node) { wideExact(number, features, &$0).double }
     }
 
-    /// A wide part, times `scale`, rounded as in Rounding.swift.
+    /// Returns the value of a wide expression times `scale`, rounded as in Rounding.swift.
     func wideRounded(_ number: Int, scale: Int64, _ features: Features) -> Int64? {
         withArena(pointer(number)) { wideExact(number, features, &$0).rounded(scale: scale, &$0) }
     }
 
-    /// Limbs of an arena on the stack: enough for about ten values. Only a longer rule takes memory from the heap.
+    /// The size of an arena on the stack, in limbs. It is enough for about ten values. Only longer rules allocate on
+    /// the heap.
     private static let stackLimbs = 512
 
     private func withArena<Result>(_ node: UnsafePointer<Node>, _ body: (inout WideArena) -> Result) -> Result {
@@ -57,7 +59,8 @@ extension Code {
         }
     }
 
-    /// `crossing` of a wide comparison: solved for its moving feature, from the outside to the inside.
+    /// The equivalent of `crossing` for a wide comparison. It solves for the time-varying feature by undoing each
+    /// operation, from the outermost inwards.
     func wideCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
@@ -74,7 +77,8 @@ extension Code {
                 }
                 let inLeft = nodes[Int(at.left)].mover >= 0
                 let other = wideExact(Int(inLeft ? at.right : at.left), features, &arena)
-                // With an absent part the comparison is false whatever time does, and with a factor of 0 time does not matter: no crossing.
+                // There is no crossing if an operand is absent, because the comparison is then always false, or if a
+                // factor is 0, because time then has no effect.
                 if other.isAbsent { return .max }
                 switch at.kind {
                 case .add: target = .sum(target, -other, &arena)

@@ -1,9 +1,10 @@
-// Exact numbers of most rules: rationals whose size was bounded when the rule was read, so that no operation can overflow.
+// Exact arithmetic for most rules. The size of each rational is bounded when the rule is compiled, so no operation can
+// overflow.
 
-/// `numerator / denominator`, the denominator positive; absent when the denominator is 0.
+/// The rational `numerator / denominator`. The denominator is positive, or 0 if the value is absent.
 ///
-/// The checker (Checker.swift) knows how many bits each part of an expression can reach; what could pass 126 is computed in
-/// WideExact.swift.
+/// The checker (Checker.swift) computes how many bits each subexpression can need. Anything that could need more than
+/// 126 is computed by WideExact.swift instead.
 package struct Exact: Sendable {
     package var numerator: Int128
     package var denominator: Int128
@@ -24,14 +25,15 @@ package struct Exact: Sendable {
 
     package var double: Double { isAbsent ? .nan : Exact.double(numerator) / Exact.double(denominator) }
 
-    /// Rounded to nearest. The standard library's conversion of Int128 is generic and takes half a microsecond; most values are short.
+    /// Converts to the nearest Double. The standard library's Int128 conversion is generic and takes half a
+    /// microsecond, so values that fit in Int64, as most do, bypass it.
     @inline(__always)
     private static func double(_ value: Int128) -> Double {
         if let short = Int64(exactly: value) { return Double(short) }
         return Double(value)
     }
 
-    /// Two short factors, as most are, take one multiplication, and cannot overflow.
+    /// Multiplies two values. Most factors fit in Int64, and then take a single multiplication that cannot overflow.
     @inline(__always)
     private static func product(_ a: Int128, _ b: Int128) -> Int128 {
         if let short = Int64(exactly: a), let other = Int64(exactly: b) { return Int128(short) &* Int128(other) }
@@ -65,7 +67,7 @@ package struct Exact: Sendable {
             : Exact(numerator: numerator, denominator: denominator)
     }
 
-    /// The sign of a - b; both are present.
+    /// Returns the sign of a - b. Neither value may be absent.
     @inline(__always)
     static func compare(_ a: Exact, _ b: Exact) -> Int {
         if a.denominator == b.denominator { return a.numerator < b.numerator ? -1 : a.numerator == b.numerator ? 0 : 1 }
@@ -74,7 +76,7 @@ package struct Exact: Sendable {
         return left < right ? -1 : left == right ? 0 : 1
     }
 
-    /// The largest integer that is not above the value, and the smallest that is not below it.
+    /// The value rounded down and rounded up to an integer.
     var floorAndCeiling: (floor: Int128, ceiling: Int128) {
         if let short = Int64(exactly: numerator), let divisor = Int64(exactly: denominator) {
             let (quotient, remainder) = short.quotientAndRemainder(dividingBy: divisor)

@@ -1,8 +1,9 @@
-// 2^x and log2 from IEEE basic operations alone, so that every machine and every C library gives the same bits.
+// Computes 2^x and log2 from basic IEEE operations only, so that the results are bit-identical on every machine and
+// with every C library.
 
 package enum Exponential {
     private static let ln2 = 0.693_147_180_559_945_309_4
-    /// 2^(j/32) for j = 0...31, each the nearest Double.
+    /// 2^(j/32) for j = 0...31, each rounded to the nearest Double.
     private static let roots: [Double] = [
         0x1.0000000000000p+0, 0x1.059b0d3158574p+0, 0x1.0b5586cf9890fp+0, 0x1.11301d0125b51p+0,
         0x1.172b83c7d517bp+0, 0x1.1d4873168b9aap+0, 0x1.2387a6e756238p+0, 0x1.29e9df51fdee1p+0,
@@ -14,14 +15,16 @@ package enum Exponential {
         0x1.d5818dcfba487p+0, 0x1.dfc97337b9b5fp+0, 0x1.ea4afa2a490dap+0, 0x1.f50765b6e4540p+0,
     ]
 
-    /// 2^x for x <= 0; error below 2 units in the last place; 0 below x = -1000.
+    /// Returns 2^x for x <= 0, with an error below 2 units in the last place. Returns 0 for x <= -1000.
     ///
-    /// x = whole + j/32 + r with |r| <= 1/64. Of e^(r ln 2) - 1 the Taylor series has seven terms; the rest is below 1e-20. Table and
-    /// series as in Tang, "Table-driven implementation of the exponential function in IEEE floating-point arithmetic" (1989).
+    /// It splits x into an integer + j/32 + r, with |r| <= 1/64, and computes e^(r ln 2) - 1 from seven terms of the
+    /// Taylor series. The remainder is below 1e-20. The table and the series follow Tang, "Table-driven implementation
+    /// of the exponential function in IEEE floating-point arithmetic" (1989).
     @inline(__always)
     package static func exp2(_ x: Double) -> Double {
         if !(x > -1_000) { return 0 }
-        // To the nearest whole number, half to even: there the sum's last place is 1, and its last bits are the number.
+        // Adding 1.5 × 2^52 rounds to the nearest integer, half to even. At that magnitude one unit in the last place
+        // is 1, and the low bits of the sum hold the integer.
         let sum = x * 32 + 0x1.8p52
         let steps = sum - 0x1.8p52
         let y = (x - steps / 32) * ln2
@@ -33,7 +36,7 @@ package enum Exponential {
         return (root + root * fraction) * power
     }
 
-    /// log2(x) for finite x > 0; error below 4 units in the last place of max(1, |log2 x|).
+    /// Returns log2(x) for finite x > 0, with an error below 4 units in the last place of max(1, |log2 x|).
     package static func log2(_ x: Double) -> Double {
         var exponent = Double(x.exponent)
         var m = x.significand

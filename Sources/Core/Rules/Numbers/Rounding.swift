@@ -1,12 +1,13 @@
-// Exact values as whole numbers of a small unit, rounded half to even: for people to read, never for a decision.
+// Rounds exact values to integers of a small unit, half to even. The results are only reported and never used for a
+// decision.
 
 extension Exact {
-    /// The value times `scale`; nil if it is absent or its size passes Int64.max.
+    /// Returns the value times `scale`, or nil if it is absent or its magnitude exceeds Int64.max.
     func rounded(scale: Int64) -> Int64? {
         if isAbsent { return nil }
         let divisor = denominator.magnitude
         let (whole, rest) = numerator.magnitude.quotientAndRemainder(dividingBy: divisor)
-        // The result would not fit Int64, and the product below might overflow.
+        // The result would not fit in Int64, and the product below might overflow.
         if whole > UInt128(Int64.max) { return nil }
         var magnitude = whole * UInt128(scale)
         if rest != 0 {
@@ -19,8 +20,8 @@ extension Exact {
         return numerator < 0 ? -short : short
     }
 
-    /// The exact value of a Double. One that is too small to show in any unit becomes 0; NaN, infinity and what is too large for any unit become
-    /// absent.
+    /// Converts a Double exactly. A value that is too small to show in any unit becomes 0. NaN, infinity and values
+    /// that are too large for any unit become absent.
     init(of value: Double) {
         guard value.magnitude < 0x1p63 else {
             self = .absent
@@ -39,14 +40,16 @@ extension Exact {
 }
 
 extension WideExact {
-    /// The same as `Exact.rounded`. It takes no more memory of the arena than one operation does, which the checker has counted.
+    /// The equivalent of `Exact.rounded`. It needs no more arena memory than one operation, which the checker has
+    /// allowed for.
     func rounded(scale: Int64, _ arena: inout WideArena) -> Int64? {
         if isAbsent { return nil }
         let magnitude = WideInteger.product(
             numerator.isNegative ? -numerator : numerator, WideInteger(Int128(scale), &arena), &arena)
         var result = quotient(of: magnitude, bits: 63, arena)
         if result > Int128(Int64.max) { return nil }
-        // Against the middle between it and the next: twice the magnitude, and an odd number of denominators.
+        // Compare with the midpoint between `result` and the next integer. To avoid fractions, compare twice the
+        // magnitude with (2 × result + 1) × denominator.
         let middle = compare(2 * result + 1, .sum(magnitude, magnitude, &arena), arena)
         if middle < 0 || (middle == 0 && result % 2 != 0) { result += 1 }
         guard let short = Int64(exactly: result) else { return nil }

@@ -1,6 +1,7 @@
-// Exact numbers of rules beyond Int128: the same arithmetic as Exact.swift, in as many bits as the rule's own length allows.
+// Exact arithmetic for rules whose numbers may overflow Int128. It mirrors Exact.swift, with as many bits as the rule
+// can need.
 
-/// `numerator / denominator`, the denominator positive; absent when the denominator is 0.
+/// The rational `numerator / denominator`. The denominator is positive, or 0 if the value is absent.
 struct WideExact {
     var numerator: WideInteger
     var denominator: WideInteger
@@ -40,14 +41,15 @@ struct WideExact {
         return denominator.isNegative ? WideExact(-numerator, -denominator) : WideExact(numerator, denominator)
     }
 
-    /// The sign of a - b; both are present.
+    /// Returns the sign of a - b. Neither value may be absent.
     static func compare(_ a: WideExact, _ b: WideExact, _ arena: inout WideArena) -> Int {
         let left = WideInteger.product(a.numerator, b.denominator, &arena)
         let right = WideInteger.product(b.numerator, a.denominator, &arena)
         return WideInteger.compare(left, right)
     }
 
-    /// Rounded, some units in the last place off; what is too large for a Double is the largest Double.
+    /// The value as a Double, accurate to a few units in the last place. A value that is too large becomes the largest
+    /// finite Double.
     var double: Double {
         if isAbsent { return .nan }
         if numerator.isZero { return 0 }
@@ -58,11 +60,11 @@ struct WideExact {
         return numerator.isNegative ? -value : value
     }
 
-    /// Bits of the largest quotient that `floorAndCeiling` tells; 2^47 ms are four thousand years.
+    /// The number of bits up to which `floorAndCeiling` is exact. 2^47 ms is about four thousand years.
     private static let quotientBits = 47
 
-    /// The largest integer that is not above the value, and the smallest that is not below it; beyond ±2^47 one that is
-    /// at least as far out.
+    /// Returns the value rounded down and rounded up to an integer. For a value beyond ±2^47, the results are only
+    /// guaranteed to be beyond that bound too.
     func floorAndCeiling(_ arena: WideArena) -> (floor: Int128, ceiling: Int128) {
         let magnitude = numerator.isNegative ? -numerator : numerator
         let quotient = quotient(of: magnitude, bits: WideExact.quotientBits, arena)
@@ -70,15 +72,15 @@ struct WideExact {
         return numerator.isNegative ? (-quotient - beyond, -quotient) : (quotient, quotient + beyond)
     }
 
-    /// The sign of denominator × `quotient` - `magnitude`.
+    /// Returns the sign of denominator × `quotient` - `magnitude`.
     func compare(_ quotient: Int128, _ magnitude: WideInteger, _ arena: WideArena) -> Int {
-        // A copy of the arena: the memory of this product is free again when the comparison is done.
+        // Allocate from a copy of the arena, so that the product's memory is free again after the comparison.
         var scratch = arena
         let product = WideInteger.product(denominator, WideInteger(quotient, &scratch), &scratch)
         return WideInteger.compare(product, magnitude)
     }
 
-    /// The largest whole number of at most `bits` + 1 bits that is not above `magnitude` / denominator.
+    /// Returns the largest integer of at most `bits` + 1 bits that does not exceed `magnitude` / denominator.
     func quotient(of magnitude: WideInteger, bits: Int, _ arena: WideArena) -> Int128 {
         var quotient: Int128 = 0
         for bit in (0...bits).reversed() where compare(quotient | 1 << Int128(bit), magnitude, arena) <= 0 {

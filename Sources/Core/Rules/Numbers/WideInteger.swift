@@ -1,8 +1,8 @@
-// Whole numbers of any size, in memory that is given up at once: for the few rules whose numbers do not fit Int128.
+// Arbitrary-precision integers, allocated in an arena, for the few rules whose numbers do not fit in Int128.
 
-/// The memory of the numbers of one comparison: taken in order, never given back singly.
+/// The memory for the numbers of one comparison. It is allocated sequentially and released all at once.
 ///
-/// The checker knows how much a comparison can need (`Node.wideLimbs`), so it never runs out.
+/// The checker computes how much a comparison can need (`Node.wideLimbs`), so the arena never runs out.
 struct WideArena {
     private let limbs: UnsafeMutableBufferPointer<UInt64>
     private var used = 0
@@ -16,9 +16,10 @@ struct WideArena {
     }
 }
 
-/// A sign and a magnitude, which lies in an arena and is never changed once it is made. No leading zero limbs; zero has none.
+/// An integer as a sign and a magnitude. The magnitude is immutable and is stored in an arena. It has no leading zero
+/// limbs, so zero has no limbs at all.
 struct WideInteger {
-    /// The lowest limb first.
+    /// The digits in base 2^64, least significant first.
     private(set) var limbs: UnsafeBufferPointer<UInt64>
     private(set) var isNegative: Bool
 
@@ -50,7 +51,7 @@ struct WideInteger {
         for i in 0..<a.limbs.count {
             var carry: UInt64 = 0
             for j in 0..<b.limbs.count {
-                // At most (2^64 - 1)^2 + 2 (2^64 - 1), which is 2^128 - 1.
+                // The sum cannot overflow 128 bits: it is at most (2^64 - 1)^2 + 2 (2^64 - 1), which is 2^128 - 1.
                 let (high, low) = a.limbs[i].multipliedFullWidth(by: b.limbs[j])
                 let (first, carry1) = low.addingReportingOverflow(result[i + j])
                 let (second, carry2) = first.addingReportingOverflow(carry)
@@ -67,7 +68,7 @@ struct WideInteger {
         return compareMagnitudes(a, b) >= 0 ? subtractMagnitudes(a, b, &arena) : subtractMagnitudes(b, a, &arena)
     }
 
-    /// With the sign of `a`.
+    /// Returns |a| + |b| with the sign of `a`.
     private static func addMagnitudes(_ a: WideInteger, _ b: WideInteger, _ arena: inout WideArena) -> WideInteger {
         let count = max(a.limbs.count, b.limbs.count)
         let result = arena.take(count + 1)
@@ -82,7 +83,7 @@ struct WideInteger {
         return WideInteger(result, isNegative: a.isNegative)
     }
 
-    /// |a| - |b| with the sign of `a`; |a| is not the smaller one.
+    /// Returns |a| - |b| with the sign of `a`. It requires |a| >= |b|.
     private static func subtractMagnitudes(_ a: WideInteger, _ b: WideInteger, _ arena: inout WideArena) -> WideInteger
     {
         let result = arena.take(a.limbs.count)
@@ -106,13 +107,13 @@ struct WideInteger {
         return 0
     }
 
-    /// The sign of a - b.
+    /// Returns the sign of a - b.
     static func compare(_ a: WideInteger, _ b: WideInteger) -> Int {
         if a.isNegative != b.isNegative { return a.isNegative ? -1 : 1 }
         return a.isNegative ? -compareMagnitudes(a, b) : compareMagnitudes(a, b)
     }
 
-    /// |self| is `significand` × 2^`exponent`, cut off below its 64 highest bits.
+    /// The magnitude as `significand` × 2^`exponent`, truncated to its 64 most significant bits.
     var highest: (significand: UInt64, exponent: Int) {
         guard let top = limbs.last else { return (0, 0) }
         let shift = top.leadingZeroBitCount

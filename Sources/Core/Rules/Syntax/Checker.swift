@@ -1,7 +1,9 @@
-// Gives every node its type, its size and its motion, and refuses what does not fit, with the place and the reason.
+// The type checker. It works out each node's type, its size in bits and whether it changes with time, and rejects
+// invalid rules with the offset and the reason.
 import Model
 
-/// What stays inside it is computed in Int128: sign and one bit for a sum are kept free. What may pass it is marked as wide.
+/// Values of up to this many bits are computed in Int128, which leaves one bit for the sign and one for the carry of a
+/// sum. A node that may need more is marked as wide.
 private let mostNarrowBits = 126
 
 extension Parser {
@@ -26,7 +28,7 @@ extension Parser {
         var node = Node(.constant, .number, offset: offset)
         node.constant = Exact(numerator: numerator, denominator: denominator)
         node.numeratorBits = 128 - numerator.leadingZeroBitCount
-        // Rounded up: 10 is more than 2^3.
+        // The bit count is rounded up: a denominator of 10 is more than 2^3, so it counts as 4 bits.
         node.denominatorBits = 128 - (denominator - 1).leadingZeroBitCount
         node.isLiteral = true
         return append(node)
@@ -128,7 +130,7 @@ extension Parser {
         return append(node)
     }
 
-    /// A literal number where money is wanted becomes minor units of the base currency.
+    /// Converts a number literal that is used as money to minor units of the base currency.
     private mutating func asMoney(_ operand: Int32) {
         guard nodes[Int(operand)].isLiteral, nodes[Int(operand)].type == .number else { return }
         var scale: Int128 = 1
@@ -195,7 +197,8 @@ extension Parser {
         return append(node)
     }
 
-    /// Bits of numerator and denominator that `a kind b` can reach.
+    /// Returns how many bits the numerator and the denominator can need when the operator `kind` is applied to `a` and
+    /// `b`.
     private static func bits(_ kind: Node.Kind, _ a: Node, _ b: Node) -> (Int, Int) {
         switch kind {
         case .add, .subtract:
@@ -212,10 +215,10 @@ extension Parser {
         max(node.numeratorBits, node.denominatorBits) <= mostNarrowBits
     }
 
-    /// Room for everything that evaluating `top`, or solving it for its moving feature, can make.
+    /// Returns the number of limbs that is enough to evaluate `top` or to solve it for its time-varying feature.
     ///
-    /// A numerator or denominator is never longer than the operands' longer parts together, and a bit more for each sum. No
-    /// operation takes more than four such numbers.
+    /// For each operand, take the longer of its numerator and denominator. No intermediate integer is longer than the
+    /// total of those lengths plus one bit for each sum, and no operation allocates more than four such integers.
     private func wideLimbs(for top: Node) -> Int32 {
         var (parts, bits) = (0, 0)
         var open = [top]
@@ -305,7 +308,8 @@ extension Parser {
         return append(node)
     }
 
-    /// True if what NextChange.swift meets when it solves the comparison for its moving feature fits Int128.
+    /// Returns true if every intermediate value fits in Int128 when NextChange.swift solves the comparison for its
+    /// time-varying feature.
     private func solvesNarrow(_ comparison: Node) -> Bool {
         var target = nodes[Int(comparison.right)]
         var at = nodes[Int(comparison.left)]

@@ -1,4 +1,4 @@
-// Cuts a rule's text into tokens.
+// Splits the text of a rule into tokens.
 import Model
 
 struct Token {
@@ -6,7 +6,7 @@ struct Token {
         case name(String)
         /// Digits with an optional fraction.
         case number(String)
-        /// Milliseconds.
+        /// A duration in milliseconds.
         case duration(Int64)
         case text(String)
         case symbol(String)
@@ -16,7 +16,7 @@ struct Token {
     var kind: Kind
     var offset: Int
 
-    /// How an error names it.
+    /// The token as it appears in error messages.
     var description: String {
         switch kind {
         case .name(let name): "'\(name)'"
@@ -31,12 +31,12 @@ struct Token {
 
 struct Lexer {
     private let bytes: [UInt8]
-    /// Where the token that was given last ends.
+    /// The byte offset just after the last token that was returned.
     private(set) var at = 0
 
     init(_ text: String) { bytes = Array(text.utf8) }
 
-    /// Units of a duration in ms. d is 24 h.
+    /// The length of each duration unit in ms. A day is always 24 hours.
     static let units: [(String, Int64)] = [
         ("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("w", 604_800_000),
     ]
@@ -62,7 +62,7 @@ struct Lexer {
         throw RuleProblem(offset: start, message: "'\(what)' does not belong in a rule")
     }
 
-    /// Also those that do not break, as rules have that were copied from a page.
+    /// Skips whitespace, including the non-breaking spaces that appear in rules copied from a web page.
     private mutating func skipBlanks() {
         while at < bytes.count {
             if [0x20, 0x09, 0x0A, 0x0D].contains(bytes[at]) {

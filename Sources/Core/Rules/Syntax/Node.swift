@@ -1,6 +1,7 @@
-// One node of a rule: what the parser makes, the checker marks and `CompiledRule` evaluates.
+// The nodes of a rule's syntax tree. The parser creates them, the checker annotates them and `CompiledRule` evaluates
+// them.
 
-/// What a part of a rule is.
+/// The type of an expression in a rule.
 package enum ValueType: UInt8, BitwiseCopyable, Sendable {
     case boolean, number, money, duration, text
 
@@ -14,7 +15,7 @@ package enum ValueType: UInt8, BitwiseCopyable, Sendable {
         }
     }
 
-    /// As events and answers name it.
+    /// The name of the type in events and in API responses.
     package var name: String {
         switch self {
         case .boolean: "condition"
@@ -29,7 +30,7 @@ package enum ValueType: UInt8, BitwiseCopyable, Sendable {
 package enum Comparison: UInt8, Sendable {
     case less, lessOrEqual, greater, greaterOrEqual, equal, notEqual
 
-    /// The same comparison with its sides exchanged.
+    /// The equivalent operator when the two sides are swapped.
     var mirrored: Comparison {
         switch self {
         case .less: .greater
@@ -40,8 +41,8 @@ package enum Comparison: UInt8, Sendable {
         }
     }
 
-    /// True if it follows from the comparison's answer, `holds`, that the left side is not the larger one: from `a < b` if that holds, from `a > b`
-    /// if not.
+    /// Returns true if the result `holds` implies that the left side is not greater than the right. That is the case
+    /// when `a < b` is true, or when `a > b` is false.
     @inline(__always)
     func putsLeftBelow(if holds: Bool) -> Bool {
         switch self {
@@ -69,7 +70,7 @@ package struct Node: Sendable {
         // Conditions.
         case always, never, not, and, or
         case compareExact, compareInexact, compareText
-        /// Of questions alone.
+        /// `warned("name")`, which only queries may use.
         case warned
         // Values.
         case constant, feature, negate, add, subtract, multiply, divide
@@ -79,36 +80,40 @@ package struct Node: Sendable {
 
     var kind: Kind
     var type: ValueType
-    /// Operands, as indexes of nodes; -1 for none. An operand comes before its operator.
+    /// The node indexes of the operands, or -1 if there is none. An operand is stored before its operator.
     var left: Int32 = -1
     var right: Int32 = -1
     var comparison: Comparison = .equal
     var feature: Feature = .orders
     /// A copy from the descriptor of `feature`, so that evaluation never builds a descriptor.
     var clickEffect: FeatureDescriptor.ClickEffect = .unaffected
-    /// Index of the feature's window, half-life or ladder; of a text constant, its number in `RuleScope.texts`; of `warned`, the warning's.
+    /// The index of the feature's window or half-life, of the ladder, or of the warning in `warned`. For a string
+    /// constant it is the index in `RuleScope.texts`.
     var index: Int32 = 0
     var constant = Exact.absent
-    /// True if a decaying feature is in it: then it is computed in Double.
+    /// True if the expression contains a decaying feature, and so is computed as a Double.
     var isInexact = false
-    /// The one moving feature below, as the index of its node; -1 if nothing in it moves but by steps.
+    /// The node index of the expression's growing or decaying feature, or -1 if it has none. It can have at most one.
+    /// Windowed features do not count.
     var mover: Int32 = -1
-    /// Bit n is set if window n is in it.
+    /// Bit n is set if the expression reads window n.
     var windows: UInt32 = 0
-    /// A comparison of a whole feature (`feature`, `index`) with the constant `limit`.
+    /// True if the node compares an integer feature (`feature`, `index`) with the constant `threshold`. This is the
+    /// fast path.
     var isWhole = false
     var limit: Int64 = 0
-    /// A click moves a feature in it.
+    /// True if a click can change a feature in the expression.
     var heedsClicks = false
-    /// Of a condition: the larger, the later it is evaluated. What clicks move comes last.
+    /// The relative cost of a condition. Cheaper conditions are evaluated first, and those that depend on clicks last.
     var cost: UInt8 = 0
-    /// A literal number, which may become money.
+    /// True for a number literal, which the checker may convert to money.
     var isLiteral = false
     var numeratorBits = 0
     var denominatorBits = 0
-    /// Memory, in limbs of 64 bits, for what may leave Int128 (WideInteger.swift); 0 where everything fits.
+    /// The memory needed for values that may overflow Int128, in 64-bit limbs (WideInteger.swift). It is 0 if all
+    /// values fit.
     var wideLimbs: Int32 = 0
-    /// Where it begins in the rule's text, in bytes.
+    /// The byte offset of the node in the rule's text.
     var offset: Int32
 
     init(_ kind: Kind, _ type: ValueType, offset: Int) {
@@ -118,7 +123,7 @@ package struct Node: Sendable {
     }
 }
 
-/// Why a rule is refused: `offset` counts bytes of the rule's text from 0.
+/// An error in a rule. `offset` is the zero-based byte offset in the rule's text.
 package struct RuleProblem: Error, Equatable, Sendable {
     package var offset: Int
     package var message: String

@@ -1,21 +1,21 @@
-// Reads a rule into nodes: CEL's operators and precedence over the features of docs/rules.md.
+// Parses a rule into nodes. The operators and their precedence are those of CEL, and docs/rules.md lists the features.
 import Model
 
-/// What a rule may name, and the numbers its names get.
+/// The names that a rule may use, and the indexes that they compile to.
 package struct RuleScope {
-    /// Windows in days, in the order of their numbers; grows as rules name them.
+    /// The length of each window in days, by window index. The list grows as rules use new windows.
     package var windows: [Int]
     /// The two half-lives in ms.
     package var halfLives: [Int64]
-    /// Digits of the base currency after the point.
+    /// The number of decimal places of the base currency.
     package var currencyExponent: Int
-    /// Ladders that are decided before the rule, with their rungs.
+    /// The ladders that are decided before the rule, with their rungs.
     package var ladders: [(name: String, rungs: [String])]
-    /// Its own ladder and those that are decided after it: naming one is refused, and the message says why.
+    /// The rule's own ladder and the ladders decided after it. Using one of them is an error with its own message.
     package var laterLadders: [String]
-    /// Texts that rules and rungs name, by number.
+    /// The string constants and rung names, each stored once. Nodes refer to them by index.
     package var texts: [String]
-    /// nil: it is a rule of the configuration.
+    /// Set when a query is compiled, and nil for a rule in the configuration.
     var question: QueryScope?
 
     package init(
@@ -37,18 +37,19 @@ package struct RuleScope {
     }
 }
 
-/// What only questions may do. They are asked once: nobody needs to know when their answer changes.
+/// The extra context of a query. A query is evaluated once, so it needs no timers and has fewer restrictions than a
+/// rule.
 struct QueryScope {
-    /// Names that `warned` knows.
+    /// The names of the warnings that `warned` accepts.
     var warnings: [String]
-    /// Days for which orders are kept.
+    /// The number of days for which orders are kept.
     var history: Int
 }
 
-/// What a text is to be.
+/// The kind of expression that the caller expects.
 package enum Expected: Sendable {
     case condition
-    /// A number, an amount or a duration; where customers are sorted by it, also a ladder.
+    /// A number, an amount or a duration. `orLadder` also allows a ladder, for sorting customers by rung.
     case value(orLadder: Bool)
 }
 
@@ -56,9 +57,9 @@ struct Parser {
     private var lexer: Lexer
     private var token: Token
     private var depth = 0
-    /// Where the token before `token` ends.
+    /// The byte offset at which the previous token ends.
     private var end = 0
-    /// Every comparison, in the order of the text: its node and where it stands.
+    /// The node and the byte range of every comparison, in source order.
     private(set) var comparisons: [(node: Int32, bytes: Range<Int>)] = []
     var scope: RuleScope
     var nodes: [Node] = []
@@ -72,7 +73,7 @@ struct Parser {
         token = try lexer.next()
     }
 
-    /// Parses the whole text; the last node is the rule.
+    /// Parses the whole text. Afterwards the last node is the root.
     mutating func parse(_ expected: Expected) throws(RuleProblem) {
         if token.kind == .end {
             throw RuleProblem(offset: 0, message: "the rule is empty: write a condition or 'true'")
@@ -267,7 +268,7 @@ struct Parser {
         return try feature(known, window: window, offset: offset)
     }
 
-    /// `warned("overdue")`: an episode of this warning is open.
+    /// Parses `warned("overdue")`, which is true if the customer has an open episode of that warning.
     private mutating func warned(_ names: [String], offset: Int) throws(RuleProblem) -> Int32 {
         let opening = token.offset
         guard try take("("), case .text(let name) = token.kind else {

@@ -1,22 +1,22 @@
-// The text of a rule cut at its numbers, for those who show it with a field for each.
+// Splits the text of a rule at its numbers, so that a user interface can show an input field for each number.
 
 package struct RuleText: Sendable, Equatable {
     package enum Part: Sendable, Equatable {
         case text(String)
-        /// Digits, as they are written.
+        /// A number, exactly as it is written.
         case number(String)
-        /// Such as 90d.
+        /// A duration such as 90d.
         case duration(String)
     }
 
-    /// Together they are the rule.
+    /// The pieces of the rule. Joined together, they give its full text.
     package let parts: [Part]
     private let tokens: [(kind: Token.Kind, range: Range<Int>)]
     private let bytes: [UInt8]
 
     package static func == (one: RuleText, other: RuleText) -> Bool { one.parts == other.parts }
 
-    /// `text` was accepted as a rule.
+    /// `text` must be a valid rule.
     package init(_ text: String) {
         let bytes = Array(text.utf8)
         var (lexer, tokens): (Lexer, [(kind: Token.Kind, range: Range<Int>)]) = (Lexer(text), [])
@@ -38,7 +38,7 @@ package struct RuleText: Sendable, Equatable {
         (self.parts, self.tokens, self.bytes) = (parts, tokens, bytes)
     }
 
-    /// Features and ladders that it asks for.
+    /// The names that the rule uses, such as features and ladders.
     package var names: Set<String> {
         Set(
             tokens.compactMap {
@@ -47,7 +47,8 @@ package struct RuleText: Sendable, Equatable {
             })
     }
 
-    /// The same rule for those who have one order less than it wants, if it wants a number of orders and everything else besides; or nil.
+    /// A variant of the rule that matches customers who are exactly one order short of meeting it. It is nil unless the
+    /// rule is a conjunction that requires a minimum number of orders.
     package var oneOrderShort: String? {
         let kinds = tokens.map(\.kind)
         if kinds.contains(.symbol("||")) || kinds.contains(.symbol("!")) { return nil }
