@@ -4,7 +4,9 @@ import Options
 import TestSupport
 import Testing
 
-private func parse(_ arguments: String...) throws -> Invocation {
+private func parse(_ arguments: String...) throws -> Invocation { try parse(arguments: arguments) }
+
+private func parse(arguments: [String]) throws -> Invocation {
     let result = CommandLineParser.parse(arguments)
     var found: Invocation?
     if case .run(let invocation) = result { found = invocation }
@@ -42,6 +44,71 @@ private func usageError(_ arguments: String...) -> String {
         }
         #expect(try parse("import", "-o", "--help", "f").value("output") == "--help")
         #expect(usageError("import", "f", "-o") == "rfmd import: '-o' needs a value")
+    }
+
+    /// The commands that read the configuration.
+    private static let configuredCommands: Set<String> = [
+        "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "dlq",
+        "recount",
+    ]
+
+    @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {
+        let spellings: [[String]] = [["-c", "a.yaml"], ["-ca.yaml"], ["--config", "a.yaml"], ["--config=a.yaml"]]
+        for command in OptionTable.verbs {
+            guard CommandLineTests.configuredCommands.contains(command.name) else {
+                #expect(usageError(command.name, "-c", "a.yaml") == "rfmd \(command.name): '-c' is not understood")
+                #expect(usageError(command.name, "--config", "a.yaml").contains("there is no option '--config'"))
+                continue
+            }
+            let operands = [String](repeating: "operand", count: command.operandCount.lowerBound)
+            for spelling in spellings {
+                let invocation = try parse(arguments: [command.name] + spelling + operands)
+                #expect(invocation.values == ["config": "a.yaml"], "\(command.name) \(spelling)")
+                #expect(invocation.operands == operands, "\(command.name) \(spelling)")
+            }
+        }
+    }
+
+    @Test func dashCIsShortForConfigAndNothingElse() {
+        for command in OptionTable.verbs {
+            let names = command.options.filter { $0.letter == "c" }.map(\.name)
+            let expected: [String] = CommandLineTests.configuredCommands.contains(command.name) ? ["config"] : []
+            #expect(names == expected, "\(command.name)")
+        }
+    }
+
+    @Test func helpManPageAndCompletionsShowDashC() throws {
+        let sections = Help.manual(version: "1.2.3", date: "2026-11-30").components(separatedBy: ".SS ")
+        let zsh = try #require(Completions.text("zsh")).components(separatedBy: "\n")
+        let fish = try #require(Completions.text("fish"))
+        for command in OptionTable.verbs where CommandLineTests.configuredCommands.contains(command.name) {
+            let name = command.name
+            let section = sections.first { $0.hasPrefix("\(name)\n") } ?? ""
+            let zshCase = zsh.first { $0.contains(" \(name)) _arguments ") } ?? ""
+            #expect(Help.text(command).contains("\n  -c, --config FILE "), "\(name)")
+            #expect(section.contains(".B \\-\\-config, \\-c FILE\n"), "\(name)")
+            #expect(zshCase.contains(" '-c+["), "\(name)")
+            #expect(fish.contains("from \(name)' -s c -l config -r -F "), "\(name)")
+            #expect(try bashCompletions(name, "-c") == ["-c"], "\(name)")
+            #expect(try bashCompletions(name, "-c", "os-rel") == ["os-release"], "\(name)")
+        }
+    }
+
+    @Test func validateAlsoTakesTheConfigurationAsAnOperand() throws {
+        #expect(try parse("validate").value("config") == nil)
+        #expect(try parse("validate", "a.yaml").value("config") == "a.yaml")
+        #expect(try parse("validate", "a.yaml", "-c", "a.yaml").value("config") == "a.yaml")
+        let conflict = "rfmd validate: 'a.yaml' and --config 'b.yaml' name different configurations; give only one"
+        #expect(usageError("validate", "a.yaml", "-c", "b.yaml") == conflict)
+        #expect(usageError("validate", "--config=b.yaml", "a.yaml") == conflict)
+        // The operand of whatif is a second configuration, so it may differ.
+        #expect(try parse("whatif", "new.yaml", "-c", "a.yaml").value("config") == "a.yaml")
+    }
+
+    /// A descending sort starts with a minus sign, and must not be read as `-c`.
+    @Test func aValueThatStartsWithDashCIsNotTheConfiguration() throws {
+        #expect(try parse("query", "--sort", "-clicks(30d)").values == ["sort": "-clicks(30d)"])
+        #expect(try parse("explain", "--", "-c17").operands == ["-c17"])
     }
 
     @Test func operandsMayAppearAnywhereAndTwoDashesEndOptions() throws {
@@ -123,7 +190,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(manual.hasPrefix(".TH RFMD 8 \"2026-11-30\" \"rfmd 1.2.3\" "))
         let synopsis = manual.components(separatedBy: ".SH ")[2]
         #expect(
-            synopsis.contains(".B rfmd run\n[\\-\\-config FILE] [\\-\\-rebuild]\n.br\n.B rfmd cockpit\n"),
+            synopsis.contains(".B rfmd run\n[\\-c|\\-\\-config FILE] [\\-\\-rebuild]\n.br\n.B rfmd cockpit\n"),
             "\(synopsis)")
         for line in manual.split(separator: "\n") { #expect(!line.hasPrefix(" "), "\(line)") }
     }
@@ -159,10 +226,11 @@ private func usageError(_ arguments: String...) -> String {
         #expect(zsh.contains("completion) _arguments '--help[print help]' '1:operand:(bash zsh fish)' ;;"))
         #expect(
             zsh.contains(
-                "run) _arguments '--config=[the configuration file]:FILE:_files' '--rebuild["))
+                "run) _arguments '-c+[the configuration file]:FILE:_files' '--config=[the configuration file]:FILE:_files' '--rebuild["
+            ))
         #expect(zsh.contains("]:RFC3339: '"))
         #expect(fish.contains("'__fish_seen_subcommand_from completion' -f -a 'bash zsh fish'\n"))
-        #expect(fish.contains("from replay' -l until -x -d") && fish.contains("from run' -l config -r -F -d"))
+        #expect(fish.contains("from replay' -l until -x -d") && fish.contains("from run' -s c -l config -r -F -d"))
     }
 
     @Test func parsesDurations() {

@@ -119,6 +119,12 @@ package enum CommandLineParser {
                 verb.operands.isEmpty
                     ? "takes no operands, found '\(invocation.operands[0])'" : "expected \(verb.operands)")
         }
+        if verb.operandIsConfig, let operand = invocation.operands.first {
+            if let path = invocation.value("config"), path != operand {
+                return usage(verb, "'\(operand)' and --config '\(path)' name different configurations; give only one")
+            }
+            invocation.add(operand, of: "config")
+        }
         return .run(invocation)
     }
 

@@ -13,14 +13,20 @@ package enum Completions {
 
     private static var options: [Option] { OptionTable.verbs.flatMap(\.options).filter { $0.argument != nil } }
 
+    /// Returns the short form of an option, if it has one, and its long form.
+    private static func spellings(of option: Option) -> [String] {
+        guard let letter = option.letter else { return ["--\(option.name)"] }
+        return ["-\(letter)", "--\(option.name)"]
+    }
+
     private static func names(_ options: [Option]) -> String {
-        Set(options.map { "--" + $0.name }).sorted().joined(separator: "|")
+        Set(options.flatMap { spellings(of: $0) }).sorted().joined(separator: "|")
     }
 
     private static var bash: String {
         var cases = ""
         for verb in OptionTable.verbs {
-            let words = (verb.options.map { "--" + $0.name } + ["--help"]).joined(separator: " ")
+            let words = (verb.options.flatMap { spellings(of: $0) } + ["--help"]).joined(separator: " ")
             let operands = verb.operandWords.joined(separator: " ")
             let files = verb.takesFiles ? "yes" : ""
             cases += "        \(verb.name)) options=\"\(words)\" operands=\"\(operands)\" files=\(files) ;;\n"
@@ -58,9 +64,15 @@ package enum Completions {
         // Drop the program name, so that `_arguments` numbers the command's operands from one.
         text += "    shift words\n    (( CURRENT-- ))\n    case $words[1] in\n"
         for verb in OptionTable.verbs {
-            var arguments = verb.options.map { option in
+            var arguments: [String] = []
+            for option in verb.options {
                 let argument = option.argument.map { ":\($0):\(option.takesFile ? "_files" : " ")" } ?? ""
-                return "'--\(option.name)\(option.argument == nil ? "" : "=")[\(quoted(option.help))]\(argument)'"
+                let description = "[\(quoted(option.help))]\(argument)"
+                // A value may be attached to a short option (`+`), or follow a long option after an equals sign (`=`).
+                if let letter = option.letter {
+                    arguments.append("'-\(letter)\(option.argument == nil ? "" : "+")\(description)'")
+                }
+                arguments.append("'--\(option.name)\(option.argument == nil ? "" : "=")\(description)'")
             }
             arguments.append("'--help[print help]'")
             if verb.takesFiles { arguments.append("'*:file:_files'") }
@@ -81,7 +93,8 @@ package enum Completions {
             if !verb.takesFiles { text += "\(isSeen) -f\(operands)\n" }
             for option in verb.options {
                 let argument = option.argument == nil ? "" : option.takesFile ? " -r -F" : " -x"
-                text += "\(isSeen) -l \(option.name)\(argument) -d '\(quoted(option.help))'\n"
+                let short = option.letter.map { " -s \($0)" } ?? ""
+                text += "\(isSeen)\(short) -l \(option.name)\(argument) -d '\(quoted(option.help))'\n"
             }
         }
         return text

@@ -55,10 +55,12 @@ package struct CommandSpec: Sendable {
     /// The operands as the usage line shows them. It is empty if the command takes none.
     package var operands: String
     package var operandCount: ClosedRange<Int>
+    /// Whether the operand is another way to name the configuration file. The parser stores it as `--config`.
+    var operandIsConfig: Bool
 
     init(
         _ name: String, _ summary: String, group: CommandGroup, details: String = "", options: [Option] = [],
-        operands: String = "", operandCount: ClosedRange<Int> = 0...0
+        operands: String = "", operandCount: ClosedRange<Int> = 0...0, operandIsConfig: Bool = false
     ) {
         self.name = name
         self.summary = summary
@@ -67,6 +69,7 @@ package struct CommandSpec: Sendable {
         self.options = options
         self.operands = operands
         self.operandCount = operandCount
+        self.operandIsConfig = operandIsConfig
     }
 
     var takesFiles: Bool { operands.hasPrefix("FILE") || operands.hasPrefix("[FILE") }
@@ -83,7 +86,14 @@ package struct CommandSpec: Sendable {
 package enum OptionTable {
     package static let defaultConfig = "/etc/rfmd/rfmd.yaml"
 
-    private static let config = Option("config", "FILE", fallback: defaultConfig, help: "the configuration file")
+    /// Returns the option that names the configuration file. Commands differ only in its default and its description.
+    private static func configOption(
+        fallback: String? = nil, isRequired: Bool = false, help: String = "the configuration file"
+    ) -> Option {
+        Option("config", "FILE", letter: "c", fallback: fallback, isRequired: isRequired, help: help)
+    }
+
+    private static let config = configOption(fallback: defaultConfig)
     private static let state = Option(
         "state", "FILE", help: "query this file, written by 'rfmd replay --state NAME.snapshot', instead of the daemon")
 
@@ -134,6 +144,8 @@ package enum OptionTable {
         CommandSpec(
             "validate", "check a configuration, and show how it maps the first records of an input", group: .data,
             details: """
+                Name the configuration with --config, or as the operand FILE.
+
                 Without --sample or --topic, it also prints the topics that rfmd creates and the Kafka ACLs that it \
                 needs. With either option, it prints the value and JSON path of each field in the first records, or \
                 the reason why a record is skipped or rejected.
@@ -147,7 +159,7 @@ package enum OptionTable {
                 Option(
                     "input", "TOPIC",
                     help: "use this input's mapping (default: the input for --topic, or else the first input)"),
-            ], operands: "[FILE]", operandCount: 0...1),
+            ], operands: "[FILE]", operandCount: 0...1, operandIsConfig: true),
         CommandSpec(
             "formats", "list the built-in input formats, or print one", group: .data,
             details: """
@@ -171,8 +183,8 @@ package enum OptionTable {
                         "send the events to the topic that the configured rfmd reads. They are backfill, so rfmd emits no events for them. Existing customers are not duplicated"
                 ),
                 Option("dry-run", help: "print the report, and write nothing"),
-                Option(
-                    "config", "FILE", letter: "c", fallback: "\(defaultConfig), if it exists",
+                configOption(
+                    fallback: "\(defaultConfig), if it exists",
                     help:
                         "the configuration file; its time zone and currency apply unless the files or options specify them"
                 ),
@@ -220,7 +232,7 @@ package enum OptionTable {
                 input are read in order. Different inputs, and the partitions of topics, are merged by event time.
                 """,
             options: [
-                Option("config", "FILE", isRequired: true, help: "the configuration file"),
+                configOption(isRequired: true),
                 Option(
                     "input", "TOPIC[=FILE]",
                     help:

@@ -17,10 +17,7 @@ struct Validate {
     private static let mostSorts = 12
 
     static func run(_ invocation: Invocation) -> Int32 {
-        if invocation.value("config") != nil && !invocation.operands.isEmpty {
-            return usage("either FILE or --config FILE, not both")
-        }
-        let path = invocation.operands.first ?? invocation.value("config") ?? OptionTable.defaultConfig
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
         let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
         if sample != nil && topic != nil { return usage("either --sample FILE or --topic TOPIC, not both") }
         if invocation.value("input") != nil && sample == nil && topic == nil {
