@@ -1,49 +1,49 @@
-// What a user said, so that it need not be found out.
+// The options of `rfmd import`. Each one replaces something that the importer would otherwise detect.
 import Model
 
 package struct ImportChoices: Sendable {
-    /// What a user may name a column for, by its option.
+    /// The roles that a user can assign to a column. The raw value is the name of the option.
     package enum Role: String, CaseIterable, Sendable {
         case order, buyer, time, amount, quantity, refunded
 
-        /// `none` says that a table has no such column.
+        /// Whether the option accepts `none`, which means that the table has no such column.
         var isOptional: Bool { [.order, .quantity, .refunded].contains(self) }
     }
 
-    /// What the numbers in a column of discounts are.
+    /// How to interpret the numbers in a discount column.
     package enum DiscountForm: String, Sendable {
         case money, percent
     }
 
-    /// Names of columns. Each holds for the tables that have it.
+    /// The column name for each role. A name applies to every table that has such a column.
     package var columns: [Role: String] = [:]
-    /// The only sheet of workbooks that is read.
+    /// If set, only this sheet of each workbook is read.
     package var sheet: String?
-    /// When the files were written, ms since 1970: they tell orders as they were then.
+    /// When the files were exported, in ms since 1970. They show each order's state at that time.
     package var exported: Int64?
-    /// Of times that have none.
+    /// The time zone for times that specify none.
     package var zone: String?
     package var currency: String?
     package var dates: DateOrder?
-    /// "." or ",".
+    /// The decimal separator: "." or ",".
     package var decimal: UInt8?
     package var discounts: DiscountForm?
-    /// The statuses that are sales; all others are not.
+    /// The statuses that count as sales. If any are given, no other status counts.
     package var sales: [String] = []
-    /// A customer is named on his first row only.
+    /// Whether a customer appears only on their first row, so that an empty cell means the customer above.
     package var isNamedOnce = false
-    /// Those that are none, where the rest is known, or counts.
+    /// The statuses that do not count as sales. Other statuses keep their known meaning, and unknown ones count.
     package var otherStatuses: [String] = []
 
     package init() {}
 
-    /// nil if the user named none, or one that this table does not have.
+    /// Returns the column that the user chose for `role`, or nil if they chose none or this table does not have it.
     func column(_ role: Role, in table: Table) -> Int? {
         guard let wanted = columns[role], !lacks(role) else { return nil }
         return table.column(named: wanted) ?? (role == .buyer ? halves(in: table)?.given : nil)
     }
 
-    /// Of `--buyer 'First name+Last name'`.
+    /// Returns the two columns of an option such as `--buyer 'First name+Last name'`.
     func halves(in table: Table) -> (given: Int, family: Int)? {
         guard let wanted = columns[.buyer], !table.columns.contains(where: { $0.text == wanted }) else { return nil }
         let parts = wanted.split(separator: "+").map { table.column(named: String($0)) }
@@ -51,10 +51,10 @@ package struct ImportChoices: Sendable {
         return (given, family)
     }
 
-    /// The user said that no column has this role.
+    /// Returns whether the user passed `none` for this role.
     func lacks(_ role: Role) -> Bool { role.isOptional && columns[role]?.lowercased() == "none" }
 
-    /// Of the tables of each file, those that are to be read.
+    /// Filters the tables of each file by `--sheet`.
     func sheets(of files: [[Table]]) throws(Refusal) -> [[Table]] {
         guard let sheet else { return files }
         let all = files.joined().compactMap(\.sheet)
@@ -65,7 +65,7 @@ package struct ImportChoices: Sendable {
         return files.map { $0.filter { $0.sheet.map { $0.lowercased() == sheet.lowercased() } ?? true } }
     }
 
-    /// A name that none of the tables has is mistyped.
+    /// Throws if no table has the column that the user chose for `role`, because the name is then probably mistyped.
     func check(_ role: Role, against tables: [Table]) throws(Refusal) {
         guard let wanted = columns[role], !lacks(role), let first = tables.first,
             tables.allSatisfy({ column(role, in: $0) == nil })

@@ -1,4 +1,5 @@
-// What was understood, for people: columns, orders, sums, what was left out, and three rows beside what became of them.
+// The report that shows the user how the files were interpreted: columns, orders, totals, rows that were left out, and
+// three example rows with their events.
 import Model
 
 extension Importer {
@@ -106,7 +107,8 @@ extension Importer {
         }
     }
 
-    /// What may say whether an order counts, or with which sum, under a name that nobody here knows.
+    /// Returns the unused columns that may affect whether an order counts, or its amount, but whose meaning is not
+    /// recognised.
     private func unread(_ table: Table, _ columns: Columns) -> [Int] {
         table.columns.indices.filter { column in
             let look = table.looks[column]
@@ -114,7 +116,7 @@ extension Importer {
             guard !name.text.isEmpty, look.filled > 0, !columns.told.contains(column), column != columns.paid,
                 column != columns.owed, look.nonzero > 0 || !look.isAmount
             else { return false }
-            // When something went back, and nowhere how much.
+            // The column has the date of a refund. List it if no other column describes the refund.
             if name.has(.returned) && look.isTime {
                 return columns.returned ?? columns.isReturned ?? columns.returnedList == nil && columns.statuses.isEmpty
             }
@@ -128,7 +130,8 @@ extension Importer {
         }
     }
 
-    /// What could say as well who bought, or when, and says something else.
+    /// Returns the unused columns that could also be the customer or the order time, and that differ from the chosen
+    /// ones.
     private func rivals(_ table: Table, _ columns: Columns) -> [(column: Int, why: String)] {
         let others: ColumnName.Concepts = [
             .later, .future, .paid, .other, .aside, .status, .item, .phone, .email, .tax,
@@ -148,7 +151,7 @@ extension Importer {
         }
     }
 
-    /// It could be the amount as well, and says something else.
+    /// Returns whether the column could also be the amount, and differs from the chosen amount column.
     private func isOtherSum(_ column: Int, _ table: Table, _ columns: Columns) -> Bool {
         let others: ColumnName.Concepts = [
             .part, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item, .status,
@@ -179,7 +182,7 @@ extension Importer {
         return text.isEmpty ? "" : "\(text)\n"
     }
 
-    /// Whom the export of customers does not have.
+    /// Reports the customers who are missing from the customer export (`--customers`).
     private var oldNames: String {
         if known.file.isEmpty { return "" }
         let strangers = Set(known.strangers(among: customers))
@@ -223,7 +226,7 @@ extension Importer {
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 
-    /// Rows that are named of each reason.
+    /// The maximum number of row numbers that are listed for each reason.
     private static let rowsNamed = 20
 
     private var leftOut: String {
@@ -259,7 +262,8 @@ extension Importer {
         return "\(tables.count > 1 ? "\(read.table.name), " : "")row\(rows.count > 1 ? "s" : "") \(named)\(further)"
     }
 
-    /// What no file can tell, and counts all the same.
+    /// Reports the orders that count in full although they were partly refunded, because the files do not give the
+    /// refunded amount.
     private var doubts: String {
         let orders = settlement.partlyReturned.map { book.orders[Int($0.place)] }
         var text = ""
@@ -272,7 +276,7 @@ extension Importer {
         return text.isEmpty ? "" : "Not sure\n\(text)"
     }
 
-    /// Why nothing is to be sent until somebody has decided; nil if all is known.
+    /// Describes what the user must decide before the events can be sent, or is nil if nothing is unclear.
     package var undecided: String? {
         guard let order = settlement.partlyReturned.first.map({ book.orders[Int($0.place)] }) else { return nil }
         let read = tables[Int(order.table)]
@@ -309,7 +313,8 @@ extension String {
         count > width ? "\(prefix(width))" : self + String(repeating: " ", count: width - count)
     }
 
-    /// Cells hold what anybody wrote: nothing of it may steer a terminal.
+    /// The string without terminal control characters. Cell contents are untrusted and must not control the user's
+    /// terminal.
     fileprivate var filtered: String {
         String(String.UnicodeScalarView(unicodeScalars.map { $0 != "\n" && $0.steersTerminal ? " " : $0 }))
     }

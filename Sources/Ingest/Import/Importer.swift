@@ -1,18 +1,18 @@
-// Files in, orders out: opens each table, finds out what its columns say, and reads it.
+// The import's entry point. It opens each table, detects the roles of its columns, and reads its rows into orders.
 import Intake
 import Model
 
-/// What the program knows beside the files.
+/// The importer's inputs other than the files and the options.
 package struct ImportSurroundings {
-    /// The machine's clock, ms since 1970: nothing was ordered later.
+    /// The current time, in ms since 1970. No order can have been placed later.
     package var now: Int64
-    /// A zone by its name; nil if there is none.
+    /// Looks up a time zone by name, and returns nil if there is no such zone.
     package var zones: (String) -> ZoneTable?
-    /// Those of the configuration, for what neither the files nor the user say.
+    /// The time zone and currency of the configuration. They apply when neither the files nor the options specify one.
     package var zone: ZoneTable?
     package var currency: String?
     package var prefixes = ShopPrefixes()
-    /// Hears how many rows of a table were read.
+    /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
 
     package init(now: Int64, zones: @escaping (String) -> ZoneTable?, progress: @escaping (String, Int) -> Void) {
@@ -20,35 +20,36 @@ package struct ImportSurroundings {
     }
 }
 
-/// A table without orders.
+/// A table that contains no orders.
 struct PassedOver {
     var table: Table
-    /// Its file, as the user named it.
+    /// The path of the table's file, as the user gave it.
     var path: String
     var what: ColumnFinder.Other
     var reason: String
-    /// How many customers of the orders it names by number; of returns, how many orders.
+    /// For a table of customers, how many of the imported customers it has a number for. For a table of returns, how
+    /// many orders it matches.
     var named = 0
 }
 
-/// A table after it was read.
+/// A table whose rows have been read.
 struct ReadTable {
     var table: Table
     var columns: Columns
     var leftOut: [(reason: LeftOut, row: Int)]
     var rows: Int
-    /// When it was written, or the last instant that it names.
+    /// When the table was exported or, if that is unknown, the latest time in it.
     var age: Int64
     var isAgeKnown = true
-    /// Of the file's clock then, ms from UTC.
+    /// The UTC offset of the file's time zone at `exportTime`, in ms.
     var offset: Int64
     var ownAmounts: Int
     var furtherAmounts: Int
     var dates: DateOrder?
     var tellsReturns: Bool
-    /// The amounts of an order's rows are added up.
+    /// Whether the amounts of an order's rows are added up.
     var isSummed = true
-    /// The first row of an order has its sum, and the others its parts.
+    /// Whether the first row of an order holds its total, and the following rows hold the parts.
     var isLedBySum = false
 }
 
@@ -57,15 +58,15 @@ package final class Importer {
     let surroundings: ImportSurroundings
     let book = OrderLedger()
     private(set) var tables: [ReadTable] = []
-    /// Tables without orders.
+    /// The tables that contain no orders.
     private(set) var passedOver: [PassedOver] = []
     private(set) var settlement: Settlement
-    /// Canceled orders that are told, so that they do not count on if an earlier export told them as paid.
+    /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var gone: [SettledOrder] = []
     private let zone: ZoneTable?
     private(set) var known = KnownCustomers()
 
-    /// Reads everything; nothing is written.
+    /// Reads all files. It does not write or send anything.
     package init(
         _ files: [any ImportFile], customers: (any ImportFile)? = nil, _ choices: ImportChoices,
         _ surroundings: ImportSurroundings
@@ -85,7 +86,7 @@ package final class Importer {
         }
         if let customers { known = try KnownCustomers(named: customers) }
         for found in try open(files) { try read(found) }
-        // One export, whatever its sheets.
+        // All sheets of a file belong to one export, so they share the latest export time.
         for place in tables.indices {
             tables[place].age =
                 tables.filter { $0.table.file == tables[place].table.file }.map(\.age).max() ?? tables[place].age
@@ -101,7 +102,8 @@ package final class Importer {
         let led = Settlement.ledBySum(book, tables)
         for place in tables.indices { (tables[place].isSummed, tables[place].isLedBySum) = (sums[place], led[place]) }
         settlement = Settlement(book, tables, now: surroundings.now)
-        // Who has no other order would be a customer who never bought.
+        // Emit a cancellation only if the customer has another order. Otherwise it would create a customer who never
+        // bought.
         let buyers = Set(settlement.orders.map { book.orders[Int($0.place)].customer })
         tellGone { buyers.contains(self.book.orders[Int($0.place)].customer) }
         try refuseMisread()
@@ -115,15 +117,17 @@ package final class Importer {
         known.add(surroundings.prefixes)
     }
 
-    /// Those of the orders that count.
+    /// The customers of the orders that count.
     var customers: [String] {
         Set(settlement.orders.map { book.orders[Int($0.place)].customer }).map { book.customers[Int($0)] }
     }
 
-    /// By table: the same number for those with the same columns.
+    /// An identifier for each table's layout. Tables with the same columns share one, and -1 means that the dates are
+    /// not comparable.
     private var forms: [Int] {
         tables.map { read in
-            // When an order was changed last is another day in every export.
+            // The time column holds a later event, such as the last modification, so an order's date differs between
+            // exports.
             if read.table.columns[read.columns.times[0]].has(.later) { return -1 }
             return tables.firstIndex { $0.table.isAlike(read.table) } ?? -1
         }
@@ -131,7 +135,7 @@ package final class Importer {
 
     package var isEmpty: Bool { settlement.orders.isEmpty }
 
-    /// Where no order counts: which columns decided that.
+    /// A hint for the case that no order counts. It names the columns that caused this.
     package var emptyHint: String {
         func named(_ columns: (Columns) -> [Int]) -> String {
             Set(tables.flatMap { read in columns(read.columns).map { "'\(read.table.columns[$0].text)'" } }).sorted()
@@ -153,7 +157,7 @@ package final class Importer {
         var proof: TableProof
     }
 
-    /// The tables with orders in them, and what their columns say.
+    /// Returns the tables that contain orders, with the roles of their columns. Other tables go to `skippedTables`.
     private func open(_ files: [any ImportFile]) throws(Refusal) -> [Found] {
         var tables: [(file: Int, table: Table, columns: Columns?, other: PassedOver?)] = []
         var byFile: [[Table]] = []
@@ -178,7 +182,7 @@ package final class Importer {
                 }
             }
         }
-        // A short sheet may not show what its columns are; another one of the same export does.
+        // A short sheet may have too few rows to detect its columns. Use the result of a table with the same header.
         for place in tables.indices where tables[place].columns == nil && !tables[place].table.isOfOffers {
             tables[place].columns = tables.first { $0.columns != nil && $0.table.isAlike(tables[place].table) }?.columns
         }
@@ -189,7 +193,8 @@ package final class Importer {
                 all.append(
                     Found(table: table, columns: columns, proof: try TableProof(table, columns, surroundings.progress)))
             } else if let other {
-                // What may hold orders that cannot be read is not left out, but for another sheet of a workbook.
+                // A table that may contain unreadable orders is an error, unless another table of the same file has
+                // orders.
                 let isBeside = tables.contains { $0.file == file && $0.columns != nil }
                 guard isBeside || hasOrders && other.what != .unclear else {
                     throw Refusal("\(table.name): \(other.reason)")
@@ -226,13 +231,15 @@ package final class Importer {
                 tellsReturns: proof.hasReturns || columns.returned != nil || columns.returnedList != nil))
     }
 
-    /// Rows of one sheet are no repetition of one another, though its columns changed on the way.
+    /// Returns the table index under which the ledger records the rows. All parts of a sheet share one index, so that
+    /// their rows are not treated as duplicates of each other when the columns change partway down.
     private func bookNumber(of table: Table) -> Int {
         guard table.isFurtherPart else { return tables.count }
         return tables.firstIndex { $0.table.file == table.file && $0.table.sheet == table.sheet } ?? tables.count
     }
 
-    /// When the file was written: as the user said, or as its name and its titles do; else it is the last instant that a row names.
+    /// Returns when the file was exported. The time comes from `--exported`, or else from the file's name or titles.
+    /// The fallback is the latest time in any row.
     private func age(
         of table: Table, _ last: Int64, _ zone: ZoneTable, _ order: DateOrder?
     ) -> (time: Int64, isKnown: Bool) {
@@ -242,7 +249,7 @@ package final class Importer {
         return (max(last, known ?? last), known != nil)
     }
 
-    /// `Total (EUR)`.
+    /// Returns the currency in the name of the amount column, as in `Total (EUR)`.
     private func currencyOfName(_ table: Table, _ columns: Columns) -> String? {
         guard let column = columns.amounts.first else { return nil }
         let words = table.columns[column].text.split { !$0.isLetter && !$0.isCurrencySymbol }.map(String.init)
@@ -257,11 +264,12 @@ package final class Importer {
         return nil
     }
 
-    /// False if all amounts are in currencies without cents, as in yen: then 1,200 is one thousand.
+    /// Returns false if all amounts are in currencies without minor units, such as yen. The comma in 1,200 is then a
+    /// thousands separator.
     private func hasCents(_ table: Table, _ columns: Columns, _ currency: String?) -> Bool {
         let codes =
             columns.currency.map { table.looks[$0].values.keys.map { $0.uppercased() } } ?? [currency].compactMap { $0 }
-        // What stands beside the amounts says it too: 1,200円.
+        // A currency symbol next to the amounts also counts, as in 1,200円.
         let beside = columns.amounts.prefix(1).flatMap { column in
             table.looks[column].values.keys.prefix(20).flatMap { text in
                 let sign = text.filter { !$0.isNumber && !" .,-'\u{A0}\u{202F}".contains($0) }
@@ -272,7 +280,8 @@ package final class Importer {
         return !areWhole(codes) && !areWhole(beside)
     }
 
-    /// Where some rows are orders and most cannot be read, the columns were mistaken. Who names one has looked.
+    /// Throws if some rows of a table are orders but most are unreadable, which suggests that the wrong columns were
+    /// chosen. The check is skipped if the user chose the amount or the time column.
     private func refuseMisread() throws(Refusal) {
         guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
         let counted = Set(settlement.orders.lazy.map { Int(self.book.orders[Int($0.place)].table) })
@@ -301,6 +310,6 @@ package final class Importer {
 }
 
 extension ZoneTable {
-    /// ms from UTC.
+    /// Returns the UTC offset at the given time, in ms.
     fileprivate func offset(at instant: Int64) -> Int64 { offsets[transitions.count { $0 <= instant }] }
 }

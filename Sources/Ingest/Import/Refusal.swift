@@ -1,4 +1,4 @@
-// Why nothing is taken over, for people: what is wrong, where, and the way out.
+// The error that stops an import. Its message tells the user what is wrong, where, and how to fix it.
 
 package struct Refusal: Error, Equatable {
     package var message: String
@@ -7,6 +7,6 @@ package struct Refusal: Error, Equatable {
 }
 
 extension String {
-    /// For advice that is copied to a shell: whatever a file calls its columns stays text there.
+    /// The string quoted for a shell. Users copy suggested options, and text from a file must not be interpreted there.
     var shellQuoted: String { "'\(replacing("'", with: "'\\''"))'" }
 }

@@ -1,10 +1,10 @@
-// Rows of CSV and its relatives, as programs and people write them: forgiving where only one reading makes sense.
+// A parser for CSV and similar formats. It tolerates malformed input when only one interpretation makes sense.
 import Model
 
-/// How cells are told apart.
+/// The separator and quoting rules of a delimited file.
 struct Dialect: Equatable {
     var separator: UInt8
-    /// A cell may stand between quotes, and then hold separators and ends of lines.
+    /// Whether a cell may be enclosed in quotes, which lets it contain separators and line breaks.
     var quotes = true
 
     var name: String {
@@ -25,7 +25,7 @@ final class DelimitedRows: RowSource {
     private var at = 0
     private var line = 1
     private var isAtEnd = false
-    /// Bytes that end a cell without quotes.
+    /// A lookup table of the bytes that end an unquoted cell.
     private let ends: [Bool]
 
     init(_ text: TextStream, _ dialect: Dialect) {
@@ -58,7 +58,7 @@ final class DelimitedRows: RowSource {
         }
     }
 
-    /// nil at the end of the file.
+    /// Returns the next byte without consuming it, or nil at the end of the file.
     @inline(__always)
     private func peek() throws(Refusal) -> UInt8? {
         if at < piece.count { return piece[at] }
@@ -90,7 +90,8 @@ final class DelimitedRows: RowSource {
         }
     }
 
-    /// A quote inside is written twice. One that is not, and that no separator follows, was meant as it stands: `"say "hi" to her"`.
+    /// Reads a quoted cell, in which a literal quote is doubled. A single quote character that is not followed by a
+    /// separator is also kept as text, as in `"say "hi" to her"`.
     private func readQuoted() throws(Refusal) {
         let begun = line
         at += 1

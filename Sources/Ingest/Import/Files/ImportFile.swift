@@ -1,15 +1,15 @@
-// The port to a file: its bytes, from any place of it, as often as they are needed.
+// The port through which the import reads a file. It allows repeated reads at any offset.
 
 package protocol ImportFile: AnyObject {
-    /// As the user named it.
+    /// The path as the user gave it.
     var name: String { get }
     var size: Int { get }
-    /// Fills as much as there is; 0 at the end.
+    /// Reads as many bytes as are available and fit into the buffer. Returns their number, or 0 at the end of the file.
     func read(at offset: Int, into room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int
 }
 
 extension ImportFile {
-    /// Without its folders.
+    /// The file name without its directories.
     var shortName: String { String(name.split(separator: "/").last ?? "") }
 
     func beginning(_ count: Int) throws(Refusal) -> [UInt8] {

@@ -1,18 +1,20 @@
-// A row of a table as its file has it: cells of UTF-8, cleaned of what spreadsheets put around them.
+// One row of a table. Its cells are UTF-8, with the padding and escapes that spreadsheets add removed.
 import Model
 
-/// Its memory is used again for the next row.
+/// A row whose storage is reused for the next row.
 final class Row {
     struct Cell: BitwiseCopyable {
         var start: Int32
         var end: Int32
-        /// A spreadsheet holds it as a number: its point is a decimal point, wherever the file comes from.
+        /// Whether the spreadsheet stores the cell as a number. Its decimal separator is then a point, whatever the
+        /// file's locale.
         var isNumber: Bool
-        /// A number of the cell above, which is one with it: it names the same, and is no second sum.
+        /// Whether this number is copied from a merged cell above. It is valid as an id, but must not be added again as
+        /// an amount.
         var isCarried = false
     }
 
-    /// The line in the file, or the row in the sheet; from 1.
+    /// The line number in the file or the row number in the sheet, starting at 1.
     var number = 0
     private(set) var cells: [Cell] = []
     private let bytes = ByteBuffer(capacity: 4_096)
@@ -21,7 +23,7 @@ final class Row {
     var count: Int { cells.count }
     var isBlank: Bool { cells.allSatisfy { $0.start == $0.end } }
     var filledCount: Int { cells.reduce(0) { $0 + ($1.start < $1.end ? 1 : 0) } }
-    /// Bytes of the cell that is being written.
+    /// The number of bytes in the cell that is currently being appended to.
     var openCount: Int { bytes.count - start }
 
     func begin(_ number: Int) {
@@ -47,7 +49,8 @@ final class Row {
         }
         trim()
         if first < end {
-            // ="0123", '0123 and `0123 keep a spreadsheet from taking a text for a number.
+            // Remove the escapes in ="0123", '0123 and `0123, which stop a spreadsheet from converting a string to a
+            // number.
             if all[first] == 0x3D, end - first >= 3, all[first + 1] == 0x22, all[end - 1] == 0x22 {
                 (first, end) = (first + 2, end - 1)
                 trim()
@@ -55,10 +58,10 @@ final class Row {
                 first += 1
                 trim()
             }
-            // A blank of the printing trade at an end: U+00A0.
+            // Trim non-breaking spaces (U+00A0).
             while end - first >= 2, all[end - 2] == 0xC2, all[end - 1] == 0xA0 { end -= 2 }
             while end - first >= 2, all[first] == 0xC2, all[first + 1] == 0xA0 { first += 2 }
-            // A byte order mark that a program put into the text.
+            // Trim a trailing byte order mark, which some programs write into the text.
             while end - first >= 3, all[end - 3] == 0xEF, all[end - 2] == 0xBB, all[end - 1] == 0xBF { end -= 3 }
             if end - first <= 3, Row.isDash(UnsafeRawBufferPointer(rebasing: all[first..<end])) { first = end }
         }
@@ -66,13 +69,13 @@ final class Row {
         start = bytes.count
     }
 
-    /// What stands for nothing: -, --, and the longer dashes.
+    /// Returns whether the text is a placeholder for an empty cell: hyphens, an en dash or an em dash.
     private static func isDash(_ text: UnsafeRawBufferPointer) -> Bool {
         text.allSatisfy { $0 == 0x2D }
             || text.count == 3 && text[0] == 0xE2 && text[1] == 0x80 && (text[2] == 0x93 || text[2] == 0x94)
     }
 
-    /// Empty where the row has no such cell.
+    /// The bytes of a cell, which are empty if the row has no such cell.
     @inline(__always)
     subscript(_ column: Int) -> UnsafeRawBufferPointer {
         guard column < cells.count else { return UnsafeRawBufferPointer(start: nil, count: 0) }
@@ -83,7 +86,8 @@ final class Row {
     func isNumber(_ column: Int) -> Bool { column < cells.count && cells[column].isNumber }
     func isCarried(_ column: Int) -> Bool { column < cells.count && cells[column].isCarried }
 
-    /// -5, 5-, (5) and U+2212 before it; but 59,- has no cents.
+    /// Returns whether the cell is negative: -5, 5-, (5), or a leading U+2212. The dash in 59,- only means that there
+    /// are no cents.
     func hasMinus(_ column: Int) -> Bool {
         let bytes = self[column]
         if let sign = bytes.firstIndex(of: 0x2D) {
@@ -92,7 +96,7 @@ final class Row {
         return bytes.first == 0x28 && bytes.last == 0x29 || bytes.starts(with: [0xE2, 0x88, 0x92])
     }
 
-    /// The sum of the rows above it, below all orders or behind those of a month.
+    /// Whether the row is a total of the rows above it, such as a grand total or a monthly subtotal.
     var isSum: Bool {
         guard let first = cells.indices.first(where: { !self[$0].isEmpty }), let letter = self[first].first,
             letter >= 0x41, self[first].count <= 60
@@ -105,9 +109,9 @@ final class Row {
     var texts: [String] { cells.indices.map(text) }
 }
 
-/// Rows one after the other, as often as they are needed.
+/// A sequence of rows that can be read repeatedly.
 protocol RowSource: AnyObject {
     func rewind() throws(Refusal)
-    /// Valid until the next call; nil at the end.
+    /// Returns the next row, or nil at the end. The row is valid until the next call.
     func next() throws(Refusal) -> Row?
 }

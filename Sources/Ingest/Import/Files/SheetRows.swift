@@ -1,4 +1,4 @@
-// The rows of a sheet as they are unpacked: a piece at a time.
+// Streams the rows of an XLSX sheet, decompressing and parsing one chunk at a time.
 import Model
 
 final class SheetRows: RowSource, XMLHandler {
@@ -10,7 +10,8 @@ final class SheetRows: RowSource, XMLHandler {
     private var isAtEnd = false
     private let room = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
 
-    /// Rows that were read and not given out, those that were, and the one that is being read.
+    /// The rows parsed from the current chunk. The first `consumedCount` have been returned, and they later move to
+    /// `spare` for reuse. `row` is the one being parsed.
     private var ready: [Row] = []
     private var given = 0
     private var spare: [Row] = []
@@ -23,11 +24,11 @@ final class SheetRows: RowSource, XMLHandler {
     private var isValue = false
     private var isReading = false
 
-    /// Cells that are one over several rows: the last row, by column and first row. They are listed behind the rows, and so known from the second
-    /// reading on.
+    /// The last row of each vertically merged range, by column and first row. XLSX lists merged ranges after the rows,
+    /// so they are only known from the second pass on.
     private var merged: [Int: [Int: Int]] = [:]
     private var mergedCount = 0
-    /// By column, the one that began last, and its text.
+    /// The most recently started merged range of each column, with its value.
     private var begun: [Int: (last: Int, text: [UInt8], isNumber: Bool)] = [:]
     private static let mostMerged = 100_000
 
@@ -68,7 +69,7 @@ final class SheetRows: RowSource, XMLHandler {
         if !reader.take(UnsafeRawBufferPointer(rebasing: room[..<count]), isLast: isAtEnd) {
             throw Refusal("'\(part)' in the workbook is damaged: open it in a spreadsheet and save it again")
         }
-        // The parser would keep this alive, and this the parser.
+        // Release the parser to avoid a reference cycle.
         if isAtEnd { self.reader = nil }
     }
 
@@ -114,7 +115,7 @@ final class SheetRows: RowSource, XMLHandler {
 
     private func beginCell(_ attributes: XMLAttributes) {
         value.removeAll(keepingCapacity: true)
-        // Cells that are empty are left out: `C7` is the third.
+        // XLSX omits empty cells, so pad the row up to this cell's reference. For example, `C7` is the third column.
         if var at = attributes["r"] {
             var column = 0
             while at.pointee | 0x20 >= 0x61, at.pointee | 0x20 <= 0x7A, column <= Limits.importColumns {
@@ -132,9 +133,9 @@ final class SheetRows: RowSource, XMLHandler {
                 ? .shared : type?.isSame(as: "b") == true ? .boolean : type?.isSame(as: "e") == true ? .problem : .text
     }
 
-    // MARK: Cells that are one
+    // MARK: Merged cells
 
-    /// `A2:A3`.
+    /// Records a merged range such as `A2:A3`.
     private func keep(_ area: String) {
         let corners = area.split(separator: ":")
         guard corners.count == 2, let first = SheetRows.place(corners[0]), let last = SheetRows.place(corners[1]),
@@ -156,7 +157,7 @@ final class SheetRows: RowSource, XMLHandler {
         begun[column] = (last, Array(row[column]), row.isNumber(column))
     }
 
-    /// It has the text of the cell above, if they are one.
+    /// Ends an empty cell. If it is part of a merged range, it gets the value of the range's first cell.
     private func endEmptyCell() {
         guard let cell = begun[row.count], number <= cell.last else { return row.endCell() }
         row.append(cell.text)
@@ -180,7 +181,7 @@ final class SheetRows: RowSource, XMLHandler {
         row.endCell(isNumber: isNumber)
     }
 
-    /// False if it is a time.
+    /// Appends a numeric cell. Returns false if its style makes it a date or time, or if it is empty.
     private func append(number bytes: UnsafeRawBufferPointer) -> Bool {
         if bytes.isEmpty { return false }
         let meaning = workbook.styles.meaning(ofStyle: style)
@@ -190,7 +191,7 @@ final class SheetRows: RowSource, XMLHandler {
             append(time: Int64((number * 86_400).rounded()))
             return false
         }
-        // A whole number of up to 15 digits is exact, however it is written.
+        // Expand scientific notation for integers of up to 15 digits, which are exact.
         if bytes.contains(0x45), let number = Double(String(decoding: bytes, as: UTF8.self)), number.magnitude < 1e15,
             number == number.rounded()
         {
@@ -202,7 +203,8 @@ final class SheetRows: RowSource, XMLHandler {
         return true
     }
 
-    /// `seconds` since 1899-12-30, as spreadsheets count; less than a day is a time of day.
+    /// Appends a date and time, given in seconds since the spreadsheet epoch, 1899-12-30. Less than a day is a time of
+    /// day.
     private func append(time seconds: Int64) {
         let clock = seconds % 86_400
         if seconds >= 86_400 {

@@ -1,33 +1,32 @@
-// A table in a file or a sheet: where the names of its columns stand, and a sample of what is below them.
+// A table in a file or a sheet: its header, and a sample of the rows below it.
 
 final class Table {
     let file: String
-    /// nil where the file is one table.
+    /// The name of the sheet, or nil if the file has only one.
     let sheet: String?
     let rows: any RowSource
-    /// It goes on with the table above it, whose columns stood otherwise.
+    /// Whether this table continues the one above it in the same sheet, with a different column layout.
     let isFurtherPart: Bool
-    /// Encoding and separators, for people.
+    /// A description of the file format for the report, such as the encoding and the separator.
     let form: String
-    /// The row that names the columns.
+    /// The row number of the header.
     let headerRow: Int
     let columns: [ColumnName]
-    /// What stands above the header.
+    /// The non-empty cells above the header.
     let titles: [String]
     private(set) var looks: [ColumnLook]
-    /// Some of the first rows below the header.
+    /// The first rows below the header, up to `retainedRows`.
     private(set) var sample: [[String]] = []
-    /// Their numbers in the file.
+    /// The row number in the file of each row in `sample`.
     private(set) var sampleNumbers: [Int] = []
     private(set) lazy var parsed = ParsedSample(sample)
 
     static let sampleRows = 5_000
     private static let keptRows = 1_000
-    /// Titles above the header take fewer rows.
+    /// How many rows are searched for the header. Titles above a header are shorter than this.
     private static let headerWithin = 60
 
-    /// nil if nothing in it looks like the names of an export's columns.
-    /// `known`: where its names stand, and what they are.
+    /// Returns nil if no row looks like the header of an export. Pass `header` if its row and names are already known.
     init?(
         file: String, sheet: String?, rows: any RowSource, form: String,
         header known: (row: Int, names: [String])? = nil,
@@ -50,33 +49,34 @@ final class Table {
         }
     }
 
-    /// The name of a month above its orders, or the header once more.
+    /// Returns whether the row is a section heading, such as the name of a month, or a repeat of the header.
     private func isHeading(_ row: Row) -> Bool {
         if columns.count > 3 && row.filledCount == 1 { return true }
         let same = columns.indices.count { !columns[$0].text.isEmpty && row.text($0) == columns[$0].text }
         return same > 1 && same * 2 > row.filledCount
     }
 
-    /// To the first row below the header.
+    /// Rewinds to the first row below the header.
     func rewind() throws(Refusal) {
         try rows.rewind()
         while let row = try rows.next(), row.number < headerRow {}
     }
 
-    /// `orders.csv`, or with its sheet.
+    /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
     var name: String {
         (sheet.map { "\(file), sheet '\($0)'" } ?? file) + (isFurtherPart ? ", from row \(headerRow)" : "")
     }
 
-    /// `Returns.csv`, or a sheet of that name, perhaps with a month: all its rows give something back.
+    /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. All its rows are then
+    /// returns.
     var isOfReturns: Bool { isCalled(Table.returns) }
 
-    /// Nobody bought yet.
+    /// Whether the name shows that the table lists quotes or abandoned checkouts, which are not purchases.
     var isOfOffers: Bool {
         isCalled(Table.offers) || ["abandoned", "checkouts export"].contains(where: ownName.contains)
     }
 
-    /// Of a file in a zip its own name.
+    /// The normalised name of the sheet or file. For a file in a zip archive, it excludes the archive's name.
     private var ownName: String { ColumnName.plain(sheet ?? String(file.split { "/:".contains($0) }.last ?? "")) }
 
     private func isCalled(_ names: Set<String>) -> Bool {
@@ -99,16 +99,17 @@ final class Table {
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]
 
-    /// As it is written, or but for letter case and signs.
+    /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
     func column(named wanted: String) -> Int? {
         let plain = ColumnName.plain(wanted)
         return columns.firstIndex { $0.text == wanted } ?? columns.firstIndex { $0.plain == plain }
     }
 
-    /// Of the same export: the same columns.
+    /// Returns whether both tables have the same columns, and so come from the same kind of export.
     func isAlike(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
 
-    /// The row whose cells speak most of orders, customers, times and amounts; else the words above the first row with a date.
+    /// Finds the header: the row with the most recognised column names (orders, customers, times, amounts). If there is
+    /// none, it falls back to the row of words above the first row with a date.
     private static func header(
         of rows: any RowSource, _ known: (row: Int, names: [String])?
     ) throws(Refusal) -> (number: Int, names: [String], titles: [String])? {
@@ -135,7 +136,7 @@ final class Table {
 
     private static func worth(_ cell: String) -> Int {
         guard let first = cell.unicodeScalars.first, cell.utf8.count <= 80 else { return 0 }
-        // Values are no names: numbers, times, addresses.
+        // Numbers, times and e-mail addresses are values, so they count against a row being the header.
         if first.value >= 0x30 && first.value <= 0x39 || "$€£¥-+".unicodeScalars.contains(first) { return -1 }
         if cell.contains("@") { return -1 }
         return ColumnName(cell).concepts.isEmpty ? 0 : 1

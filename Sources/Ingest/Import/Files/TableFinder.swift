@@ -1,4 +1,4 @@
-// The tables of a file, whatever kind of file it is.
+// Detects the type of a file and finds the tables in it.
 
 enum TableFinder {
     static func tables(of file: any ImportFile) throws(Refusal) -> [Table] {
@@ -11,7 +11,7 @@ enum TableFinder {
         return try text(file, name: file.shortName)
     }
 
-    /// Files that people have beside these, and the way out.
+    /// The signatures of unsupported formats that users are likely to have, each with advice on what to do.
     private static let others: [(mark: [UInt8], what: String)] = [
         (
             [0xD0, 0xCF, 0x11, 0xE0],
@@ -26,7 +26,7 @@ enum TableFinder {
         (Array("<".utf8), "a web page, whatever its name says: open it in a spreadsheet and save it as XLSX"),
     ]
 
-    /// Documents that are zip files, by a part of them.
+    /// Unsupported formats that are zip archives, each recognised by one of its entries.
     private static let packedOthers: [(part: String, what: String)] = [
         ("content.xml", "a spreadsheet of LibreOffice (.ods): open it there and save it as XLSX or CSV"),
         ("Document.iwa", "a spreadsheet of Numbers: open it there and export it as XLSX or CSV"),
@@ -61,7 +61,7 @@ enum TableFinder {
         return tables
     }
 
-    /// A workbook, or a zip of tables.
+    /// Returns the tables of an XLSX workbook or of a zip archive of delimited files.
     private static func packed(_ file: any ImportFile) throws(Refusal) -> [Table] {
         let archive = try ZipArchive(file)
         var tables: [Table] = []

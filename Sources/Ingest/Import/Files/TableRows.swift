@@ -1,10 +1,10 @@
-// A part of a sheet: where it names its columns anew, another table begins.
+// Splits a sheet into several tables where a new header changes the column layout.
 
-/// Rows from one on, and before another.
+/// The rows of another source from row `first` up to, but not including, row `end`.
 final class TableRows: RowSource {
     private let rows: any RowSource
     private let first: Int
-    /// nil: to the end.
+    /// The first row that is excluded, or nil to read to the end.
     private let end: Int?
 
     private init(_ rows: any RowSource, from first: Int, until end: Int?) {
@@ -24,13 +24,13 @@ final class TableRows: RowSource {
 
     struct Part {
         var rows: any RowSource
-        /// Where its names stand first.
+        /// The row number of the part's first header.
         var header: Int
         var names: [String]
     }
 
-    /// The tables of which `rows` consist: where somebody added a column between others, he wrote the names once more. `best`: the table as its best
-    /// header has it.
+    /// Splits `rows` into tables. Someone who inserts a column partway down a sheet usually repeats the header there.
+    /// `best` is the table as read with the highest-scoring header.
     static func parts(of rows: any RowSource, _ best: Table) throws(Refusal) -> [Part] {
         let known = Set(best.columns.map(\.text).filter { !$0.isEmpty })
         var headers: [(row: Int, names: [String])] = []
@@ -47,7 +47,8 @@ final class TableRows: RowSource {
         }
         var parts: [(row: Int, names: [String])] = []
         for header in headers {
-            // The same once more, as between pages, or with a column behind the last.
+            // A header that is only repeated, as between pages, or that adds columns at the end, does not start a new
+            // table.
             if let last = parts.last, areInOnePlace(last.names, header.names) {
                 if header.names.count > last.names.count { parts[parts.count - 1].names = header.names }
             } else {
@@ -61,7 +62,7 @@ final class TableRows: RowSource {
         }
     }
 
-    /// Every name that both have stands in the same column.
+    /// Returns whether every name that occurs in both headers is in the same column.
     private static func areInOnePlace(_ one: [String], _ other: [String]) -> Bool {
         one.indices.allSatisfy { place in
             let there = one[place].isEmpty ? nil : other.firstIndex(of: one[place])

@@ -1,15 +1,15 @@
-// Which encoding a file's text is in: its byte order mark says so, or all of it is UTF-8, or uchardet finds out.
+// Detects a file's text encoding from its byte order mark, by validating it as UTF-8, or with uchardet.
 import CUchardet
 
 struct TextEncoding: Equatable {
-    /// As iconv calls it; nil if the bytes are UTF-8 already, and all valid.
+    /// The encoding's name in iconv, or nil if the file is already valid UTF-8 and needs no conversion.
     var converts: String?
-    /// For people.
+    /// The name shown to the user.
     var name: String
-    /// Bytes before the text.
+    /// The length of the byte order mark, in bytes.
     var mark = 0
 
-    /// Pieces of what Poles, Czechs, Slovaks, Hungarians, Romanians, Croats and Slovenes call their columns.
+    /// Fragments of common column names in Polish, Czech, Slovak, Hungarian, Romanian, Croatian and Slovene.
     fileprivate static let centralEuropean = [
         "objedn", "zakazn", "zam wie", "zamowie", "nabywc", "kwota", "nazwisk", "imi ", "jm no", "jmeno", "p ijmen",
         "celkem", "stka", "rendel",
@@ -27,7 +27,7 @@ struct TextEncoding: Equatable {
         ([0x84, 0x31, 0x95, 0x33], TextEncoding(converts: "GB18030", name: "GB18030", mark: 4)),
     ]
 
-    /// Reads the whole file: a name with an umlaut may stand in its last line.
+    /// Detects the encoding. This scans the whole file, because the only non-ASCII character may be on the last line.
     static func find(_ file: any ImportFile) throws(Refusal) -> TextEncoding {
         let beginning = try file.beginning(4_096)
         let mark = marks.first { beginning.starts(with: $0.bytes) }?.encoding
@@ -36,14 +36,14 @@ struct TextEncoding: Equatable {
         var scan = Scan()
         try scan.run(file)
         if scan.invalid == 0 { return TextEncoding(converts: nil, name: "UTF-8", mark: mark?.mark ?? 0) }
-        // A program that cut a text in the middle of a letter: the file is UTF-8 all the same.
+        // A few invalid bytes mean that a program truncated a string inside a character. The file is still UTF-8.
         if mark != nil || scan.valid > 10 * scan.invalid {
             return TextEncoding(converts: "UTF-8", name: "UTF-8", mark: mark?.mark ?? 0)
         }
         return scan.guess()
     }
 
-    /// UTF-16 has a zero in every second byte of plain text.
+    /// Detects UTF-16 without a byte order mark. In ASCII text, every second byte is then zero.
     private static func withoutMark(_ bytes: [UInt8]) -> TextEncoding? {
         let pairs = bytes.count / 2
         guard pairs > 8 else { return nil }
@@ -57,13 +57,13 @@ struct TextEncoding: Equatable {
         return nil
     }
 
-    /// Counts letters beyond ASCII that are UTF-8, and bytes that are not, and keeps some of the text around them.
+    /// Counts valid multi-byte UTF-8 characters and invalid bytes, and keeps a sample of the text around them.
     private struct Scan {
         var valid = 0
         var invalid = 0
-        /// Pieces of the file with such letters.
+        /// The chunks of the file that contain non-ASCII bytes.
         private var sample: [UInt8] = []
-        /// Bytes that a letter still wants.
+        /// The number of continuation bytes that the current character still needs.
         private var wanted = 0
         private static let sampleBytes = 1 << 20
 
@@ -112,10 +112,12 @@ struct TextEncoding: Equatable {
             if !isPlain { sample += bytes.prefix(max(0, Scan.sampleBytes - sample.count)) }
         }
 
-        /// All letters beyond ASCII are those of Western Europe, read as Windows writes them there. Of a few of them uchardet makes anything.
+        /// Whether all non-ASCII bytes are Western European characters in Windows-1252. With only a few such bytes,
+        /// uchardet's guess is unreliable.
         private var isWestern: Bool {
-            // €, quotes and dashes, a hard blank, £, §, °, ª, º, ä ö ü ß and the accents of French, Spanish, Italian and Portuguese. Some of them are
-            // letters of Central Europe too, whose tables name their columns otherwise.
+            // The ranges cover €, quotes, dashes, the non-breaking space, £, §, °, ª, º, ä ö ü ß, and the accented
+            // letters of French, Spanish, Italian and Portuguese. Some of these bytes are also Central European
+            // letters, so check the language of the column names first.
             let names = String(decoding: sample.prefix(2_000).map { $0 < 0x80 ? $0 | 0x20 : 0x20 }, as: UTF8.self)
             if TextEncoding.centralEuropean.contains(where: names.contains) { return false }
             let western: [ClosedRange<UInt8>] = [
@@ -138,7 +140,8 @@ struct TextEncoding: Equatable {
             }
             uchardet_data_end(detector)
             let found = String(cString: uchardet_get_charset(detector))
-            // Windows' own contain the ISO ones, and have the euro's sign and quotes where those have controls.
+            // Prefer the Windows code pages. They contain the ISO ones, and have the euro sign and quotes where those
+            // have control characters.
             let known = [
                 "": "WINDOWS-1252", "ASCII": "WINDOWS-1252", "ISO-8859-1": "WINDOWS-1252",
                 "ISO-8859-15": sample.contains { (0x80...0x9F).contains($0) } ? "WINDOWS-1252" : "ISO-8859-15",
@@ -150,7 +153,8 @@ struct TextEncoding: Equatable {
             return TextEncoding(converts: name, name: name)
         }
 
-        /// Letters of Shift JIS are two bytes, and hardly ever stand alone, as those of old machines do between Latin ones.
+        /// Whether most double-byte characters follow another one, as in Shift JIS. Accented letters in DOS and Mac
+        /// encodings use the same bytes, but appear alone between ASCII letters.
         private var isOfPairs: Bool {
             var (pairs, runs, at) = (0, 0, 0)
             var wasPair = false
@@ -168,7 +172,8 @@ struct TextEncoding: Equatable {
             return runs * 2 > pairs
         }
 
-        /// DOS and old Macs have letters where Windows has signs, which do not stand within words.
+        /// The DOS or classic Mac encoding, if the sample looks like one. Both have letters where Windows-1252 has
+        /// symbols, and symbols do not occur inside words.
         private var ofOldMachines: String? {
             var (dos, mac, windows) = (0, 0, 0)
             for place in sample.indices.dropFirst().dropLast() where sample[place] >= 0x80 {

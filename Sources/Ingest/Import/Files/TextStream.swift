@@ -1,4 +1,4 @@
-// A file's text as UTF-8, piece by piece, by glibc's iconv.
+// Streams a file's text as UTF-8 in chunks, converting it with glibc's iconv.
 import Glibc
 
 final class TextStream {
@@ -6,10 +6,11 @@ final class TextStream {
     let encoding: TextEncoding
     private let converter: iconv_t?
     private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: TextStream.pieceBytes, alignment: 16)
-    /// No encoding makes more than four bytes of one.
+    /// The buffer for converted text. No encoding expands one input byte to more than four output bytes.
     private let output: UnsafeMutableRawBufferPointer?
     private var offset = 0
-    /// Bytes of a letter that the last piece ended in; they stand at the beginning of `input`.
+    /// The length of an incomplete character at the end of the last chunk. Its bytes have been moved to the start of
+    /// `input`.
     private var held = 0
 
     private static let pieceBytes = 1 << 18
@@ -22,7 +23,7 @@ final class TextStream {
             return
         }
         let opened = iconv_open("UTF-8", name)
-        // It answers (iconv_t)-1.
+        // On failure, iconv_open returns (iconv_t)-1.
         guard let opened, Int(bitPattern: opened) != -1 else {
             (converter, output) = (nil, nil)
             throw Refusal(
@@ -43,7 +44,7 @@ final class TextStream {
         if let converter { _ = iconv(converter, nil, nil, nil, nil) }
     }
 
-    /// Valid until the next call; nil at the end.
+    /// Returns the next chunk, or nil at the end. The chunk is valid until the next call.
     func next() throws(Refusal) -> UnsafeRawBufferPointer? {
         while true {
             let room = UnsafeMutableRawBufferPointer(rebasing: input[held...])
@@ -59,7 +60,7 @@ final class TextStream {
         }
     }
 
-    /// Bytes that mean nothing become U+FFFD. How many bytes were made.
+    /// Converts `count` input bytes and returns the number of bytes written. Invalid bytes become U+FFFD.
     private func convert(
         _ count: Int, _ converter: iconv_t, _ output: UnsafeMutableRawBufferPointer, isLast: Bool
     ) -> Int {
@@ -67,9 +68,9 @@ final class TextStream {
         var left = count
         var to = output.baseAddress?.assumingMemoryBound(to: CChar.self)
         var room = output.count
-        // (size_t)-1 is an Int here.
+        // The error value (size_t)-1 is imported as the Int -1.
         while left > 0, iconv(converter, &from, &left, &to, &room) == -1 {
-            // A letter that is not whole yet.
+            // The chunk ends with an incomplete character.
             if errno == EINVAL && !isLast { break }
             guard errno == EILSEQ || errno == EINVAL, room >= 3 else { break }
             for byte in [0xEF, 0xBF, 0xBD] as [UInt8] {

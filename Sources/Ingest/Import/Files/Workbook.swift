@@ -1,16 +1,16 @@
-// An XLSX workbook: its sheets, the texts that they share, and which styles are dates or money.
+// An XLSX workbook: its sheets, its shared strings, and the styles that mark numbers as dates or money.
 import Model
 
 final class Workbook {
-    /// Its name, and the part that has its rows.
+    /// Each sheet's name, and the path of the archive entry that holds its rows.
     let sheets: [(name: String, part: String)]
     let texts: SharedTexts
     let styles: CellStyles
-    /// Days are counted from 1904, as old Macs did.
+    /// Whether dates count from 1904, as in workbooks from old Macs.
     let isFrom1904: Bool
     let archive: ZipArchive
 
-    /// nil if the archive is no workbook.
+    /// Returns nil if the archive is not a workbook.
     init?(_ archive: ZipArchive) throws(Refusal) {
         guard let book = try archive.entry("xl/workbook.xml") else { return nil }
         self.archive = archive
@@ -52,13 +52,13 @@ private final class SheetList: XMLHandler {
     func text(_ bytes: UnsafeRawBufferPointer) {}
 }
 
-/// Texts that cells name by their number.
+/// The workbook's shared string table, which cells refer to by index.
 final class SharedTexts: XMLHandler {
     private var bytes: [UInt8] = []
     private var ends: [Int] = []
     var isTooLong: Bool { bytes.count > Limits.importSharedBytes }
     private var isText = false
-    /// How a word is said, which stands beside it in Japanese workbooks.
+    /// Whether the parser is inside a pronunciation hint, which Japanese workbooks store next to a word.
     private var isReading = false
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
@@ -88,12 +88,12 @@ final class SharedTexts: XMLHandler {
     }
 }
 
-/// What a number with a style means.
+/// The workbook's cell styles, which determine whether a number is a plain number, a time or money.
 final class CellStyles: XMLHandler {
     enum Meaning: Equatable {
         case number
         case time
-        /// With the sign that the cell shows beside it.
+        /// An amount, with the currency symbol that the cell displays.
         case money(String)
     }
 
@@ -120,13 +120,13 @@ final class CellStyles: XMLHandler {
 
     private func meaning(_ format: Int) -> Meaning {
         if let code = codes[format] { return CellStyles.meaning(code) }
-        // Those that every workbook has, and those of East Asian ones.
+        // These are the built-in date and time formats, including the East Asian ones.
         return (14...22).contains(format) || (27...36).contains(format) || (45...47).contains(format)
             || (50...58).contains(format)
             ? .time : .number
     }
 
-    /// `yyyy-mm-dd`, `#,##0.00 "€"`, `[$¥-804]#,##0.00`.
+    /// Classifies a format code such as `yyyy-mm-dd`, `#,##0.00 "€"` or `[$¥-804]#,##0.00`.
     static func meaning(_ code: String) -> Meaning {
         var plain = ""
         var sign = ""

@@ -1,7 +1,7 @@
-// XML by Expat: elements as they begin and end, and the text in them.
+// A streaming XML parser, based on Expat, that reports start tags, end tags and text.
 import CExpat
 
-/// Names come without their prefix: `row` for `x:row`.
+/// Receives the parser's events. Names have no namespace prefix, so `x:row` is reported as `row`.
 protocol XMLHandler: AnyObject {
     func begin(_ name: XMLName, _ attributes: XMLAttributes)
     func end(_ name: XMLName)
@@ -25,10 +25,10 @@ struct XMLName {
 }
 
 struct XMLAttributes {
-    /// Names and values in turn, with nil at the end.
+    /// Alternating names and values, terminated by nil.
     fileprivate let list: UnsafeMutablePointer<UnsafePointer<CChar>?>?
 
-    /// nil if there is none of that name.
+    /// The value of the attribute, or nil if there is none with that name.
     subscript(_ name: StaticString) -> UnsafePointer<CChar>? {
         guard let list else { return nil }
         var at = 0
@@ -52,11 +52,11 @@ extension UnsafePointer<CChar> {
 
 final class XMLReader {
     private let parser: XML_Parser
-    /// Lives as long as this.
+    /// Expat holds an unretained pointer to this box, so the reader keeps it alive.
     private let handler: Box
 
     private final class Box {
-        /// It may own this reader.
+        /// The reference is unowned because the handler may own this reader.
         unowned let handler: any XMLHandler
         init(_ handler: any XMLHandler) { self.handler = handler }
     }
@@ -82,13 +82,13 @@ final class XMLReader {
         Unmanaged<Box>.fromOpaque(data).takeUnretainedValue().handler
     }
 
-    /// False if it is no XML.
+    /// Parses the next chunk. Returns false if the XML is malformed.
     func take(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> Bool {
         XML_Parse(parser, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(bytes.count), isLast ? 1 : 0)
             == XML_STATUS_OK
     }
 
-    /// Reads one part of a workbook whole.
+    /// Parses one entry of a workbook from start to end.
     static func read(_ file: any ImportFile, _ handler: any XMLHandler) throws(Refusal) {
         let room = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
         defer { room.deallocate() }

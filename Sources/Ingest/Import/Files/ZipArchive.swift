@@ -1,10 +1,10 @@
-// A zip file by libzip, read through the port: never whole in memory.
+// Reads a zip archive with libzip through the `ImportFile` port, without loading all of it into memory.
 import CZip
 import Model
 
 final class ZipArchive {
     fileprivate let archive: OpaquePointer
-    /// Lives as long as the archive, which reads through it.
+    /// The source that libzip reads from. It must live as long as the archive.
     private let bytes: ZipBytes
 
     static let mark: [UInt8] = [0x50, 0x4B, 0x03, 0x04]
@@ -35,14 +35,14 @@ final class ZipArchive {
         }
     }
 
-    /// nil if there is no such entry.
+    /// Opens an entry, or returns nil if there is none with that name.
     func entry(_ name: String) throws(Refusal) -> ZipEntry? {
         guard zip_name_locate(archive, name, zip_flags_t(ZIP_FL_NOCASE)) >= 0 else { return nil }
         return try ZipEntry(self, name)
     }
 }
 
-/// One file of a zip, unpacked from its beginning on.
+/// One file in a zip archive, decompressed sequentially.
 final class ZipEntry: ImportFile {
     let name: String
     let size: Int
@@ -72,7 +72,8 @@ final class ZipEntry: ImportFile {
         }
     }
 
-    /// From where the last read ended, or from the beginning.
+    /// Reads at an offset. Unless the read continues where the last one ended, decompression restarts from the
+    /// beginning.
     func read(at wanted: Int, into room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
         if wanted != offset { try rewind() }
         while offset < wanted {
@@ -90,7 +91,7 @@ final class ZipEntry: ImportFile {
     }
 }
 
-/// What libzip asks of a source of bytes.
+/// Implements libzip's source callback on top of an `ImportFile`.
 private final class ZipBytes {
     private let file: any ImportFile
     private var offset: zip_int64_t = 0

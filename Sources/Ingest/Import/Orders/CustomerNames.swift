@@ -1,8 +1,11 @@
-// Whether files and live records name customers in the same way: else one person would be two customers.
+// Checks that the files and the live records identify customers in the same way. Otherwise one person would become two
+// customers.
 
 package enum CustomerNames {
-    /// Why one person would be two; nil if nothing speaks for it. `joined`: those of the files whom the live records are known to have, with their
-    /// names there. What names look like decides for the others.
+    /// Returns a message that explains why one person would become two customers, or nil if there is no sign of that.
+    ///
+    /// `matched` maps the imported customers who are known to be in the live records to their live ids. The others are
+    /// judged by the format of their ids.
     package static func difference(
         _ live: Set<String>, _ imported: Set<String>, joined: [String: String] = [:]
     ) -> String? {
@@ -27,7 +30,7 @@ package enum CustomerNames {
     private static let wayOut =
         "or name them in the live input as the files do (customer_id, docs/mapping.md), and count anew (rfmd recount)"
 
-    // MARK: The same name, written otherwise
+    // MARK: The same id in a different spelling
 
     private static func writtenOtherwise(
         _ live: Set<String>, _ imported: Set<String>, _ unknown: Set<String>
@@ -40,7 +43,8 @@ package enum CustomerNames {
         return others[core(here)].map { (here, $0) }
     }
 
-    /// What is the same in `0170 1234567` and `+491701234567`, in `00482211`, `482,211` and `482211`, in `Ann_W` and `ann_w`.
+    /// Normalises an id so that different spellings compare equal: `0170 1234567` and `+491701234567`; `00482211`,
+    /// `482,211` and `482211`; `Ann_W` and `ann_w`.
     private static func core(_ id: String) -> String {
         switch NameKind(id) {
         case .other where id.allSatisfy { $0.isASCII && $0.isWholeNumber || " .,'-".contains($0) }:
@@ -51,9 +55,9 @@ package enum CustomerNames {
         }
     }
 
-    // MARK: Names of another kind
+    // MARK: Ids of a different kind
 
-    /// nil if there are none.
+    /// Returns the most common kind of id, or nil if there are no ids.
     static func usualKind(of ids: Set<String>) -> NameKind? { NameKinds(ids, beside: []).sorted.first }
 
     private typealias Naming = (kind: String, example: String)
@@ -63,13 +67,14 @@ package enum CustomerNames {
     ) -> (here: Naming, there: Naming)? {
         let (here, there) = (NameKinds(imported, beside: live), NameKinds(live, beside: imported))
         guard let most = here.sorted.first else { return nil }
-        // Whose orders stand in the live records shows how they name such customers.
+        // Customers whose orders also appear in the live records show which kind of id is used there.
         let renamed = joined.filter { NameKind($0.key) != NameKind($0.value) }
         let proven = Dictionary(grouping: renamed, by: { NameKind($0.value) }).filter {
             $0.value.count * 100 >= joined.count
         }
         for kind in there.sorted where (there.isUsual(kind) || proven[kind] != nil) && !here.has(kind) {
-            // Guests are named by their address beside customers with a number. That the files have none of them proves nothing.
+            // Live records may identify guests by e-mail address or telephone, and other customers by number. It proves
+            // nothing that the files have no such guests.
             if there.isUsual(most) && (kind == .address || kind == .telephone) { continue }
             guard let same = proven[kind]?.min(by: { $0.key < $1.key }) else {
                 return (here.naming(most), there.naming(kind))
@@ -80,7 +85,7 @@ package enum CustomerNames {
     }
 }
 
-/// What a customer's name is, by what it looks like.
+/// The kind of a customer id, judged by its format.
 enum NameKind: String {
     case address = "e-mail address"
     case telephone = "telephone number"
@@ -100,7 +105,8 @@ enum NameKind: String {
         }
     }
 
-    /// 01701234567, 00491701234567 and 13800138000, which no counter comes to by itself.
+    /// Recognises telephone numbers such as 01701234567, 00491701234567 and 13800138000, which a sequential id would
+    /// not reach.
     private static func isDialled(_ digits: String) -> Bool {
         if digits.hasPrefix("00") { return (11...15).contains(digits.count) && !digits.hasPrefix("000") }
         if digits.hasPrefix("0") { return (9...12).contains(digits.count) }
@@ -108,7 +114,7 @@ enum NameKind: String {
     }
 }
 
-/// The names of one side by their kinds.
+/// The customer ids of either the files or the live records, grouped by kind.
 private struct NameKinds {
     private var names: [NameKind: [String]]
     private let count: Int
@@ -116,28 +122,29 @@ private struct NameKinds {
     init(_ ids: Set<String>, beside others: Set<String>) {
         names = Dictionary(grouping: ids, by: NameKind.init)
         count = ids.count
-        // 2125551234 is a number like any other, but for those beside it, which are all much shorter.
+        // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the other side's
+        // numbers are all much shorter.
         let (own, other) = (NameKinds.lengths(ids), NameKinds.lengths(others))
         if let own, let other, own.lowerBound >= 9, own.upperBound <= 12, other.upperBound + 2 <= own.lowerBound {
             names[.telephone, default: []] += names.removeValue(forKey: .number) ?? []
         }
     }
 
-    /// How many digits nearly all of the numbers have; nil where they are too few to tell.
+    /// Returns the range of lengths of the numeric ids, ignoring 5% at each end, or nil if there are too few ids.
     private static func lengths(_ ids: Set<String>) -> ClosedRange<Int>? {
         let all = ids.filter { NameKind($0) == .number }.map(\.utf8.count).sorted()
         return all.count < 10 ? nil : all[all.count / 20]...all[all.count - 1 - all.count / 20]
     }
 
-    /// Those of the most names first.
+    /// The kinds, most frequent first.
     var sorted: [NameKind] {
         names.keys.sorted { (names[$1]?.count ?? 0, $0.rawValue) < (names[$0]?.count ?? 0, $1.rawValue) }
     }
 
-    /// One in ten is named so.
+    /// Returns whether at least 10% of the ids are of this kind.
     func isUsual(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 10 >= count }
 
-    /// One in a hundred is.
+    /// Returns whether at least 1% of the ids are of this kind.
     func has(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 100 >= max(count, 1) }
 
     func naming(_ kind: NameKind) -> (kind: String, example: String) { (kind.rawValue, names[kind]?.min() ?? "") }

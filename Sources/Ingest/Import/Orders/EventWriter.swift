@@ -1,26 +1,26 @@
-// Orders as native events, as docs/inputs.md has them.
+// Encodes the imported orders as native events, in the format described in docs/inputs.md.
 import Codec
 import Model
 
-/// An order, or something that went back, as rfmd reads it.
+/// An order or a refund, encoded as a native event.
 package struct ImportedEvent {
     package var customer: String
-    /// ms since 1970.
+    /// The event time, in ms since 1970.
     package var time: Int64
-    /// Live topics told its order before, or may have.
+    /// Whether the live topics contained this order before, or may have.
     package var isTold: Bool
-    /// Valid until the next event.
+    /// The encoded event. The bytes are valid until the next event.
     package var json: UnsafeRawBufferPointer
 }
 
 extension Importer {
-    /// The currencies that orders are in.
+    /// The currencies of the orders that count.
     package var currencies: [String] {
         let used = Set(settlement.orders.map { book.orders[Int($0.place)].currency })
         return book.currencies.indices.filter { used.contains(Int16($0)) }.map { book.currencies[$0].code }
     }
 
-    /// Calls `body` for each event, in order of time.
+    /// Calls `body` for each event, in chronological order.
     package func forEachEvent<Failure: Error>(
         _ body: (ImportedEvent) throws(Failure) -> Void
     ) throws(Failure) {
@@ -33,7 +33,7 @@ extension Importer {
             json.removeAll()
         }
         var (returns, gone) = (settlement.returns[...], self.gone[...])
-        /// What went back, and what was canceled, before an instant.
+        /// Emits the refunds and cancellations that happened before `time`.
         func tellOthers(until time: Int64) throws(Failure) {
             while true {
                 let (back, canceled) = (returns.first?.time ?? .max, gone.first?.time ?? .max)
@@ -57,7 +57,7 @@ extension Importer {
         try tellOthers(until: .max)
     }
 
-    /// The number of each order since an instant, and its customer.
+    /// Calls `body` with the id and the customer of each order that was placed after `since`.
     package func forEachOrder<Failure: Error>(
         since: Int64, _ body: (_ order: String, _ customer: String) throws(Failure) -> Void
     ) throws(Failure) {
@@ -67,7 +67,7 @@ extension Importer {
         }
     }
 
-    /// Appends the events, one a line, and calls `full` whenever some are there.
+    /// Appends the events to `buffer`, one per line. Calls `flush` after each, so that the caller can drain the buffer.
     package func writeEvents(to buffer: ByteBuffer, full: () -> Void) {
         forEachEvent { event in
             buffer.append(contentsOf: event.json)
@@ -76,7 +76,8 @@ extension Importer {
         }
     }
 
-    /// Its order contains what went back; this says on which day the customer was there for it.
+    /// Appends a refund event. The order event already includes the amount, so this event only adds the date of the
+    /// customer's activity.
     private func append(_ back: SettledReturn, to buffer: ByteBuffer) {
         let order = book.orders[Int(settlement.orders[Int(back.order)].place)]
         append("refund", back.id, of: order, back.time, back.units, to: buffer)
@@ -89,7 +90,7 @@ extension Importer {
         let order = book.orders[Int(settled.place)]
         let read = tables[Int(order.table)]
         let currency = order.currency < 0 ? nil : book.currencies[Int(order.currency)]
-        // The order as it stood when the file was written: whatever was told of it until then is contained in it.
+        // The event is the order's state at export time. It supersedes every record about the order up to that time.
         let updated = settled.updated
         append("order", "\(order.id)@\(updated)", of: order, settled.time, settled.amount, to: buffer)
         if !isGone && (read.tellsReturns || settled.returned > 0) {
@@ -107,7 +108,7 @@ extension Importer {
         buffer.append(UInt8(ascii: "}"))
     }
 
-    /// What all events begin with, to the amount.
+    /// Appends the fields that all events share, up to and including the amount.
     private func append(
         _ type: String, _ id: String, of order: Order, _ time: Int64, _ units: Int64, to buffer: ByteBuffer
     ) {

@@ -1,14 +1,14 @@
-// Who is who: an export of customers says which e-mail address, telephone or user name belongs to which number.
+// Maps e-mail addresses, telephone numbers and user names to customer numbers, using a customer export.
 
 struct KnownCustomers {
-    /// Without its folders.
+    /// The name of the export file, without its directories.
     private(set) var file = ""
-    /// By address, telephone or user name, in small letters.
+    /// Customer numbers by lower-cased e-mail address, telephone number or user name.
     private var numbers: [String: String] = [:]
 
     init() {}
 
-    /// The file that the user names for it.
+    /// Reads the file that the user passed with `--customers`.
     init(named file: any ImportFile) throws(Refusal) {
         self.file = file.shortName
         for table in try TableFinder.tables(of: file) { try learn(from: table) }
@@ -32,7 +32,7 @@ struct KnownCustomers {
         while let row = try table.rows.next() {
             guard let id = CustomerText.identifier(row[number]) else { continue }
             for column in names {
-                // Of two customers with one address the first has it.
+                // If two customers share an address, the first one wins.
                 let name = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
                 if let name = name?.lowercased(), numbers[name] == nil {
                     numbers[name] = id
@@ -43,10 +43,10 @@ struct KnownCustomers {
 
     mutating func add(_ prefixes: ShopPrefixes) { numbers = numbers.mapValues(prefixes.customer) }
 
-    /// nil if nobody is known by it.
+    /// Returns the customer number for `name`, or nil if the name is unknown.
     func number(of name: String) -> String? { numbers.isEmpty ? nil : numbers[name.lowercased()] }
 
-    /// Those of the names that are no customer's number here, and do not look like one.
+    /// Returns the names that are not customer numbers in the export, and do not look like such numbers.
     func strangers(among names: some Sequence<String>) -> [String] {
         let ids = Set(numbers.values)
         let usual = CustomerNames.usualKind(of: ids)
@@ -60,7 +60,7 @@ struct KnownCustomers {
             return name.has(.customer) && name.has(.number)
                 && !name.hasAny([.email, .phone, .order, .tax, .other, .aside])
         }
-        // The id of a row is the customer's only where a row is a customer.
+        // A column called `id` holds the customer number only if the table lists customers rather than orders.
         let isOfOrders = table.columns.contains { $0.hasAny([.order, .invoice, .deal]) && !$0.has(.lifetime) }
         return own ?? (isOfOrders ? nil : all.first { table.columns[$0].plain == "id" })
     }

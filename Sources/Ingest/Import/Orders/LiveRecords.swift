@@ -1,38 +1,42 @@
-// What rfmd was told before, held against the files: under whom an order stands, how a customer is named, and what may be known already.
+// Compares the files with the records in the live topics, to find each order's existing customer, each customer's live
+// id, and the orders that rfmd may already know.
 import Model
 
-/// Takes all records of the live topics and keeps what concerns the files: its memory grows with these, and not with the topics.
+/// Receives every record of the live topics and keeps only what concerns the files. Memory use therefore grows with the
+/// files, not with the topics.
 package final class LiveRecords {
-    /// Under whom an order stands.
+    /// The customer that the topics assign an order to.
     private struct Teller {
-        /// Place in the book's customers.
+        /// An index into the ledger's customers.
         var customer: Int32
-        /// False if only an earlier import told it.
+        /// False if the order only appears in records of an earlier import.
         var isLive: Bool
     }
 
-    /// Records were deleted from a topic: then orders may be known of which no record tells.
+    /// Whether records have been deleted from a topic. If so, rfmd may know orders that no remaining record mentions.
     package var isCutOff = false
 
     private let importer: Importer
     private let book: OrderLedger
-    /// Places in the book by the orders' numbers; -1 where two orders have one, as those of a till that begins anew every day.
+    /// Ledger indexes by order id. The index is -1 if two orders share an id, as with a till that restarts its
+    /// numbering every day.
     private var orders: [String: Int32] = [:]
     private var tellers: [Int32: Teller] = [:]
-    /// Places of customers' names in the book: as live records name those whom the files name so.
+    /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveNames: [Int32: Int32] = [:]
-    /// Names of live customers, enough to see of which kind they are.
+    /// A sample of live customer ids, large enough to show which kinds are in use.
     private var names: Set<String> = []
-    /// Live orders of the files' time that the files have, and those that they do not have.
+    /// The number of live orders within the files' time span that are in the files, and the number that are not.
     private var (shared, missing) = (0, 0)
     private let span: ClosedRange<Int64>
 
-    /// Orders of which something went back by files that do not say when they were written, with the last instant in them.
+    /// The refunded orders from files with an unknown export time, each with the latest time in its file.
     private var returned: [Int32: Int64] = [:]
-    /// When something of them went back later by a live record, and when a live record told last what is left.
+    /// For those orders, the time of the latest live refund after that time. `lastUpdates` holds the time of the latest
+    /// live order update.
     private var doubtful: [Int32: Int64] = [:]
     private var stood: [Int32: Int64] = [:]
-    /// Places of orders whose number a live order has that is another one, and its customer.
+    /// The imported orders whose id is used by a different live order, each with that live order's customer.
     private var taken: [Int32: Int32] = [:]
 
     private static let mostNames = 100_000
@@ -51,8 +55,10 @@ package final class LiveRecords {
         }
     }
 
-    /// Of each record its customer, and the order that it tells, if any. `isImported`: an import wrote it, which says nothing of how the shop
-    /// names its customers. False if the files do not have the order.
+    /// Adds one record: its customer, and its order if it has one. Returns whether the files contain the order.
+    ///
+    /// `isImported` marks a record from an earlier import, which is no evidence of how the shop identifies its
+    /// customers.
     @discardableResult
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
         if !isImported { see(customer) }
@@ -60,7 +66,8 @@ package final class LiveRecords {
         let isOfTheirTime = !isImported && span.contains(order.time)
         let known = orders[order.id] ?? orders[LiveRecords.withoutDay(order)]
         guard let place = known, place >= 0, isSame(order, as: book.orders[Int(place)]) else {
-            // Two systems may tell different days of one order, but not of different seasons.
+            // Two systems may date one order a few days apart, but not months apart. This is a different order with the
+            // same id.
             if let known, known >= 0, let time = book.orders[Int(known)].time,
                 abs(time - order.time) > OrderLedger.longestChange
             {
@@ -76,21 +83,22 @@ package final class LiveRecords {
         return true
     }
 
-    /// Something of an order went back.
+    /// Adds a live refund of an order.
     package func addRefund(of order: String, at time: Int64) {
         if let place = orders[order], place >= 0, let until = returned[place], time > until {
             doubtful[place] = max(time, doubtful[place] ?? time)
         }
     }
 
-    /// An order was told as it stood.
+    /// Adds a live order update.
     package func addStanding(of order: String, at time: Int64) {
         if let place = orders[order], place >= 0, returned[place] != nil {
             stood[place] = max(time, stood[place] ?? time)
         }
     }
 
-    /// Where numbers begin anew, an earlier import has put the day behind this one.
+    /// Removes the date suffix that an earlier import added to a reused order number. Returns an empty string if there
+    /// is none.
     private static func withoutDay(_ order: (id: String, time: Int64)) -> String {
         let day = "/\(CivilTime.text(order.time).prefix(10))"
         return order.id.hasSuffix(day) ? String(order.id.dropLast(day.count)) : ""
@@ -104,7 +112,8 @@ package final class LiveRecords {
         if let person = book.place(ofCustomer: name) { liveNames[person] = person }
     }
 
-    /// Short numbers begin anew, with a year or with a day.
+    /// Returns whether a live order is the same as an imported order with that id. Short numbers may be reused every
+    /// year or every day, so their times must be closer.
     private func isSame(_ live: (id: String, time: Int64), as order: Order) -> Bool {
         guard let time = order.time else { return false }
         let most = live.id.utf8.count >= 8 ? OrderLedger.longestChange : CivilTime.millisecondsPerDay
@@ -113,15 +122,17 @@ package final class LiveRecords {
 
     // MARK: Joining
 
-    /// Orders of the files that the live topics tell too.
+    /// The number of imported orders that also appear in the live topics.
     package var sharedOrders: Int { tellers.count }
 
-    /// Puts each order under the customer under whom it stands already, and the customer's other orders beside it. Refuses, and changes nothing,
-    /// where one person would become two. Returns what is to be told.
+    /// Assigns each order to the customer that it already has in the topics, and moves that customer's other orders
+    /// with it. Returns a summary for the user.
+    ///
+    /// Throws, and changes nothing, if one person would become two customers or a refund might be deducted twice.
     package func join() throws(Refusal) -> String {
         let names = joined()
         if let problem = difference(names) { throw Refusal(problem) }
-        // What is told last holds, whatever the files say.
+        // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
         if let place = doubtful.first(where: { $1 > stood[$0] ?? .min })?.key {
             throw Refusal(
                 "something of the order '\(book.orders[Int(place)].id)' went back after the last day in the files, and they may have it already: say when they were "
@@ -129,7 +140,8 @@ package final class LiveRecords {
         }
         var renamed: [Int32: Int32] = [:]
         var kept = 0
-        // What the topics no longer hold was told all the same, if they are of the same shop.
+        // If the topics belong to the same shop as the files, assume that rfmd has seen the orders whose records were
+        // deleted.
         let isOfTheShop = isCutOff && shared >= missing
         for place in book.orders.indices where book.orders[place].customer >= 0 {
             let (own, teller) = (book.orders[place].customer, tellers[Int32(place)])
@@ -151,14 +163,17 @@ package final class LiveRecords {
         return told(renamed, kept)
     }
 
-    /// By place in the book's customers: whom the live records have, and under which name.
+    /// Returns the live id of each imported customer who appears in the live records. Keys and values are indexes into
+    /// the ledger's customers.
     private func joined() -> [Int32: Int32] {
         var names = liveNames
         if isCutOff {
-            // The records that named him by his number may be gone, and he is a guest in those that are left.
+            // The records with the customer's number may have been deleted, leaving only those in which they were a
+            // guest.
             names = names.filter { $0 == $1 || !hasLive(NameKind(book.customers[Int($0)])) }
         }
-        // Whose orders stand under another name has that; of several the latest.
+        // A customer whose orders appear under another live id gets that id. If there are several, the latest order
+        // decides.
         for order in importer.settlement.orders {
             let own = book.orders[Int(order.place)].customer
             guard liveNames[own] == nil, let teller = tellers[order.place], teller.isLive else { continue }
@@ -178,7 +193,7 @@ package final class LiveRecords {
             joined[book.customers[Int(person)]] = book.customers[Int(name)]
         }
         var imported = Set(persons.map { book.customers[Int($0)] })
-        // Who has no number in the export of customers is a guest.
+        // A customer without a number in the customer export is a guest.
         if !importer.known.file.isEmpty {
             for guest in importer.known.strangers(among: imported) where joined[guest] == nil { imported.remove(guest) }
         }

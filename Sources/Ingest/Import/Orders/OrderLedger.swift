@@ -1,68 +1,70 @@
-// The orders of all tables, each once, and what was given back: memory grows with them, and not with the files.
+// The orders and returns of all tables. Memory use grows with the number of orders, not with the size of the files.
 import Model
 
-/// An order as its rows told it so far. Sums are in minor units of its currency.
+/// An order, accumulated from the rows read so far. Amounts are in minor units of its currency.
 struct Order {
     var id: String
-    /// -1: nobody is named.
+    /// An index into the ledger's customers, or -1 if no row names a customer.
     var customer: Int32 = -1
-    /// ms since 1970; nil if no row has a time.
+    /// The order time in ms since 1970, or nil if no row has a time.
     var time: Int64?
-    /// Quarters of an hour that the clock is ahead of UTC by which it was written.
+    /// The UTC offset in which the order time was written, in quarter hours.
     var quarters: Int8 = 0
-    /// -1: not told.
+    /// An index into the ledger's currencies, or -1 if the currency is unknown.
     var currency: Int16 = -1
     var table: Int32
-    /// Its first row in the file.
+    /// The number of the order's first row in the file.
     var row: Int32
     var status: OrderStatus?
     var isPaid = false
-    /// It pays an invoice, if the customer has one.
+    /// Whether this is a payment. It is assumed to pay an invoice if the customer has one.
     var isPayment = false
-    /// What went back and is there again.
+    /// The amount that was refunded and later recovered, as with a chargeback that the shop won.
     var restored: Int64 = 0
-    /// It says something where the user named the words that count.
+    /// Whether the order has a value in the status column that `--sales` applies to.
     var isJudged = false
     var isCancelled = false
     var isTest = false
-    /// Its status says that some of it went back.
+    /// Whether the status says that the order was partly refunded.
     var isPartlyReturned = false
-    /// Of the rows that have one.
+    /// The amounts of the rows that have one.
     var amount = RowSum()
     var returned = RowSum()
-    /// Beside the prices of its items.
+    /// The shipping costs, which are added to the item prices.
     var shipping = RowSum()
-    /// What its rows say is left of it.
+    /// The amount that remains after refunds, according to the rows.
     var remaining = RowSum()
-    /// What rows with a minus take off.
+    /// The total of the order's negative rows.
     var taken: Int64 = 0
-    /// It is no discount: it went back on another day, or says so.
+    /// Whether `deducted` is a refund rather than a discount, because a row has a different time or is marked as a
+    /// refund.
     var isTakenLater = false
-    /// Only rows that give something back.
+    /// Whether all of the order's rows are returns.
     var isReturn = false
-    /// Another table tells it as well, and that one is older or the same.
+    /// Whether the same order in another table supersedes this one. That table is newer, or equally old and read first.
     var isReplaced = false
-    /// The same order in an earlier table.
+    /// The index of the order with the same number in an earlier table, or -1.
     var twin: Int32 = -1
-    /// rfmd was told of it before, or may have been.
+    /// Whether rfmd has received this order before, or may have.
     var isTold = false
 
     static let quarter: Int64 = 900_000
 
-    /// The day of an instant by that clock: 2025-09-14.
+    /// Returns the date of a timestamp in the order's UTC offset, such as 2025-09-14.
     func day(of instant: Int64) -> Substring {
         CivilTime.text(instant + Int64(quarters) * Order.quarter).prefix(10)
     }
 }
 
-/// A sum that stands on the first row of an order, on each of them, or in parts.
+/// Accumulates an amount that may appear on an order's first row, be repeated on every row, or be split across the
+/// rows.
 struct RowSum {
     var first: Int64 = 0
     var sum: Int64 = 0
     var rows: Int32 = 0
     var isEven = true
 
-    /// The first row is what the others come to.
+    /// Whether the first row is the total of the other rows.
     var isLedBySum: Bool { rows > 2 && sum == first &* 2 }
 
     mutating func add(_ units: Int64) {
@@ -71,19 +73,20 @@ struct RowSum {
     }
 }
 
-/// A row that gives something back.
+/// A row that records a return or a refund.
 struct Return {
-    /// What the row says it belongs to: often a number of its own.
+    /// The index of the ledger entry that the row belongs to. A return often has its own number, and so its own entry.
     var order: Int32
-    /// The sale that it names; empty if it names none.
+    /// The number of the original sale, or an empty string if the row has none.
     var original: String
-    /// Else it may be the return's own number.
+    /// If false, `original` may be the return's own number instead.
     var isOriginalCertain: Bool
-    /// Its status says what became of this order, unless another row sold it.
+    /// Whether the refund status describes the order itself, rather than a separate refund. It only applies if no other
+    /// row sold the order.
     var isState: Bool
     var time: Int64?
     var units: Int64
-    /// -1: the file names none.
+    /// The product's index, or -1 if the file names no product.
     var product: Int32
     var pieces: Int32
     var row: Int32
@@ -96,14 +99,14 @@ struct Restored: Hashable {
     var units: Int64
 }
 
-/// What a column says went back, and when.
+/// A refund whose amount and time come from columns of the order's own row.
 struct ToldReturn {
     var order: Int32
     var time: Int64
     var units: Int64
 }
 
-/// A row that sold something, kept where returns do not name their order.
+/// A sold line item. These are kept to match returns that do not name their order.
 struct SoldLine {
     var customer: Int32
     var product: Int32
@@ -116,15 +119,16 @@ final class OrderLedger {
     var returns: [Return] = []
     var toldReturns: [ToldReturn] = []
     var lines: [SoldLine] = []
-    /// Returns that are none any more: how many of each order with such a sum.
+    /// The number of reversed refunds for each order and amount.
     private(set) var restored: [Restored: Int] = [:]
-    /// Orders that tables tell with different sums: which counts, and which does not.
+    /// The duplicate orders whose amounts differ between tables: the one that counts, and the one that does not.
     private(set) var differing: [(kept: Int, other: Int)] = []
     private(set) var customers: [String] = []
     private(set) var currencies: [(code: String, exponent: Int)] = []
     private var orderPlaces: [String: Int32] = [:]
     private var customerPlaces: [String: Int32] = [:]
-    /// Customers by what else their rows call them; -1 where several have the name.
+    /// Customer indexes by the other identifiers in their rows. The index is -1 if several customers share an
+    /// identifier.
     private var otherNames: [String: Int32] = [:]
     private var products: [String: Int32] = [:]
 
@@ -135,13 +139,14 @@ final class OrderLedger {
         return Int32(customers.count - 1)
     }
 
-    /// nil if nobody in the book is named so.
+    /// Returns the index of a customer, or nil if the ledger has no customer with that id.
     func place(ofCustomer id: String) -> Int32? { customerPlaces[OrderLedger.key(id)] }
 
-    /// People's names are typed in small letters too.
+    /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.
     private static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
 
-    /// Some tables name customers by address alone, and others say whose that is. `isMeant`: of a table's customers.
+    /// Resolves aliases, for the case that some tables identify customers only by address and others show whose address
+    /// it is. `appliesToTable` selects the tables whose customers are resolved.
     func joinCustomers(_ isMeant: [Bool]) {
         for place in orders.indices where orders[place].customer >= 0 && isMeant[Int(orders[place].table)] {
             if let known = customer(alsoNamed: customers[Int(orders[place].customer)]) {
@@ -150,7 +155,8 @@ final class OrderLedger {
         }
     }
 
-    /// His rows name an address or a telephone beside his number, say: live records may know him by that.
+    /// Records another identifier of a customer, such as an e-mail address or a telephone number. The live records may
+    /// use it.
     func learn(_ name: String, of customer: Int32) {
         if customers[Int(customer)] == name || otherNames[name] == customer { return }
         otherNames[name] = otherNames[name] == nil ? customer : -1
@@ -158,7 +164,7 @@ final class OrderLedger {
 
     func customer(alsoNamed name: String) -> Int32? { otherNames[name].flatMap { $0 < 0 ? nil : $0 } }
 
-    /// Once all tables are read: orders and customers get the names that they have among those of several shops.
+    /// Adds a shop's prefixes to all order and customer ids. Call this after all tables have been read.
     func add(_ prefixes: ShopPrefixes) {
         if prefixes == ShopPrefixes() { return }
         for place in orders.indices { orders[place].id = prefixes.order(orders[place].id) }
@@ -180,7 +186,7 @@ final class OrderLedger {
         return Int16(currencies.count - 1)
     }
 
-    /// The order of that number in this table, a new one if need be.
+    /// Returns the index of the order with this number in this table, and creates the order if necessary.
     func order(_ key: String, table: Int32, row: Int) -> Int {
         let known = orderPlaces[key]
         if let known, orders[Int(known)].table == table { return Int(known) }
@@ -191,15 +197,17 @@ final class OrderLedger {
         return orders.count - 1
     }
 
-    /// nil if no table has it.
+    /// Returns the index of the order with this number, or nil if no table has it.
     func order(named key: String) -> Int? { orderPlaces[key].map(Int.init) }
 
     func isKnown(_ key: String, in table: Int32) -> Bool {
         order(named: key).map { orders[$0].table == table } ?? false
     }
 
-    /// Of an order that several tables tell, the newest table's word holds, and of equal ones the first. `ages` are the tables' last instants.
-    /// `forms`: tables with the same one are of one export, and tell an order's day in the same way; -1: of none.
+    /// Resolves orders that appear in several tables. The newest table wins, and the first one wins a tie.
+    ///
+    /// `exportTimes` and `layouts` are indexed by table. Tables with the same layout come from the same kind of export
+    /// and date an order in the same way. A layout of -1 gives no such guarantee.
     func settleTwins(_ ages: [Int64], _ forms: [Int]) {
         for place in orders.indices where orders[place].twin >= 0 {
             var other = Int(orders[place].twin)
@@ -210,23 +218,24 @@ final class OrderLedger {
             let isNewer = ages[Int(orders[place].table)] > ages[Int(orders[other].table)]
             let (kept, old) = isNewer ? (place, other) : (other, place)
             orders[old].isReplaced = true
-            // A total may stand on one row there, and on each here.
+            // One table may have the total on a single row while the other repeats it on every row.
             let (one, two) = (orders[kept].amount, orders[old].amount)
             if one.sum != two.sum && one.first != two.first { differing.append((kept, old)) }
         }
     }
 
-    /// A chargeback that was won.
+    /// Records that a refund was reversed, as with a chargeback that the shop won.
     func restore(_ place: Int, units: Int64) {
         orders[place].restored &+= units
         restored[Restored(order: Int32(place), units: units), default: 0] += 1
     }
 
-    /// Where numbers begin anew every year or every month, the second order with one gets a name of its own.
+    /// Returns whether two orders with the same number are the same order. If the number was reused, as when numbering
+    /// restarts every year or month, this appends the date to the second order's id.
     private func isSame(_ place: Int, _ other: Int, _ forms: [Int]) -> Bool {
         let (one, two) = (orders[place], orders[other])
         if one.customer >= 0 && two.customer >= 0 && one.customer != two.customer {
-            // One table has his number, and another his name.
+            // One table may identify the customer by number and the other by name.
             guard forms[Int(one.table)] != forms[Int(two.table)], let time = one.time, let before = two.time else {
                 return false
             }
@@ -241,6 +250,7 @@ final class OrderLedger {
         return false
     }
 
-    /// Two exports may tell different days of one order: when it was placed, and when it was paid.
+    /// The largest difference between two exports' dates for the same order. One may use the order date and the other
+    /// the payment date.
     static let longestChange = 60 * CivilTime.millisecondsPerDay
 }

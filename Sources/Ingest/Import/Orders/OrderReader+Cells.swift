@@ -1,4 +1,4 @@
-// What the cells of one row say: who, when, how much, and whether it counts.
+// Parses the cells of one row: the customer, the time, the amount and the status.
 import Model
 
 extension OrderReader {
@@ -19,7 +19,7 @@ extension OrderReader {
         CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
     }
 
-    /// All that the row calls its customer.
+    /// Records every identifier in the row as an alias of the customer.
     func learnNames(_ row: Row, of customer: Int32) {
         if columns.customers.count == 1 && known.file.isEmpty { return }
         for column in columns.customers {
@@ -62,7 +62,7 @@ extension OrderReader {
                 statuses[column, default: [:]][text] = .some(known)
             }
             guard var status = known else { continue }
-            // An item may wait for its parcel.
+            // An open item may only be waiting for shipment.
             if status == .open && columns.itemStatuses.contains(column) { continue }
             if status == .sale && columns.areInvoices && StatusWords.isSent(text) { status = .open }
             if status == .partlyReturned { isPartlyReturned = true }
@@ -72,14 +72,14 @@ extension OrderReader {
         }
         if let column = columns.isPaid, ColumnLook.answer(row.text(column)) == false { return .open }
         if isOwed(row) { return .open }
-        // An order that is open and paid waits for its parcel.
+        // An order that is both open and paid is only waiting for shipment, so it counts.
         return worst == .open && isPaid ? (isPartlyReturned ? .partlyReturned : .sale) : worst
     }
 
-    /// Nothing was paid of it.
+    /// Returns whether the paid or owed column shows that nothing has been paid.
     private func isOwed(_ row: Row) -> Bool {
         guard columns.paid ?? columns.owed != nil, case .column(let amount) = columns.amount else { return false }
-        // Who names orders that wait for their money as sales, as with cash on delivery, knows that it is owed.
+        // A user who lists an unpaid status in `--sales`, as for cash on delivery, knows that the money is still owed.
         if let chosen = columns.chosenStatus, !openSales.isEmpty, openSales.contains(ColumnName.plain(row.text(chosen)))
         {
             return false
@@ -96,12 +96,12 @@ extension OrderReader {
         if !sales.isEmpty && column != columns.chosenStatus {
             if sales.contains(ColumnName.plain(text)) { return .sale }
             if others.contains(ColumnName.plain(text)) { return .gone }
-            // Beside the words that the user named: what is not paid, or given back, is so all the same.
+            // `--sales` applies to another column. This column can still mark the order as unpaid or refunded.
             return found == .partlyReturned || found == .closed ? nil : found
         }
         if !sales.isEmpty {
             if sales.contains(ColumnName.plain(text)) { return .sale }
-            // No order, and no word about one.
+            // A refund row is not an order, so `--sales` does not exclude it.
             return found == .refund ? .refund : .gone
         }
         if others.contains(ColumnName.plain(text)) { return .gone }
@@ -109,10 +109,11 @@ extension OrderReader {
         return found == .closed ? closed : found
     }
 
-    /// Of a column that does not say whether an order counts, but may say that it ended.
+    /// Interprets a column that does not decide whether an order counts, but can show that it was cancelled or
+    /// returned.
     private func ending(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
         let plain = ColumnName.plain(text)
-        // Where nothing else speaks of a row, one that is on its way keeps its order alive.
+        // If the table has no other status column, a row that is still in progress keeps its order counting.
         let goesOn: OrderStatus? = columns.hasStatus ? nil : .sale
         if sales.contains(plain) { return goesOn }
         if others.contains(plain) { return .gone }
@@ -120,7 +121,7 @@ extension OrderReader {
         guard table.columns[column].isOfDelivery else {
             return found == .gone || StatusWords.isUnpaid(text) ? found : goesOn
         }
-        // `Label cancelled` and `Delivery failed` speak of the parcel.
+        // `Label cancelled` and `Delivery failed` refer to the parcel, not to the order.
         return StatusWords.isCanceled(text) && !plain.replacing("order ", with: "").contains(" ") ? .gone : goesOn
     }
 
@@ -134,11 +135,11 @@ extension OrderReader {
 
     func isTakenBack(_ row: Row) -> Bool { columns.quantity.map(row.hasMinus) ?? false }
 
-    /// nil where the row has none.
+    /// Returns the row's amount in minor units, or nil if it has none.
     func units(_ row: Row, _ currency: inout Int16) throws(Refusal) -> Int64? {
         switch columns.amount {
         case .column(let column):
-            // Nothing is paid of a credit note.
+            // A credit note has no paid amount, so use its negative total.
             if let credit = columns.credit, row.hasMinus(credit) {
                 return try money.units(row, credit, signs[credit] ?? signs[column], &currency)
             }
@@ -153,7 +154,8 @@ extension OrderReader {
         }
     }
 
-    /// What is paid of a row's price times its quantity, or given back. `isFirst`: of its order.
+    /// Applies the row's discounts to `amount`, which is price times quantity and is negative for a return. `isFirst`
+    /// is true for the order's first row.
     func discounted(
         _ amount: Int64, _ row: Row, isFirst: Bool, _ currency: inout Int16
     ) throws(Refusal) -> Int64 {
@@ -171,7 +173,7 @@ extension OrderReader {
         return amount < 0 ? -rest : rest
     }
 
-    /// `amount:10.00|reason:dented|date:2025-09-16 11:00:00;amount:…`
+    /// Reads a list of refunds in one cell, such as `amount:10.00|reason:dented|date:2025-09-16 11:00:00;amount:…`.
     func readList(_ row: Row, _ column: Int, _ place: Int, _ currency: inout Int16) throws(Refusal) {
         var sum: Int64 = 0
         var last: Int64 = 0
@@ -190,7 +192,7 @@ extension OrderReader {
 }
 
 extension OrderStatus {
-    /// Of several columns' words the strongest holds.
+    /// When several columns have a status, the one with the highest precedence wins.
     fileprivate var weight: Int {
         switch self {
         case .sale: 0

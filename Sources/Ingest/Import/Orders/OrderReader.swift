@@ -1,7 +1,7 @@
-// The rows of one table into orders.
+// Reads the rows of one table into the order ledger.
 import Model
 
-/// Why a row is no event.
+/// The reason why a row produces no event. The raw value appears in the report.
 package enum LeftOut: String, CaseIterable, Sendable {
     case open = "not paid yet"
     case gone = "canceled, failed or lost"
@@ -27,38 +27,39 @@ final class OrderReader {
     private let keepsLines: Bool
     private(set) var leftOut: [(reason: LeftOut, row: Int)] = []
     private(set) var rowCount = 0
-    /// Amounts since the last sum, and all.
+    /// The count and sum of the amounts since the last subtotal. `sumOfAll` covers the whole table so far.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
     private var sumOfAll: Int64 = 0
-    /// The order of the row before.
+    /// The index of the previous row's order.
     private var last: Int?
     private var lastKey = ""
-    /// The last instant that the table names: it tells its orders as they were then.
+    /// The latest time in the table. The table shows its orders' state as of at least that time.
     var age = Int64.min
-    /// Of the clock that it was written by, ms from UTC.
+    /// The UTC offset in which `latestTime` was written, in ms.
     var offset: Int64 = 0
-    /// Further rows of orders whose amount is their own price times their quantity, and such rows in all.
+    /// `continuationRows` counts the rows after an order's first. `lineTotalRows` counts those among them whose amount
+    /// equals their own price times quantity.
     private(set) var ownAmounts = 0
     private(set) var furtherAmounts = 0
     let closed: OrderStatus
-    /// By column; nil for a word that says nothing.
+    /// The meaning of each status seen so far, by column. It is nil for a status that carries no information.
     var statuses: [Int: [String: OrderStatus?]] = [:]
-    /// No word of them is a kind of document, as in `Sale` and `Refund`.
+    /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
-    /// What its rows name are the orders that they give back.
+    /// Whether every row is a return, so that its order number refers to the original sale.
     private let isOfReturns: Bool
-    /// An invoice, and its payment below it, are one sale.
+    /// Whether the table lists invoices. An invoice and its payment row then count as one sale.
     let hasInvoices: Bool
-    /// Of the row before: `"` stands for the same.
+    /// The previous row's customer, which a ditto mark (`"`) refers to.
     var lastCustomer: String?
-    /// An empty cell means the customer above.
+    /// Whether an empty customer cell means the customer above.
     let isNamedOnce: Bool
-    /// The first column that has a name.
+    /// The first named column, which is used to detect a repeated header.
     private let header: (column: Int, name: [UInt8])?
     let sales: Set<String>
-    /// Those of them that say that an order is not paid yet.
+    /// The statuses in `saleStatuses` that normally mean that an order is not paid yet.
     let openSales: Set<String>
-    /// Statuses that the user says are no sales.
+    /// The statuses that the user excluded with `--no-sales`.
     let others: Set<String>
     let known: KnownCustomers
 
@@ -70,7 +71,7 @@ final class OrderReader {
         (self.table, self.number, self.columns, self.book) = (table, Int32(number), columns, book)
         (self.signs, self.clock, self.money) = (signs, clock, money)
         keepsLines = proof.hasReturns && columns.original == nil && columns.product != nil && columns.quantity != nil
-        // Where others are complete, a closed one is not.
+        // If the shop also uses "complete", then "closed" means that an order was not completed.
         let words = columns.statuses.flatMap { table.looks[$0].values.keys }
         closed = words.contains { ColumnName.plain($0).contains("complete") } ? .gone : .sale
         statusesAreStates =
@@ -84,7 +85,7 @@ final class OrderReader {
         others = Set(choices.otherStatuses.map(ColumnName.plain))
     }
 
-    /// `progress` hears of each thousandth row.
+    /// Reads all rows, and calls `progress` every 10,000 rows.
     func read(_ progress: (Int) -> Void) throws(Refusal) {
         try table.rewind()
         while let row = try table.rows.next() {
@@ -102,7 +103,7 @@ final class OrderReader {
         let time = written?.begins
         var currency = money.currency(row)
         var amount = try units(row, &currency)
-        // What a footer has in the column of statuses is none.
+        // Text that a footer has in the status column must not fail as an unknown status.
         let isRemark = time == nil && amount == nil
         let told = try isOfReturns ? returned(row) : isRemark ? try? status(row) : status(row)
         let status = told == .partlyReturned ? .sale : told
@@ -114,17 +115,17 @@ final class OrderReader {
             book.orders[place].isPayment = true
         }
         if told == .partlyReturned { book.orders[place].isPartlyReturned = true }
-        // The discount of an order may be more than its first row.
+        // Decide this before applying discounts, because an order's discount may exceed the amount of its first row.
         let isReturn = isReturn(row, status, amount)
         if let whole = amount, !columns.discounts.isEmpty {
             amount = try discounted(whole, row, isFirst: book.orders[place].amount.rows == 0, &currency)
         }
         if status == .restored, let amount {
             merge(row, into: place, customer, written, .sale, currency)
-            // Where the newest rows stand first, it was not taken off yet.
+            // Only record the reversal here. If the newest rows come first, the refund has not been read yet.
             return book.restore(place, units: abs(amount))
         }
-        // A fee that the shop pays, a refund that failed, money that is held back for a while.
+        // This negative row is not a refund. It may be a fee that the shop pays, a failed refund or a temporary hold.
         if isReturn && (status == .gone || status == .open) {
             if book.orders[place].amount.rows == 0 { book.orders[place].isReturn = true }
             return leave(row, status == .open ? .open : .gone)
@@ -132,7 +133,7 @@ final class OrderReader {
         if !isReturn && amount != nil && book.orders[place].isReturn { beginSale(place, row) }
         let isLeftOut = !isReturn && isLineLeftOut(status, place)
         merge(row, into: place, customer, written, status, currency)
-        // Of an order with other rows, the sum is too small.
+        // Report an unreadable amount. If the order has other rows, it still counts, but with too small a total.
         if amount == nil, let column = columns.amounts.first, !row[column].isEmpty, !row.isCarried(column) {
             leave(row, .noAmount)
         }
@@ -171,13 +172,13 @@ final class OrderReader {
         }
     }
 
-    /// The names of the columns once more, as between pages.
+    /// Returns whether the row repeats the header, as happens between pages.
     private func isHeader(_ row: Row) -> Bool {
         guard let header, row[header.column].elementsEqual(header.name) else { return false }
         return table.columns.indices.count { !row[$0].isEmpty && row.text($0) == table.columns[$0].text } > 1
     }
 
-    /// Of a table of what went back; some of it was only asked for.
+    /// Returns the status of a row in a table of returns. Some of these returns were only requested, and do not count.
     private func returned(_ row: Row) throws(Refusal) -> OrderStatus {
         let told = try status(row)
         return told == .open || told == .gone ? told ?? .gone : .refund
@@ -193,10 +194,11 @@ final class OrderReader {
         return status == .refund || isNegative || isTakenBack(row)
     }
 
-    /// `2025-09-30, Total September, 70.00`: what stands where the customer does says so, and the rows above come to it.
+    /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. The customer cell must be a
+    /// word for a total, or contain one while the rows above add up to the amount.
     private func isSumOfOthers(_ row: Row, _ amount: Int64?) -> Bool {
         guard let amount else { return false }
-        // A row with a number is an order, whatever its customer is called.
+        // A row with an order number is an order, whatever its customer is called.
         if let key = columns.key, !row[key].isEmpty { return false }
         if columns.customers.contains(where: { Vocabulary.isTotal(row.text($0)) }) { return true }
         let isSum = rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == sumOfAll)
@@ -209,9 +211,9 @@ final class OrderReader {
         return false
     }
 
-    // MARK: The order of a row
+    // MARK: Finding a row's order
 
-    /// In bytes: an event's id is the order's, and a time.
+    /// The maximum length of an order number, in bytes. An event id consists of the order number and a time.
     private static let longestNumber = Limits.eventIDBytes - 32
 
     private func orderPlace(
@@ -219,13 +221,14 @@ final class OrderReader {
     ) -> Int? {
         if let last, continues(last, row, customer, time) { return last }
         guard let key = columns.key, !lacksOptionalNumber(row, key, customer, time) else {
-            // Of rows that stand in one group often only the first has the day and the name.
+            // In a group of rows, often only the first has the date and the customer.
             if customer == nil || isNamedOnce, time == nil, amount != nil, let last, isFurtherLine(row) { return last }
             guard let customer, let time, let amount else {
                 leave(row, customer == nil && amount != nil && time != nil ? .nobody : time == nil ? .total : .noAmount)
                 return nil
             }
-            // The same in a second file that has the same rows: the second of two equal orders is the second there too.
+            // Derive the id from the row's content, so that another file with the same rows yields the same ids.
+            // Identical orders are numbered in the order in which they appear.
             let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
             var name = content
             var copy = 1
@@ -242,14 +245,14 @@ final class OrderReader {
             leave(row, .noNumber)
             return nil
         }
-        // Cells of an order's rows that were one in a spreadsheet: only the first has the value.
+        // The cells of the order's rows were merged in a spreadsheet, so only the first row has the values.
         if text.isEmpty, customer == nil, time == nil, let last, let product = columns.product, !row[product].isEmpty,
             !row.isSum
         {
             return last
         }
         if text.isEmpty || text.utf8.count > OrderReader.longestNumber || isTotal(row, text, time) {
-            // What was begun and never paid got no number.
+            // An order that was started but never paid may not have a number.
             leave(
                 row,
                 status == .open ? .open : status == .gone ? .gone : time == nil || customer == nil ? .total : .noNumber)
@@ -266,7 +269,8 @@ final class OrderReader {
         return place
     }
 
-    /// Only the first item of an order has its number, and each one its customer and its time.
+    /// Returns whether the row continues an order in a table where only the first item has the order number, but every
+    /// item has the customer and the time.
     private func continues(_ place: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
         guard let key = columns.key, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
             return false
@@ -278,7 +282,7 @@ final class OrderReader {
         columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isOfReturns
     }
 
-    /// It says what was bought, and is no sum.
+    /// Returns whether the row describes a purchased item rather than a total.
     private func isFurtherLine(_ row: Row) -> Bool {
         guard !row.isSum, row.filledCount > 1 else { return false }
         return table.columns.indices.contains { column in
@@ -287,7 +291,8 @@ final class OrderReader {
         }
     }
 
-    /// Tills begin again at 1 every day: the same number of somebody else is another order, and so is one of another season. `time`: of a sale.
+    /// Finds or creates the order for a number. Tills restart at 1 every day, so the same number is a different order
+    /// if the customer differs or the dates are months apart. `time` is only set for a sale.
     private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
         if let last, key == lastKey, isOf(customer, last), isOf(time, last), isOfOneDay(time, last) { return last }
         lastKey = key
@@ -302,25 +307,25 @@ final class OrderReader {
         return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, beside: place, row)
     }
 
-    /// `other` has the same number.
+    /// Finds or creates this customer's order with a number that the order at index `other` also uses.
     private func order(_ id: String, of customer: String, beside other: Int, _ row: Row) -> Int {
         let count = book.orders.count
         let own = book.order("\(id)\n\(customer)", table: number, row: row.number)
         if own == count {
             book.orders[own].id = id
-            // Another table may have it by the number alone.
+            // Another table may have this order under the number alone.
             if book.orders[own].twin < 0 { book.orders[own].twin = book.orders[other].twin }
         }
         return own
     }
 
-    /// Only asked where numbers are used again and again.
+    /// Returns whether `time` is on the order's day. This is only checked in tables that reuse order numbers regularly.
     private func isOfOneDay(_ time: Int64?, _ place: Int) -> Bool {
         guard columns.areNumbersReused, let time, let known = book.orders[place].time else { return true }
         return book.orders[place].day(of: time) == book.orders[place].day(of: known)
     }
 
-    /// Also where one of them is not named.
+    /// Returns whether the order belongs to the customer. It also returns true if either customer is unknown.
     private func isOf(_ customer: String?, _ place: Int) -> Bool {
         let known = book.orders[place].customer
         guard let customer, known >= 0 else { return true }
@@ -334,7 +339,7 @@ final class OrderReader {
 
     private func isTotal(_ row: Row, _ key: String, _ time: Int64?) -> Bool {
         if time != nil { return false }
-        // The header once more, where files were put together.
+        // The header is repeated where files were concatenated.
         if key == columns.key.map({ table.columns[$0].text }) { return true }
         if row.filledCount <= 2 { return true }
         return ColumnName(key).has(.total)
@@ -369,7 +374,7 @@ final class OrderReader {
         if let cancelled = columns.cancelledAt, !row[cancelled].isEmpty { book.orders[place].isCancelled = true }
     }
 
-    /// Where the newest rows stand first, what went back comes before its sale.
+    /// Turns an entry that has only returns into a sale. If the newest rows come first, a return precedes its sale.
     private func beginSale(_ place: Int, _ row: Row) {
         book.orders[place].isTakenLater = true
         book.orders[place].isReturn = false
@@ -377,7 +382,8 @@ final class OrderReader {
         book.orders[place].row = Int32(row.number)
     }
 
-    /// Some shops cancel single items: the order is what is left.
+    /// Returns whether this line is excluded from an order that counts. Some shops cancel single items, and the order
+    /// then consists of the remaining ones.
     private func isLineLeftOut(_ status: OrderStatus?, _ place: Int) -> Bool {
         let known = book.orders[place].status
         if status == .sale, known == .gone || known == .open || known == .returned {

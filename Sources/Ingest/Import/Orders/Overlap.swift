@@ -1,7 +1,8 @@
-// Tables of different kinds that tell the same sales under different numbers: invoices, and what was paid of them.
+// Detects tables with different layouts that list the same sales under different numbers, such as invoices and their
+// payments.
 
 extension Importer {
-    /// Both would count.
+    /// Throws if two tables seem to list the same sales, because the sales would count twice.
     func refuseOverlap() throws(Refusal) {
         let kinds = tables.map { read in tables.firstIndex { $0.table.isAlike(read.table) } ?? 0 }
         guard Set(kinds).count > 1, let (pair, why) = sameSums(kinds) ?? paymentsBesideSales(kinds) else { return }
@@ -13,7 +14,7 @@ extension Importer {
                 + "different sales, import one after the other")
     }
 
-    /// Two kinds, each by the first table that has its columns.
+    /// Two layouts, each identified by the index of the first table that has it.
     private struct Pair: Hashable {
         var one: Int
         var other: Int
@@ -42,7 +43,8 @@ extension Importer {
         for order in settlement.orders where order.amount > 0 {
             let known = book.orders[Int(order.place)]
             let (sale, kind) = (Sale(customer: known.customer, amount: order.amount), kinds[Int(known.table)])
-            // A subscription costs the same in the shop that came after: only a time that both tables have counts.
+            // Only compare the period that both tables cover. A subscription costs the same after a move to a new shop
+            // system.
             guard let before = unmatched.updateValue((kind, order.time), forKey: sale), before.kind != kind,
                 order.time - before.time <= OrderLedger.longestChange,
                 order.time <= spans[before.kind]?.last ?? .min || before.time >= spans[kind]?.first ?? .max
@@ -52,7 +54,7 @@ extension Importer {
             matches[pair, default: (0, [])].count += 1
             matches[pair]?.sums.insert(order.amount)
         }
-        // Regulars buy the same few things at the till and on the web.
+        // Require many distinct amounts, because regular customers buy the same few things both at the till and online.
         let found = matches.filter { pair, match in
             match.sums.count >= 4 && match.sums.count * 4 > match.count
                 && match.count * 3 > min(spans[pair.one]?.count ?? 0, spans[pair.other]?.count ?? 0) * 2
@@ -62,7 +64,8 @@ extension Importer {
         }
     }
 
-    /// One payment may be for several invoices: then no sum is the same.
+    /// Detects a table of payments from the customers of a table of sales. One payment may cover several invoices, so
+    /// the amounts need not match.
     private func paymentsBesideSales(_ kinds: [Int]) -> (Pair, String)? {
         func isOfPayments(_ kind: Int) -> Bool {
             tables[kind].columns.key.map { tables[kind].table.columns[$0].has(.paid) } ?? false

@@ -1,7 +1,7 @@
-// A table of returns that has nothing but the numbers of orders: each went back whole.
+// Applies a table of returns that has order numbers but no amounts. Each listed order was returned in full.
 
 extension OrderLedger {
-    /// How many orders it names. `key` is the column of their numbers.
+    /// Marks the listed orders as returned, and returns their count. `key` is the column with the order numbers.
     func giveBack(namedIn table: Table, key: Int) throws(Refusal) -> Int {
         let telling = table.columns.indices.filter {
             table.columns[$0].has(.status) || table.columns[$0].has(.returned) && table.looks[$0].isYesOrNo
@@ -20,11 +20,11 @@ extension OrderLedger {
         return places.count
     }
 
-    /// Some were only asked for, or refused.
+    /// Returns whether the return was approved. Some were only requested, or were rejected.
     private static func isGranted(_ word: String) -> Bool {
         if let answer = ColumnLook.answer(word) { return answer }
         let meaning = StatusWords.meaning(word)
-        // `Completed` speaks of the return; `Return rejected` means that the order counts.
+        // `Completed` refers to the return, whereas `Return rejected` means that the order still counts.
         return meaning == .sale ? !StatusWords.speaksOfReturn(word) : meaning == .returned || meaning == .refund
     }
 }

@@ -1,42 +1,42 @@
-// What is left of the orders once all rows are read: which count, with what sum, and what of it went back.
+// Computes the final state of the orders after all rows are read: which orders count, their amounts, and their refunds.
 import Model
 
-/// An order as it becomes an event.
+/// An order's final state, ready to be encoded as an event.
 struct SettledOrder {
     var place: Int32
     var time: Int64
     var amount: Int64
     var returned: Int64
-    /// It is told as it was then: what went back until that is contained.
+    /// The time as of which this state holds. `returned` includes all refunds up to that time.
     var updated: Int64
 }
 
-/// A day on which something went back. Its sum is contained in that of its order.
+/// A refund with a known date. Its amount is already included in its order's `returned`.
 struct SettledReturn {
-    /// Place in the settled orders.
+    /// An index into the settled orders.
     var order: Int32
     var time: Int64
     var units: Int64
-    /// Names it beside others of the same order.
+    /// The event id, which distinguishes this refund from others of the same order.
     var id: String
 }
 
 struct Settlement {
-    /// In order of time.
+    /// The orders that count, sorted by time.
     private(set) var orders: [SettledOrder] = []
-    /// Those of which some went back, and nothing says how much: they count in full.
+    /// The orders that were partly refunded by an unknown amount. They count in full.
     private(set) var partlyReturned: [SettledOrder] = []
-    /// The same: canceled orders, which may have counted in an earlier export.
+    /// The cancelled orders, sorted by time. They may have counted in an earlier export.
     private(set) var gone: [SettledOrder] = []
-    /// The same.
+    /// The dated refunds, sorted by time.
     private(set) var returns: [SettledReturn] = []
-    /// Place in `returns`, by the order and the row's own one.
+    /// Indexes into `returns`, keyed by the refunded order and the source of the refund.
     private var returnPlaces: [Int64: Int] = [:]
-    /// By table: why rows are no events, and which.
+    /// For each table, the rows that produce no event, and the reasons.
     private(set) var leftOut: [[(reason: LeftOut, row: Int)]]
     private let book: OrderLedger
     private let now: Int64
-    /// Place in `orders`, by place in the book; -1: it is none of them.
+    /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
     private var settled: [Int32] = []
 
     init(_ book: OrderLedger, _ tables: [ReadTable], now: Int64) {
@@ -72,7 +72,7 @@ struct Settlement {
         }
     }
 
-    /// An invoice and what is paid of it are one sale.
+    /// Drops the payments of customers who have invoices, because an invoice and its payment are one sale.
     private func settlePayments() {
         guard book.orders.contains(where: \.isPayment) else { return }
         let invoiced = Set(book.orders.lazy.filter { !$0.isPayment && $0.customer >= 0 }.map(\.customer))
@@ -83,7 +83,8 @@ struct Settlement {
 
     private struct Left: Error { var reason: LeftOut }
 
-    /// Whether a table's rows have amounts of their own. One that repeats the order's sum on each row has the same on all of them.
+    /// Returns, for each table, whether an order's rows have their own amounts and must be added up. A table that
+    /// repeats the order total instead has the same amount on all of an order's rows.
     static func sumsRows(_ book: OrderLedger, _ tables: [ReadTable]) -> [Bool] {
         var even = Array(repeating: 0, count: tables.count)
         var uneven = even
@@ -91,7 +92,7 @@ struct Settlement {
             if order.amount.isEven { even[Int(order.table)] += 1 } else { uneven[Int(order.table)] += 1 }
         }
         return tables.indices.map { table in
-            // Where each order is one row with its quantity, the few that stand twice were copied.
+            // If each order is normally one row with a quantity, the few repeated rows are accidental copies.
             if tables[table].columns.hasOneRowEach, uneven[table] == 0, even[table] > 0,
                 even[table] * 20 < tables[table].rows,
                 let quantity = tables[table].columns.quantity, tables[table].table.looks[quantity].values.count > 1
@@ -105,16 +106,18 @@ struct Settlement {
             let (own, further) = (tables[table].ownAmounts, tables[table].furtherAmounts)
             if further > 0 && own * 10 > further * 9 { return true }
             if uneven[table] > 0 || even[table] >= 5 { return uneven[table] * 10 > even[table] }
-            // A few equal amounts prove nothing: a total is the order's, and any other amount is that of the item beside it.
+            // A few equal amounts prove nothing, so use the column name. A total belongs to the order, and any other
+            // amount belongs to the item in its row.
             let name = tables[table].table.columns[column]
             let isOfItems = name.has(.item) || !name.hasAny([.total, .order]) && (name.has(.price) || !name.has(.paid))
-            // Who comes to a concert has a row and a ticket of his own.
+            // In ticket exports, each attendee has their own row and their own ticket.
             let areGuests = tables[table].table.columns.contains { $0.plain.hasPrefix("attendee") && $0.has(.number) }
             return even[table] > 0 && (areGuests || isOfItems && tables[table].columns.product != nil)
         }
     }
 
-    /// Ledgers of tills have a row for each sale, and below it one for each item.
+    /// Returns, for each table, whether an order's first row is its total. Till ledgers have one row for each sale,
+    /// followed by one for each item.
     static func ledBySum(_ book: OrderLedger, _ tables: [ReadTable]) -> [Bool] {
         var led = Array(repeating: 0, count: tables.count)
         var others = led
@@ -124,7 +127,7 @@ struct Settlement {
         return tables.indices.map { led[$0] > 0 && led[$0] > 10 * others[$0] }
     }
 
-    /// `from`: rows with the same one are one return.
+    /// Adds a dated refund to a settled order. Rows with the same `from` value are combined into one refund.
     private mutating func add(_ units: Int64, at time: Int64?, to order: Int, from: Int32, id: String) {
         guard let time, time >= orders[order].time, time <= now, units > 0 else { return }
         orders[order].updated = max(orders[order].updated, time)
@@ -140,7 +143,7 @@ struct Settlement {
 
     private func settle(_ told: Order, _ place: Int, _ read: ReadTable) -> Result<SettledOrder, Left> {
         var order = told
-        // No other row sold it: it is the order's own state.
+        // No other row has the sale, so the row that reverses the refund represents the order itself.
         if order.amount.rows == 0 && order.restored > 0 { order.amount.add(order.restored) }
         order.taken = max(0, order.taken - order.restored)
         let (columns, isSummed) = (read.columns, read.isSummed)
@@ -176,14 +179,14 @@ struct Settlement {
                 updated: max(read.age, time)))
     }
 
-    /// What is left of it; nil if it does not say so.
+    /// Returns the amount that remains after refunds, or nil if the rows do not give it.
     private func remaining(_ order: Order, _ read: ReadTable) -> Int64? {
         if order.remaining.rows == 0 { return nil }
         let left = read.isSummed && !order.remaining.isEven ? order.remaining.sum : order.remaining.first
         return left < 0 || left == 0 && read.columns.remainsOnlyIfReturned ? nil : left
     }
 
-    /// nil if it does not say who ordered, or when.
+    /// Returns the cancellation of an order, or nil if its customer or its time is unknown.
     private func canceled(_ order: Order, _ place: Int, _ read: ReadTable) -> SettledOrder? {
         guard order.customer >= 0, let time = order.time, time > Limits.earliestTime, time <= now else { return nil }
         let amount = order.currency < 0 ? 0 : min(max(0, order.amount.first), Limits.amountMinorUnits)
@@ -191,13 +194,14 @@ struct Settlement {
             place: Int32(place), time: time, amount: amount, returned: 0, updated: max(read.age, time))
     }
 
-    // MARK: What was given back by rows of their own
+    // MARK: Returns on separate rows
 
     private func isSold(_ number: String) -> Bool {
         book.order(named: number).map { settled[$0] >= 0 } ?? false
     }
 
-    /// Where the total of an invoice stands on each of its rows, so may that of a credit note: the places of all its rows but the first.
+    /// Returns the indexes of the return rows that only repeat the first row of their credit note. A table that repeats
+    /// an invoice's total on every row may do the same for credit notes.
     private func repeatedReturns(_ tables: [ReadTable]) -> Set<Int> {
         let repeating = Set(
             book.orders.lazy.filter { $0.amount.rows > 1 && !tables[Int($0.table)].isSummed }.map(\.table))
@@ -228,7 +232,7 @@ struct Settlement {
             let (sale, order) = (settled[Int(back.order)], book.orders[Int(back.order)])
             if sale >= 0, order.isTakenLater { add(back.units, at: back.time, to: Int(sale), from: back.order, id: "") }
         }
-        // Where some rows name the order that they give back, the others do so too.
+        // If some return rows carry the number of their original sale, assume that the others do too.
         let areNamed = book.returns.contains { !$0.original.isEmpty && !$0.isOriginalCertain && isSold($0.original) }
         for place in sorted {
             var back = book.returns[place]
@@ -236,7 +240,7 @@ struct Settlement {
             let order = book.orders[Int(back.order)]
             let reason: LeftOut
             if back.isState {
-                // It was sold in an earlier export, perhaps.
+                // The order may have counted as a sale in an earlier export.
                 if let order = canceled(order, Int(back.order), tables[Int(order.table)]) { gone.append(order) }
                 reason = .returned
             } else if order.status == .open || order.status == .gone {
@@ -253,20 +257,20 @@ struct Settlement {
     }
 }
 
-/// Finds the sale that something was bought with: by its number, by the product, or by the sum.
+/// Matches a return to its sale by order number, by product or by amount.
 private struct Sales {
     private let book: OrderLedger
-    /// Place in the settled orders, by place in the book.
+    /// Maps a ledger index to an index into the settled orders.
     private let settled: [Int32]
-    /// Sorted by customer, product and time.
+    /// The sold line items, sorted by customer, product and time.
     private var lines: [SoldLine]
-    /// Places in the settled orders, sorted by customer and time.
+    /// Indexes into the settled orders, sorted by customer and time.
     private var orders: [Int32]
 
     init(_ book: OrderLedger, _ settledOrders: [SettledOrder], _ settled: [Int32]) {
         (self.book, self.settled) = (book, settled)
         lines = book.lines.filter { settled[Int($0.order)] >= 0 }
-        // Settled orders are sorted by time.
+        // The settled orders are sorted by time, so comparing their indexes compares their times.
         lines.sort {
             ($0.customer, $0.product, settled[Int($0.order)]) < ($1.customer, $1.product, settled[Int($1.order)])
         }
@@ -278,7 +282,7 @@ private struct Sales {
         book.orders[Int(orders[Int(place)].place)].customer
     }
 
-    /// Its place in the settled orders.
+    /// Returns the index of the matching sale in the settled orders, or nil if there is none.
     func sale(of back: Return, by customer: Int32, _ settledOrders: [SettledOrder]) -> Int? {
         if !back.original.isEmpty {
             if let place = book.order(named: back.original), settled[place] >= 0 { return Int(settled[place]) }
@@ -308,7 +312,7 @@ private struct Sales {
         return enough
     }
 
-    /// How many elements `isBefore` holds for; they stand at the beginning.
+    /// Returns the number of leading elements that satisfy `isBefore`, using binary search.
     private static func end<Element>(_ sorted: [Element], _ isBefore: (Element) -> Bool) -> Int {
         var (low, high) = (0, sorted.count)
         while low < high {

@@ -1,4 +1,5 @@
-// What the inputs of one of several shops put before their ids: its exports do not have it.
+// The prefixes that a shop's inputs add to order and customer ids when there are several shops. The shop's exports lack
+// them, so the import adds them.
 import Codec
 import Intake
 
@@ -9,7 +10,7 @@ package struct ShopPrefixes: Sendable, Equatable {
 
     package init() {}
 
-    /// `sources`: those of the shop.
+    /// Takes the prefixes from the mappings of the shop's inputs.
     package init(_ sources: [SourceMapping]) {
         let sales = sources.flatMap(\.events).filter { $0.kind == .order || $0.kind == .purchase }
         func prefix(_ field: Field, isAddress: Bool) -> String? {

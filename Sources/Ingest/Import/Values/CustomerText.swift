@@ -1,18 +1,19 @@
-// How customers and orders are named, after what spreadsheets and people did to it.
+// Normalises customer and order ids that spreadsheets or people have altered.
 import Codec
 import Model
 
 enum CustomerText {
-    /// nil if it names nobody: empty, `0`, `guest`, or longer than an id may be.
+    /// Returns the normalised customer id, or nil if the cell identifies no customer: it is empty, `0`, `guest`, or too
+    /// long for an id.
     static func identifier(_ bytes: UnsafeRawBufferPointer, isPhone: Bool = false) -> String? {
         if bytes.isEmpty || bytes.isNobody || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
         }
         let text = number(plain(String(decoding: bytes, as: UTF8.self), isPhone))
-        // A guest's 0 that went through a spreadsheet.
+        // A spreadsheet may have turned a guest's 0 into 0.0.
         if text == "0" { return nil }
         if bytes.contains(0x40) { return text.lowercased() }
-        // Most are numbers, and need no further look.
+        // Most ids are numbers, which need no lookup in `anonymousNames`.
         let isNumber = bytes[0] &- 0x30 < 10
         return !isNumber && bytes.count <= 32 && nobody.contains(words(of: text)) ? nil : text
     }
@@ -22,7 +23,8 @@ enum CustomerText {
         return text.withUTF8 { identifier(UnsafeRawBufferPointer($0)) }
     }
 
-    /// As ColumnName has them. Most names are plain letters, and there may be millions.
+    /// Normalises the text as `ColumnName.plain` does, with a fast path for ASCII because there may be millions of
+    /// names.
     private static func words(of text: String) -> String {
         guard text.utf8.allSatisfy({ $0 < 0x80 }) else { return ColumnName.plain(text) }
         return String(
@@ -30,10 +32,10 @@ enum CustomerText {
             as: UTF8.self)
     }
 
-    /// The same as in the row above.
+    /// Returns whether the cell is a ditto mark, which means the same as in the row above.
     static func isDitto(_ bytes: UnsafeRawBufferPointer, isLogin: Bool) -> Bool {
         guard bytes.count <= 6, let first = bytes.first else { return false }
-        // Somebody may log in as dto.
+        // A word such as "dto" could be a real user name.
         let isLetter = first | 0x20 >= 0x61 && first | 0x20 <= 0x7A
         return !(isLetter && isLogin) && dittos.contains(String(decoding: bytes, as: UTF8.self).lowercased())
     }
@@ -42,7 +44,8 @@ enum CustomerText {
         "\"", "\"\"", "''", "〃", "″", "„", "“", "”", "dto.", "dto", "do.", "idem", "同上", "同左",
     ]
 
-    /// `mailto:ann@x.org` and `Ann Weber <ann@x.org>` are an address, `+49 151 1234567` and `+491511234567` one telephone, and blanks in a name are one.
+    /// Extracts the address from `mailto:ann@x.org` and `Ann Weber <ann@x.org>`, turns `+49 151 1234567` into
+    /// `+491511234567`, and collapses repeated spaces in a name.
     private static func plain(_ text: String, _ isPhone: Bool) -> String {
         guard text.utf8.contains(where: { [0x20, 0x3A, 0x28, 0x2D, 0x2F, 0x3C].contains($0) }) else { return text }
         if text.contains("@") {
@@ -60,7 +63,7 @@ enum CustomerText {
         return text.split(separator: " ").joined(separator: " ")
     }
 
-    /// Everybody who pays at a till and leaves no name: one customer of them would be the best of all.
+    /// Placeholders for anonymous buyers, as at a till. Treated as one customer, they would outrank every real one.
     private static let nobody: Set<String> = [
         "walk in", "walk in customer", "walkin", "walk in client", "cash", "cash sale", "cash customer",
         "cash sales", "counter sale", "guest checkout",
@@ -73,7 +76,7 @@ enum CustomerText {
         "ゲスト", "非会員", "비회원", "гость", "розничный покупатель",
     ]
 
-    /// `17850.0` and `17850,0` are numbers that went through a spreadsheet.
+    /// Removes the fraction that a spreadsheet adds to a numeric id, as in `17850.0` and `17850,0`.
     static func number(_ text: String) -> String {
         guard text.hasSuffix(".0") || text.hasSuffix(",0"), text.dropLast(2).utf8.allSatisfy({ $0 &- 0x30 < 10 }) else {
             return text
@@ -83,7 +86,8 @@ enum CustomerText {
 }
 
 extension UnsafeRawBufferPointer {
-    /// What stands where a formula found nothing: #N/A, #NV, #REF!, #BEZUG!, #Н/Д, and Err:502 of LibreOffice. #1042 is a number.
+    /// Whether the cell is a formula error, such as #N/A, #NV, #REF!, #BEZUG!, #Н/Д or LibreOffice's Err:502. #1042 is
+    /// an order number, not an error.
     var isSpreadsheetError: Bool {
         guard let first, count <= 32, first == 0x23 || first == 0x45 else { return false }
         if first == 0x45 { return starts(with: "Err:".utf8) && dropFirst(4).allSatisfy { $0 &- 0x30 < 10 } }
@@ -100,6 +104,6 @@ extension UnsafeRawBufferPointer {
 }
 
 private enum SpreadsheetErrors {
-    /// Those that end without a sign.
+    /// The error names that do not end in `!` or `?`.
     static let plain: Set<String> = ["NV", "YOK", "HIÁNYZIK", "GETTING_DATA"]
 }

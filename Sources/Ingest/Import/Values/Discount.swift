@@ -1,22 +1,22 @@
-// What is taken off a price times its quantity: money for the row or for the whole order, or a share.
+// Discounts on price times quantity: an amount per row, an amount per order, or a percentage.
 import Intake
 import Model
 
 struct Discount: Equatable {
     enum Form: Equatable {
         case money
-        /// Each of the order's rows repeats it.
+        /// An amount for the whole order, repeated on each of its rows.
         case moneyOfTheOrder
-        /// Of 100, or of 1.
+        /// A share of 100 (a percentage) or of 1 (a fraction).
         case share(of: Int64)
     }
 
     var column: Int
     var form: Form
 
-    /// What is left of an amount, in minor units; nil if the text is no share.
+    /// Returns the amount after the discount, in minor units, or nil if the text is not a valid share.
     static func rest(of amount: Int64, less text: String, of whole: Int64, _ sign: UInt8?) -> Int64? {
-        // In so many parts of one, or of a percent.
+        // The share is computed with four decimal places.
         let parts: Int64 = 10_000
         guard let share = try? number(text, sign)?.minorUnits(exponent: 4), share.magnitude <= whole * parts else {
             return nil
@@ -32,7 +32,8 @@ struct Discount: Equatable {
 }
 
 extension ColumnFinder {
-    /// Of a table without a column for what was paid.
+    /// Finds the discount columns. They only apply if the amount is price times quantity, rather than a column with the
+    /// amount paid.
     func discounts(beside amount: Columns.Amount, _ key: Int?) throws(Refusal) -> [Discount] {
         guard case .product = amount else { return [] }
         var found: [Discount] = []
@@ -44,13 +45,13 @@ extension ColumnFinder {
 
     private static let shares = ["percent", "prozent", "pourcent", "porcent", "pct", "=rate", "比例", "折扣率"]
 
-    /// nil if it holds no numbers, or nothing but zeros.
+    /// Returns the form of a discount column, or nil if it holds no numbers or only zeros.
     private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form? {
         let texts = looks[column].values.keys
         let numbers = texts.compactMap { text in
             Discount.number(text, text.contains(",") && !text.contains(".") ? 0x2C : 0x2E)
         }
-        // Codes of vouchers are none.
+        // A column of voucher codes is not a discount.
         guard numbers.count * 10 >= texts.count * 9 else { return nil }
         let taken = numbers.filter { $0.coefficient != 0 }
         guard !taken.isEmpty else { return nil }
@@ -63,7 +64,7 @@ extension ColumnFinder {
                 $0.stands(in: Array(name.plain.utf8))
             }
         if isShare { return .share(of: areSmall && !texts.contains { $0.contains("%") } ? 1 : 100) }
-        // 5, 10, 15: money would have cents somewhere, or a sign.
+        // Values such as 5, 10 and 15 may be percentages. Money would have cents or a currency symbol somewhere.
         let areRound = texts.allSatisfy { Int(CustomerText.number($0)).map { (0...100).contains($0) } ?? false }
         if (areSmall || areRound) && !name.has(.amount) {
             throw Refusal(
@@ -73,7 +74,7 @@ extension ColumnFinder {
         return isOfTheOrder(column, key) ? .moneyOfTheOrder : .money
     }
 
-    /// All rows of an order have the same, wherever one has several.
+    /// Returns whether every discounted order with several rows has the same discount on all of them.
     private func isOfTheOrder(_ column: Int, _ key: Int?) -> Bool {
         guard let key else { return false }
         let orders = Dictionary(grouping: table.sample, by: { $0[key] }).values.filter { rows in

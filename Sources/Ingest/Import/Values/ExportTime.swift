@@ -1,8 +1,10 @@
-// When a file was written, as its name or a title says: order_export_2025-10-28-08-00-12.csv, Report-Nov-02-2025.csv, 导出时间：2025-10-02 09:00:00.
+// Extracts the export time from a file name or a title, such as order_export_2025-10-28-08-00-12.csv,
+// Report-Nov-02-2025.csv or 导出时间：2025-10-02 09:00:00.
 import Model
 
 enum ExportTime {
-    /// All times in a text, each at its latest: a day alone ends at midnight. `order` is that of the file's own dates, if they tell it.
+    /// Returns all times in the text, each rounded up, so a date without a time means the end of that day. `order` is
+    /// the date order of the file's rows, if it is known.
     static func times(in text: String, _ zone: ZoneTable, _ order: DateOrder? = nil) -> [Int64] {
         var reader = Reader(rest: Array(text)[...], order: order)
         var times: [Int64] = []
@@ -23,7 +25,7 @@ enum ExportTime {
         return times
     }
 
-    /// With the time of day behind it, if there is one and no further date.
+    /// Combines a date with the time of day that follows it, unless the following text is another date.
     private static func time(of day: Int64, _ reader: inout Reader, _ zone: ZoneTable) -> Int64 {
         let date = day * CivilTime.millisecondsPerDay
         var next = reader
@@ -38,7 +40,7 @@ enum ExportTime {
         var rest: ArraySlice<Character>
         let order: DateOrder?
 
-        /// Days since 1970; nothing is taken if there is none.
+        /// Parses a date and returns it in days since 1970. Consumes nothing if there is no date.
         mutating func date() -> Int64? {
             let start = rest
             if let day = yearFirst() ?? yearLast(start) { return day }
@@ -46,13 +48,13 @@ enum ExportTime {
             return nil
         }
 
-        /// 20251002, 2025-10-02, 2025年10月2日, 2025-Nov-02.
+        /// Parses dates such as 20251002, 2025-10-02, 2025年10月2日 and 2025-Nov-02.
         private mutating func yearFirst() -> Int64? {
             guard let year = year(), let month = part(1...12) ?? month(), let day = part(1...31) else { return nil }
             return Reader.day(year, month, day)
         }
 
-        /// Nov-02-2025, 2 November 2025, 02.11.2025.
+        /// Parses dates such as Nov-02-2025, 2 November 2025 and 02.11.2025.
         private mutating func yearLast(_ start: ArraySlice<Character>) -> Int64? {
             rest = start
             if let month = month() {
@@ -67,7 +69,7 @@ enum ExportTime {
             }
             let (dayFirst, monthFirst) = (Reader.day(year, second, first), Reader.day(year, first, second))
             guard let dayFirst, let monthFirst, dayFirst != monthFirst else { return dayFirst ?? monthFirst }
-            // Points stand where the day comes first.
+            // Dates with dots have the day first.
             return sign == "." || order == .dayFirst ? dayFirst : order == .monthFirst ? monthFirst : nil
         }
 
@@ -96,7 +98,8 @@ enum ExportTime {
             return nil
         }
 
-        /// Two digits, or one where something else follows, perhaps with a sign before them; nothing is taken if there are none.
+        /// Parses a number of one or two digits within `range`, after any separators. Consumes nothing if there is
+        /// none.
         mutating func part(_ range: ClosedRange<Int64>) -> Int64? {
             let before = rest
             skipSigns()

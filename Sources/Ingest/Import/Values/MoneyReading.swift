@@ -1,24 +1,24 @@
-// Amounts of rows in minor units, and the currencies that they are in.
+// Parses the amounts in rows into minor units, and determines their currencies.
 import Intake
 import Model
 
-/// Not for two threads at once.
+/// Parses the amounts of one table. It is not thread-safe.
 final class MoneyReading {
     private let book: OrderLedger
     private let table: Table
     private let column: Int?
-    /// For amounts whose row names none; -1 if nobody said so.
+    /// The currency for rows that specify none, or -1 if there is no default.
     private let fallback: Int16
     private let preferred: [String]
-    /// Columns of whole numbers of cents.
+    /// The columns whose amounts are already in minor units.
     private let minor: Set<Int>
-    /// By column: an amount in thousands has three more.
+    /// The number of zeros to append in each column, such as 3 for amounts in thousands.
     private let zeros: [Int: Int]
     private var lastCode: [UInt8] = []
     private var lastCurrency: Int16 = -1
     private var signs: [[String]: Int16] = [:]
 
-    /// `preferred`: of the currencies that a sign may stand for.
+    /// `preferred` lists the currencies to choose when a symbol could mean several.
     init(_ book: OrderLedger, _ table: Table, column: Int?, fallback: String?, preferred: [String]) {
         (self.book, self.table, self.column, self.preferred) = (book, table, column, preferred)
         let cents = ["cents", "cent", "minor", "pence", "centimes", "分"]
@@ -32,11 +32,11 @@ final class MoneyReading {
         self.fallback = fallback.map(book.currency) ?? -1
     }
 
-    /// `Umsatz (TEUR)`, `金额(万元)`.
+    /// Returns the number of zeros that a column name implies, as in `Umsatz (TEUR)` or `金额(万元)`.
     private static func zeros(of name: ColumnName) -> Int? {
         if name.plain.split(separator: " ").contains(where: { thousands.contains(String($0)) }) { return 3 }
         if name.text.contains("千円") || name.text.contains("千元") { return 3 }
-        // `Umsatz (in Tsd.)`, and not `Price (per thousand)`.
+        // Match `Umsatz (in Tsd.)`, but not `Price (per thousand)`.
         let inside = name.text.split(separator: "(").dropFirst().first?.prefix { $0 != ")" }
         let words = ColumnName.plain(String(inside ?? "")).split(separator: " ").filter { $0 != "in" }
         if let first = words.first, inThousands.contains(String(first)), !words.contains(where: { $0.hasPrefix("sep") })
@@ -53,7 +53,8 @@ final class MoneyReading {
         "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
     ]
 
-    /// By the row's own column, or what holds for the table.
+    /// Returns the currency in the row's currency column, or -1 if there is none. The table's default is applied later,
+    /// with the amount.
     func currency(_ row: Row) -> Int16 {
         guard let column, !row[column].isEmpty else { return -1 }
         let bytes = row[column]
@@ -64,7 +65,7 @@ final class MoneyReading {
         return lastCurrency
     }
 
-    /// Throws if a sale names a currency that nobody knows: another one would be taken for it.
+    /// Throws if a sale has an unknown currency, because another currency would otherwise be used in its place.
     func checkCurrency(_ row: Row) throws(Refusal) {
         guard let column, lastCurrency < 0, !row[column].isEmpty else { return }
         let text = row.text(column)
@@ -75,7 +76,7 @@ final class MoneyReading {
     }
 
     private func pick(_ codes: [String]) -> String? {
-        // The dollar of the many, where nobody said which one.
+        // An ambiguous dollar sign means US dollars, unless the user or the configuration prefers another dollar.
         codes.first(where: preferred.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
     }
 
@@ -122,7 +123,7 @@ final class MoneyReading {
         return number.flatMap { rounded($0, currency, nil) }
     }
 
-    /// Rounded line by line, half to even.
+    /// Returns price times quantity in minor units. Each line is rounded separately, half to even.
     func product(
         _ row: Row, _ price: Int, _ sign: UInt8?, _ quantity: Int, _ currency: inout Int16
     ) throws(Refusal) -> Int64? {

@@ -1,25 +1,26 @@
-// What the status of an order means for whether it counts, in the languages of shops' exports.
+// Maps order statuses, in the languages that shop exports use, to their effect on whether an order counts.
 
 enum OrderStatus: Equatable {
     case sale
-    /// Paid, and some of it given back: how much must stand elsewhere.
+    /// Paid and partly refunded. The refunded amount must come from another column.
     case partlyReturned
-    /// Not paid, or not decided.
+    /// Unpaid or undecided.
     case open
-    /// Canceled, failed, lost.
+    /// Cancelled, failed or lost.
     case gone
-    /// Paid, and all of it given back.
+    /// Paid and fully refunded.
     case returned
-    /// The row is no order but gives one back.
+    /// The row is a refund of an order, not an order.
     case refund
-    /// Closed: done in some shops, given up in others.
+    /// Closed, which means completed in some shops and abandoned in others.
     case closed
-    /// What the shop had to give back is its own again.
+    /// A refund or chargeback was reversed, so the shop has the money again.
     case restored
 }
 
 package enum StatusWords {
-    /// How an order with this status stands, as a mapping names it; nil if the word is not known.
+    /// Returns the name that a mapping uses for this status (`counts`, `gone` or `pending`), or nil if the word is
+    /// unknown or ambiguous.
     package static func standing(_ text: String) -> String? {
         switch meaning(text) {
         case .sale, .partlyReturned, .restored: "counts"
@@ -29,7 +30,7 @@ package enum StatusWords {
         }
     }
 
-    /// Where nothing is said of an order, some programs write a word.
+    /// Returns whether the text is a placeholder, such as `n/a`, that some programs write instead of an empty cell.
     static func saysNothing(_ text: String) -> Bool { silent.contains(text.lowercased()) }
 
     private static let silent: Set<String> = [
@@ -38,7 +39,7 @@ package enum StatusWords {
         "brak", "无", "無", "なし", "없음", "/",
     ]
 
-    /// It names what a row is, and not how an order stands.
+    /// Returns whether the text is a document type, such as `Sale` or `Invoice`, rather than an order state.
     static func isKind(_ text: String) -> Bool {
         let bytes = Array(ColumnName.plain(text).utf8)
         return kinds.contains { $0.stands(in: bytes) } || isInvoice(text)
@@ -66,13 +67,14 @@ package enum StatusWords {
         "pagamento", "betaling", "platba", "wplata",
     ]
 
-    /// nil if the word is not known.
+    /// Returns the meaning of a status, or nil if it is unknown.
     static func meaning(_ text: String) -> OrderStatus? {
         let whole = ColumnName.plain(text)
         let words = whole.split(separator: " ")
         if words.isEmpty { return nil }
         if let known = wholes[whole] { return known }
-        // `Paid by bank transfer`, `Bezahlt (Anzahlung)`: what else is said of it changes nothing, unless it went back.
+        // In `Paid by bank transfer` or `Bezahlt (Anzahlung)`, the words after the first only matter if they reverse
+        // the payment.
         if let first = words.first, paid.contains(String(first)), !words.dropFirst().contains(where: isUndoing) {
             return .sale
         }
@@ -85,10 +87,10 @@ package enum StatusWords {
         let isReturning = StatusWords.returning.contains { $0.stands(in: bytes) }
         if isReturning, restoring.contains(where: { $0.stands(in: bytes) }) { return .restored }
         if isReturning, partly.contains(where: { $0.stands(in: bytes) }) { return .partlyReturned }
-        // A refund that was refused, a chargeback that was won.
+        // The order still counts if its refund was refused or the shop won the chargeback.
         if isReturning, refused.contains(where: { $0.stands(in: bytes) }) { return .sale }
         let meaning = meaning(plain: plain)
-        // What waits for its parcel was paid, unless it waits for the money too.
+        // An order that is waiting for shipment has been paid, unless the status also mentions payment.
         let waits =
             meaning == .open && parcels.contains { $0.stands(in: bytes) } && !money.contains { $0.stands(in: bytes) }
         return waits ? .sale : meaning
@@ -101,7 +103,7 @@ package enum StatusWords {
 
     private static let returning = stems(
         "refund, return, cancelation request, cancellation request, chargeback, dispute, erstattung, retoure")
-    /// What says so only if nothing else stands there.
+    /// Statuses that have this meaning only if they are the entire text.
     private static let wholes: [String: OrderStatus] = [
         "fee": .gone, "fees": .gone, "tax": .gone, "adjustment": .gone, "other adjustment": .gone,
         "reserve transaction": .gone,
@@ -122,12 +124,12 @@ package enum StatusWords {
         "zaplaceno", "oplacone", "zaplacone", "sold", "verkauft",
     ]
 
-    /// It says that money came, and no more.
+    /// Returns whether the text starts with a word for "paid".
     static func isPaid(_ text: String) -> Bool {
         ColumnName.plain(text).split(separator: " ").first.map { paid.contains(String($0)) } == true
     }
 
-    /// It is open, and not only because its parcel is.
+    /// Returns whether the order is open because it is unpaid or a draft, and not only because it has not shipped.
     static func isUnpaid(_ text: String) -> Bool {
         let bytes = Array(ColumnName.plain(text).utf8)
         return meaning(text) == .open && (money + drafts).contains { $0.stands(in: bytes) }
@@ -135,7 +137,7 @@ package enum StatusWords {
 
     private static let drafts = stems("draft, entwurf, brouillon, borrador, rascunho, bozza, quot")
 
-    /// A parcel, or a letter.
+    /// Returns whether the text is a word for "sent", which may refer to a parcel or to an invoice.
     static func isSent(_ text: String) -> Bool { sent.contains(ColumnName.plain(text)) }
 
     private static let sent: Set<String> = [
@@ -166,7 +168,7 @@ package enum StatusWords {
         for (status, stems) in meanings {
             guard let (stem, place) = stems.lazy.compactMap({ stem in stem.place(in: bytes).map { (stem, $0) } }).first
             else { continue }
-            // Obetald, onbetaald, nezaplaceno: the word is denied by how it begins.
+            // A prefix can negate the word, as in obetald, onbetaald and nezaplaceno.
             let begin = bytes[..<place].lastIndex(of: 0x20).map { $0 + 1 } ?? 0
             let isDenied = !stem.isWhole && prefixes.contains(String(decoding: bytes[begin..<place], as: UTF8.self))
             return isDenied ? negated(status, plain) : status
@@ -174,7 +176,8 @@ package enum StatusWords {
         return nil
     }
 
-    /// What is not paid is open, and what is not canceled counts. An order whose parcel was not sent yet is paid all the same.
+    /// Returns the meaning of a negated status. "Not paid" is open, "not cancelled" counts, and "not shipped" is still
+    /// paid.
     private static func negated(_ status: OrderStatus, _ plain: String) -> OrderStatus {
         let bytes = Array(plain.utf8)
         switch status {
@@ -197,7 +200,7 @@ package enum StatusWords {
         odesl, verzond, skick, lever, sendt, kargo, отправ, достав, 发货, 發貨, 出荷, 発送, 배송, dispatch, pick, prepar
         """)
 
-    /// Nothing else is meant by it, in whatever column it stands.
+    /// Returns whether the text contains a word that means "cancelled" in any column.
     static func isCanceled(_ text: String) -> Bool {
         let bytes = Array(ColumnName.plain(text).utf8)
         return canceled.contains { $0.stands(in: bytes) }
@@ -211,11 +214,11 @@ package enum StatusWords {
 
     private static func stems(_ text: String) -> [Vocabulary.Stem] { Vocabulary.stems(text) }
 
-    /// The first that has a word of the text says what it means.
+    /// The stems for each status. The first entry that matches the text determines its meaning.
     private static let meanings: [(OrderStatus, [Vocabulary.Stem])] = [
-        // Beside sales an account of PayPal has what the shop spends.
+        // A PayPal statement lists the shop's own spending as well as its sales.
         (.gone, stems("删除, pal debit card, card cash back")),
-        // Documents that give back, though their names speak of invoices.
+        // These documents are refunds, although their names contain a word for "invoice".
         (
             .refund,
             stems(

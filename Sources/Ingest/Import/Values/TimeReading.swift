@@ -1,25 +1,26 @@
-// Times of rows as instants: by the zone that they name, that their column names, or that the user named.
+// Converts the times in rows to timestamps, using the time zone given by the value, by its column or by the user.
 import Intake
 import Model
 
-/// From when until when something may have been: a day alone is its noon, and ends with its last moment.
+/// A parsed time, and the latest moment that it could mean. For a date without a time, `timestamp` is noon and `latest`
+/// is the end of the day.
 struct ReadTime {
     var begins: Int64
     var ends: Int64
-    /// Of the clock that it was written by, ms from UTC.
+    /// The UTC offset in which the time was written, in ms.
     var offset: Int64
 }
 
-/// Not for two threads at once.
+/// Parses the times of one table. It is not thread-safe.
 final class TimeReading {
     private let table: Table
     private let order: DateOrder?
     private let zones: (String) -> ZoneTable?
-    /// Of times that name none; nil if nobody said so.
+    /// The zone for times that specify none, or nil if there is no default.
     private let zone: ZoneTable?
     private let now: Int64
     private var known: [String: ZoneTable?] = [:]
-    /// By column: its name says that its times are in UTC.
+    /// For each column, whether its name says that its times are in UTC.
     private let isUTC: [Bool]
 
     init(_ table: Table, _ order: DateOrder?, zone: ZoneTable?, now: Int64, zones: @escaping (String) -> ZoneTable?) {
@@ -29,7 +30,8 @@ final class TimeReading {
         }
     }
 
-    /// `columns` if the time of day and the zone may have columns of their own. nil if it is no time.
+    /// Parses a cell, and returns nil if it is not a time. Pass `columns` if the time of day and the zone may be in
+    /// separate columns.
     func instant(_ row: Row, _ column: Int, _ columns: Columns?) throws(Refusal) -> ReadTime? {
         try instant(row[column], row, column, columns)
     }
@@ -53,7 +55,7 @@ final class TimeReading {
         var clock = time.clock
         if clock == nil, let own = columns?.clock { clock = WrittenTime.clock(row[own]) }
         let local = day * CivilTime.millisecondsPerDay
-        // Systems without a date write these.
+        // Systems write 1970-01-01 or 1900-01-01 for a missing date.
         if local == 0 || day == -25_567 { return nil }
         if let offset = time.offset ?? (isUTC[column] ? 0 : nil) { return moment(local + (clock ?? 0), offset) }
         let own = try columns?.zone.flatMap { column throws(Refusal) in try named(row, column) }
@@ -69,10 +71,10 @@ final class TimeReading {
         return someTime(of: local, zone)
     }
 
-    /// Of a day alone its noon, which is the same day nearly everywhere.
+    /// Converts a date without a time to noon, which falls on the same date in nearly every time zone.
     private func someTime(of day: Int64, _ zone: ZoneTable) -> ReadTime {
         let noon = day + CivilTime.millisecondsPerDay / 2
-        // On the other side of the world it is tomorrow.
+        // Allow one extra day, because it may already be tomorrow in another time zone.
         if zone.instant(ofLocal: day) > now + CivilTime.millisecondsPerDay {
             return future(zone.instant(ofLocal: noon))
         }
@@ -81,7 +83,7 @@ final class TimeReading {
         return ReadTime(begins: min(ends, instant), ends: ends, offset: noon - instant)
     }
 
-    /// Somebody mistyped it: it says nothing of when the file was written.
+    /// Returns a time in the future. It is probably a typing error, so it must not affect the export time.
     private func future(_ instant: Int64) -> ReadTime { ReadTime(begins: instant, ends: .min, offset: 0) }
 
     private func moment(_ local: Int64, _ offset: Int64) -> ReadTime {

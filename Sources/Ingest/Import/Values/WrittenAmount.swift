@@ -1,14 +1,14 @@
-// Amounts of a column: what stands before the cents is settled for all of it, by the values that can be read in one way only.
+// Detects the decimal separator of a column from those of its amounts that can only be read in one way.
 import Intake
 import Model
 
 enum WrittenAmount {
-    /// What can be told of an amount without knowing its decimal sign; nil if it is none.
+    /// The properties of an amount that do not depend on knowing its decimal separator.
     struct Look: Equatable {
         var hasValue: Bool
-        /// The sign before the cents, if the text proves it.
+        /// The decimal separator, if the text proves it.
         var decimalSign: UInt8?
-        /// 1.234 and 1,234: a thousand, or one and a bit.
+        /// Whether the separator could mark either thousands or decimals, as in 1.234 and 1,234.
         var isUnclear: Bool
     }
 
@@ -20,7 +20,7 @@ enum WrittenAmount {
         var hasValue = false
         var startsWithZero = false
         var letters = 0
-        /// Of `59,-`, where a dash stands for no cents.
+        /// The separator in an amount such as `59,-`, where the dash means zero cents.
         var beforeDash: UInt8?
         for (at, byte) in text.enumerated() {
             switch byte {
@@ -29,7 +29,7 @@ enum WrittenAmount {
                 (digits, since) = (digits + 1, since + 1)
                 if byte != 0x30 { hasValue = true }
             case 0x2E, 0x2C:
-                // One that no digit follows, as in `Fr. 5` or `59,-`, parts nothing.
+                // A point or comma with no digit after it, as in `Fr. 5` or `59,-`, is not counted as a separator.
                 if digits > 0, at + 1 < text.count, text[at + 1] == 0x2D { beforeDash = byte }
                 guard digits > 0, at + 1 < text.count, text[at + 1] &- 0x30 < 10 else { continue }
                 if points + commas + others == 0 { before = digits }
@@ -65,7 +65,7 @@ enum WrittenAmount {
         return look
     }
 
-    /// Its letters are a currency's sign or code.
+    /// Returns whether the letters in the text are a currency symbol or code.
     private static func isMoneyText(_ text: UnsafeRawBufferPointer) -> Bool {
         do throws(AmountText.Problem) { _ = try AmountText(text, decimalSign: 0x2E) } catch {
             return (try? AmountText(text, decimalSign: 0x2C)) != nil
@@ -74,11 +74,11 @@ enum WrittenAmount {
     }
 }
 
-/// What the values of one column prove about its decimal sign.
+/// The evidence that one column's values give about its decimal separator.
 struct DecimalProof {
     private(set) var points = 0
     private(set) var commas = 0
-    /// The first value that may be two amounts, and its row.
+    /// The first ambiguous value, and its row number.
     private(set) var unclear: (text: String, row: Int)?
 
     mutating func add(_ row: Row, _ column: Int) {
@@ -91,6 +91,6 @@ struct DecimalProof {
 
     mutating func add(_ other: DecimalProof) { (points, commas) = (points + other.points, commas + other.commas) }
 
-    /// nil if nothing is proved, or both are.
+    /// The decimal separator, or nil if there is no evidence or the evidence conflicts.
     var sign: UInt8? { points > 0 && commas == 0 ? 0x2E : commas > 0 && points == 0 ? 0x2C : nil }
 }

@@ -1,23 +1,24 @@
-// Times as people and spreadsheets write them: 14.09.2025, 9/14/25 8:12 PM, Sep 14, 2025, 2025年9月14日.
+// Parses dates and times as people and spreadsheets write them: 14.09.2025, 9/14/25 8:12 PM, Sep 14, 2025, 2025年9月14日.
 import Intake
 import Model
 
-/// Which of a date's two small numbers is the month.
+/// Whether the day or the month comes first in a numeric date.
 package enum DateOrder: String, Sendable {
     case dayFirst = "dmy"
     case monthFirst = "mdy"
 }
 
 struct WrittenTime: Equatable {
-    /// Days since 1970 if the day stands before the month, and if it stands behind it; nil if it cannot be read so.
+    /// The date in days since 1970 when read with the day first, and when read with the month first. Each is nil if
+    /// that reading is invalid.
     var dayFirst: Int64?
     var monthFirst: Int64?
-    /// ms since midnight; nil for a day alone.
+    /// The time of day in ms since midnight, or nil for a date without a time.
     var clock: Int64?
-    /// ms from UTC; nil if the text names no zone.
+    /// The UTC offset in ms, or nil if the text specifies no zone.
     var offset: Int64?
 
-    /// It may be two different days.
+    /// Whether the two readings give different valid dates.
     var isUnclear: Bool { dayFirst != nil && monthFirst != nil && dayFirst != monthFirst }
 
     func day(_ order: DateOrder?) -> Int64? {
@@ -25,10 +26,10 @@ struct WrittenTime: Equatable {
         return order == .monthFirst ? monthFirst : order == .dayFirst ? dayFirst : nil
     }
 
-    /// nil if it is no time.
+    /// Returns nil if the text is not a date or a date with a time.
     init?(_ text: UnsafeRawBufferPointer) {
         guard text.count >= 6, text.count <= 48 else { return nil }
-        // 2000011111111111 is the number of an order.
+        // A run of digits such as 2000011111111111 is an order number.
         if text.count == 15 || text.count == 16, text.allSatisfy({ $0 &- 0x30 < 10 }) { return nil }
         if let known = TimeText(text) {
             let milliseconds: Int64
@@ -53,13 +54,14 @@ struct WrittenTime: Equatable {
         offset = reader.clock == nil ? nil : reader.offset
     }
 
-    /// 14.09.2025: with points the day stands first, in nearly every country that writes them.
+    /// Returns whether the date uses dots, as in 14.09.2025. Nearly every country that writes dates this way puts the
+    /// day first.
     static func isDotted(_ text: String) -> Bool {
         let parts = text.split(separator: ".", maxSplits: 2, omittingEmptySubsequences: false)
         return parts.count == 3 && parts[..<2].allSatisfy { (1...2).contains($0.count) && $0.allSatisfy(\.isNumber) }
     }
 
-    /// Of +02:00, -0400 and +09 behind a time, ms; 0 for anything else.
+    /// Returns the UTC offset in ms of a suffix such as +02:00, -0400 or +09, or 0 if there is no such suffix.
     private static func offset(atEndOf text: UnsafeRawBufferPointer) -> Int64 {
         guard let sign = text.lastIndex(where: { $0 == 0x2B || $0 == 0x2D }), text[..<sign].contains(0x3A) else {
             return 0
@@ -70,16 +72,16 @@ struct WrittenTime: Equatable {
         return minutes * (text[sign] == 0x2D ? -60_000 : 60_000)
     }
 
-    /// ms since midnight of `19:40:12` and `7:40 PM`; nil for anything else.
+    /// Parses a time of day such as `19:40:12` or `7:40 PM` into ms since midnight. Returns nil for anything else.
     static func clock(_ text: UnsafeRawBufferPointer) -> Int64? {
         guard text.count >= 4, text.count <= 16, text.prefix(3).contains(0x3A) else { return nil }
         var reader = TimeReader(text)
         return reader.read() && reader.isClockAlone ? reader.clock : nil
     }
 
-    /// A number that a spreadsheet or a program means as a time: days since 1899-12-30, or seconds or ms since 1970.
+    /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970.
     init?(number text: UnsafeRawBufferPointer) {
-        // 45914,425 is how some countries' spreadsheets save it.
+        // Spreadsheets in some locales write a decimal comma, as in 45914,425.
         let plain = text.contains(0x2C) ? text.map { $0 == 0x2C ? 0x2E : $0 } : []
         let read = plain.isEmpty ? try? Decimal(text) : plain.withUnsafeBytes { try? Decimal($0) }
         guard let number = read, number.coefficient > 0 else { return nil }
@@ -90,7 +92,7 @@ struct WrittenTime: Equatable {
             milliseconds = seconds > 100_000_000_000 ? seconds : seconds * 1_000
             offset = 0
         } else {
-            // Noise of binary floating point lies below the second.
+            // Round to whole seconds to remove floating-point noise.
             let day = Decimal(coefficient: 86_400, scale: 0)
             guard let seconds = try? number.converted(rate: day, exponent: 0), seconds > 20_000 * 86_400,
                 seconds < 80_000 * 86_400
@@ -105,7 +107,7 @@ struct WrittenTime: Equatable {
     }
 }
 
-/// Numbers and words of a time, in whatever order.
+/// Scans the numbers and words of a date and time, in any order.
 private struct TimeReader {
     private let text: UnsafeRawBufferPointer
     private var at = 0
@@ -155,7 +157,7 @@ private struct TimeReader {
     private mutating func readNumber() -> Bool {
         let (value, width) = number()
         if at < text.count, text[at] == 0x3A, clock == nil { return readClock(value) }
-        // 14/01/2025 15.05 and 15h05: behind a day it is a time.
+        // After a complete date, 15.05 and 15h05 are times of day, as in 14/01/2025 15.05.
         let hasDay = count == 3 || month != nil && count == 2
         if hasDay, clock == nil, at + 2 < text.count, text[at] == 0x2E || text[at] | 0x20 == 0x68,
             text[at + 1] &- 0x30 < 10, text[at + 2] &- 0x30 < 10
@@ -230,16 +232,16 @@ private struct TimeReader {
         return true
     }
 
-    /// Behind the m of `p.m.` and `p. m.`.
+    /// Returns the index after the m in `p.m.` or `p. m.`.
     private func endOfMeridiem() -> Int? {
         guard at < text.count, text[at] == 0x2E else { return nil }
         var next = at + 1
-        // A hard blank is two bytes.
+        // A non-breaking space is the two bytes C2 A0.
         while next < text.count, text[next] == 0x20 || text[next] == 0xC2 || text[next] == 0xA0 { next += 1 }
         return next < text.count && text[next] | 0x20 == 0x6D ? next + 1 : nil
     }
 
-    /// Days since 1970 in both readings.
+    /// Returns the date in days since 1970, read with the day first and with the month first.
     func days() -> (Int64?, Int64?) {
         func year(_ value: Int64, _ digits: Int) -> Int64 {
             digits == 4 ? value : digits == 2 ? value + (value < 70 ? 2_000 : 1_900) : -1
@@ -273,7 +275,7 @@ enum TimeWords {
         return months[String(word.prefix(3))]
     }
 
-    /// Among other words: `Nov`, `Sept` and `November`, and nothing for `Marketing`.
+    /// Recognises a month name in free text. It accepts `Nov`, `Sept` and `November`, but not `Marketing`.
     static func month(named text: String) -> Int64? {
         let word = ColumnName.plain(text)
         return word.count >= 3 && (word.count <= 4 || names.contains(word)) ? month(word) : nil
@@ -300,15 +302,15 @@ enum TimeWords {
         return months
     }()
 
-    /// True: afternoon.
+    /// Words for AM and PM. The value is true for PM.
     fileprivate static let halves: [String: Bool] = [
         "am": false, "pm": true, "上午": false, "下午": true, "午前": false, "午後": true, "오전": false, "오후": true, "晚上": true,
     ]
 
-    /// Before a time they mean another thing: Sa is a Saturday.
+    /// Words that mean AM or PM only after a time. Before one, "Sa" means Saturday.
     fileprivate static let halvesBehind: [String: Bool] = ["sa": false, "ch": true, "ص": false, "م": true]
 
-    /// Hours from UTC. CST and IST are three zones each: such a time is taken for one without a zone.
+    /// UTC offsets in hours. CST and IST can each mean three zones, so such a time is treated as having no zone.
     fileprivate static let zones: [String: Int] = [
         "utc": 0, "gmt": 0, "z": 0, "wet": 0, "west": 1, "bst": 1, "cet": 1, "mez": 1, "cest": 2, "mesz": 2, "eet": 2,
         "eest": 3,

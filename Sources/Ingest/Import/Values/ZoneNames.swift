@@ -1,10 +1,10 @@
-// Time zones as exports name them, by their names in tzdata.
+// Maps the time zone names that exports use to tzdata names.
 
 enum ZoneNames {
-    /// The name itself if it is none of these.
+    /// Returns the tzdata name for `text`, or `text` itself if it is not in the table.
     static func known(_ text: String) -> String { names[text] ?? text }
 
-    /// Ruby on Rails', which many shops show, and Windows'.
+    /// The zone names of Ruby on Rails, which many shops display, and of Windows.
     private static let names: [String: String] = [
         "Eastern Time (US & Canada)": "America/New_York", "Central Time (US & Canada)": "America/Chicago",
         "Mountain Time (US & Canada)": "America/Denver", "Pacific Time (US & Canada)": "America/Los_Angeles",
@@ -33,7 +33,7 @@ enum ZoneNames {
         "Romance Standard Time": "Europe/Paris", "Central Europe Standard Time": "Europe/Budapest",
         "Central European Standard Time": "Europe/Warsaw", "China Standard Time": "Asia/Shanghai",
         "Tokyo Standard Time": "Asia/Tokyo", "AUS Eastern Standard Time": "Australia/Sydney",
-        // PayPal's, beside each time.
+        // PayPal writes these abbreviations next to each time.
         "EST": "America/New_York", "EDT": "America/New_York", "CDT": "America/Chicago", "MST": "America/Denver",
         "MDT": "America/Denver", "PST": "America/Los_Angeles", "PDT": "America/Los_Angeles", "BST": "Europe/London",
         "CET": "Europe/Berlin", "CEST": "Europe/Berlin", "JST": "Asia/Tokyo", "AEST": "Australia/Sydney",
