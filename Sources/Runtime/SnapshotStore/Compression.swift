@@ -1,18 +1,19 @@
-// zstd, as snapshots use it: each owner keeps one context for as long as a file is written or read.
+// zstd compression of snapshot chunks. One context is reused for a whole file.
 import CZstd
 import Model
 
-/// Makes chunks as they lie in the file.
+/// Compresses chunks and frames them as they are stored in the file.
 final class Compressor {
-    /// A fast level, for the state is mostly numbers, and the writer must keep up with the worker: against level 1 it takes half the time to
-    /// pack and two thirds to unpack, and a tenth more of the disk (docs/development/performance.md).
+    /// A fast level, because the state is mostly numbers and the writer must keep up with the worker. Compared with
+    /// level 1, compression takes half the time, decompression takes two thirds, and files are a tenth larger
+    /// (docs/development/performance.md).
     private static let level: Int32 = -2
-    /// Of a chunk as it is stored, in bytes.
+    /// The maximum size of a compressed chunk, in bytes.
     static let largest = ZSTD_compressBound(Limits.snapshotChunkBytes)
     private let context: OpaquePointer
     private var room: UnsafeMutableRawBufferPointer
 
-    /// nil if there is no memory for it.
+    /// Fails if zstd cannot allocate a context.
     init?() {
         guard let context = ZSTD_createCCtx() else { return nil }
         self.context = context
@@ -24,7 +25,8 @@ final class Compressor {
         room.deallocate()
     }
 
-    /// The chunk with its head, and its digest; valid until the next call. nil if zstd refuses.
+    /// Returns the compressed chunk with its header, and its digest, or nil if zstd fails. The bytes are valid until
+    /// the next call.
     func chunk(_ content: UnsafeRawBufferPointer, index: UInt64) -> (bytes: UnsafeRawBufferPointer, digest: Digest)? {
         let head = SnapshotFormat.chunkHeadBytes
         let bound = ZSTD_compressBound(content.count)
@@ -46,11 +48,11 @@ final class Compressor {
     }
 }
 
-/// Makes chunks what they were.
+/// Decompresses chunks.
 final class Decompressor {
     private let context: OpaquePointer
 
-    /// nil if there is no memory for it.
+    /// Fails if zstd cannot allocate a context.
     init?() {
         guard let context = ZSTD_createDCtx() else { return nil }
         self.context = context
@@ -58,11 +60,12 @@ final class Decompressor {
 
     deinit { ZSTD_freeDCtx(context) }
 
-    /// Puts exactly `length` bytes in place of what is in `content`; false if these are not what is stored.
+    /// Replaces `content` with the decompressed bytes. Returns false unless `stored` decompresses to exactly `length`
+    /// bytes.
     func unpack(_ stored: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
         precondition(length <= Limits.snapshotChunkBytes, "the caller bounds it")
         content.removeAll()
-        // Checked before memory is taken: a damaged file may name any length.
+        // Check before allocating, because a corrupt file may claim any length.
         guard ZSTD_getFrameContentSize(stored.baseAddress, stored.count) == UInt64(length) else { return false }
         let made = ZSTD_decompressDCtx(context, content.extend(length), length, stored.baseAddress, stored.count)
         return ZSTD_isError(made) == 0 && made == length

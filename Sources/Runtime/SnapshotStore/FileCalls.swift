@@ -1,11 +1,11 @@
-// The system calls that a snapshot's safety rests on, and their errors as sentences.
+// The system calls on which the durability of snapshots depends, and readable messages for their errors.
 import Glibc
 import Worker
 
-/// What is to be known of an open file.
+/// The fields of fstat(2) that the snapshot store needs.
 package struct FileStatus: Sendable {
     package var size: Int
-    /// Seconds since 1970, by the file system's clock.
+    /// The modification time in seconds since 1970, by the file system's clock.
     package var modified: Int
     package var isFile: Bool
 
@@ -16,27 +16,28 @@ package struct FileStatus: Sendable {
     }
 }
 
-/// The system calls of this target that touch files: what tests let fail and what a simulated disk stands in for. Each behaves as the
-/// one of the system that it is called after, errno included.
+/// The file system calls of this target. Tests replace them to inject failures, and the simulator replaces them with a
+/// simulated disk. Each behaves like the system call that it is named after, and sets errno in the same way.
 package struct FileCalls: Sendable {
     package var open: @Sendable (String, Int32, mode_t) -> Int32 = { Glibc.open($0, $1, $2) }
     package var close: @Sendable (Int32) -> Void = { _ = Glibc.close($0) }
-    /// nil with errno set.
+    /// Returns nil and sets errno on failure.
     package var status: @Sendable (Int32) -> FileStatus? = { FileCalls.systemStatus($0) }
     package var pread: @Sendable (Int32, UnsafeMutableRawPointer, Int, Int) -> Int = { Glibc.pread($0, $1, $2, $3) }
     package var write: @Sendable (Int32, UnsafeRawPointer, Int) -> Int = { Glibc.write($0, $1, $2) }
     package var sync: @Sendable (Int32) -> Int32 = { fsync($0) }
-    /// Locks a file as a whole for whoever holds it open, or fails at once.
+    /// Takes an exclusive flock(2) lock, which lasts until the file is closed. Fails at once if the file is already
+    /// locked.
     package var lock: @Sendable (Int32) -> Int32 = { flock($0, LOCK_EX | LOCK_NB) }
-    /// A hint; it may do nothing.
+    /// Calls posix_fadvise(2) for the whole file. This is only a hint and may have no effect.
     package var advise: @Sendable (Int32, Int32) -> Void = { posix_fadvise($0, 0, 0, $1) }
     package var rename: @Sendable (String, String) -> Int32 = { Glibc.rename($0, $1) }
     package var unlink: @Sendable (String) -> Int32 = { Glibc.unlink($0) }
-    /// Makes a folder for its owner alone.
+    /// Creates a folder that only its owner can access.
     package var makeFolder: @Sendable (String) -> Int32 = { mkdir($0, 0o700) }
-    /// 0 if this is a folder, or a link to one, that may be listed and written to; ENOTDIR if it is something else.
+    /// Returns 0 if the path is a readable and writable folder, or a link to one. Sets ENOTDIR if it is not a folder.
     package var checkFolder: @Sendable (String) -> Int32 = { FileCalls.systemCheckFolder($0) }
-    /// Names of everything in a folder; nil with errno set.
+    /// Returns the names of all entries in a folder. Returns nil and sets errno on failure.
     package var names: @Sendable (String) -> [String]? = { FileCalls.systemNames($0) }
 
     package static let system = FileCalls()
@@ -71,7 +72,7 @@ package struct FileCalls: Sendable {
         return errno == 0 ? names : nil
     }
 
-    /// Writes everything, in as many pieces as it takes.
+    /// Writes all bytes, and continues after short writes and interruptions.
     func writeAll(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer, of file: String) throws(SnapshotFailure) {
         var rest = bytes[...]
         while let start = UnsafeRawBufferPointer(rebasing: rest).baseAddress, !rest.isEmpty {
@@ -86,34 +87,35 @@ package struct FileCalls: Sendable {
         }
     }
 
-    /// Waits until what was written, or the names in a folder, are on disk. Never tried twice: after a failure the kernel may have
-    /// dropped what was not written, and would say yes.
+    /// Syncs a file's data or a folder's entries to disk. A failure is never retried, because the kernel may have
+    /// dropped the dirty pages, and a second fsync would then report success.
     func syncToDisk(_ descriptor: Int32, of file: String) throws(SnapshotFailure) {
         if sync(descriptor) != 0 { throw .failed("cannot be synced to disk", file) }
     }
 }
 
 extension SnapshotFailure {
-    /// Of the system call before, by errno.
+    /// Creates an I/O failure from the errno of the preceding system call.
     static func failed(_ what: String, _ file: String) -> SnapshotFailure {
         let code = errno
         return .io(file: file, reason: "\(what): \(String(cString: strerror(code)))")
     }
 }
 
-/// An open file, closed when nobody holds it.
+/// Owns a file descriptor, and closes it when the last reference goes away.
 final class Descriptor: @unchecked Sendable {
-    // A number that never changes; whoever uses it holds this object.
+    // Never changes. Keep a reference to this object for as long as the descriptor is in use.
     let number: Int32
     private let close: @Sendable (Int32) -> Void
     private let readStatus: @Sendable (Int32) -> FileStatus?
 
-    /// A file, as open(2) opens it; nil with errno set. Never follows a link, never waits for the other end of a pipe.
+    /// Opens a file with open(2), without following a symbolic link or blocking on a FIFO. Returns nil and sets errno
+    /// on failure.
     convenience init?(_ path: String, _ flags: Int32, mode: mode_t = 0, _ calls: FileCalls) {
         self.init(opened: calls.open(path, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, mode), calls)
     }
 
-    /// A folder, which may be a link to one; nil with errno set.
+    /// Opens a folder, which may be a symbolic link to one. Returns nil and sets errno on failure.
     convenience init?(folder path: String, _ calls: FileCalls) {
         self.init(opened: calls.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0), calls)
     }
@@ -127,6 +129,6 @@ final class Descriptor: @unchecked Sendable {
 
     deinit { close(number) }
 
-    /// nil with errno set.
+    /// The file's status, or nil with errno set.
     var status: FileStatus? { readStatus(number) }
 }

@@ -1,9 +1,10 @@
-// The daemon's folder of snapshots for whoever only reads it.
+// Read-only access to the daemon's snapshot folder, for followers.
 import Glibc
 import Worker
 
 extension FileSnapshotStorage {
-    /// Nothing is made or changed in `folder`, which may not be there yet. What tells against the daemon is kept in `evidence`.
+    /// Opens `folder` without creating or changing it. The folder need not exist yet. Replay mismatch reports are
+    /// written to `evidence` instead.
     package convenience init(
         following folder: String, evidence: String, calls: FileCalls = .system,
         lanes: any ExecutorFactory = ThreadExecutorFactory()

@@ -1,16 +1,16 @@
-// Snapshots as files of one folder: the real SnapshotStorage.
+// The production `SnapshotStorage`, which keeps snapshots as files in one folder.
 import Glibc
 import Model
 import Worker
 
-/// May be used from any thread; several processes of a group share one folder. It holds nothing that changes.
+/// Has no mutable state, so any thread may use it. Several processes of a group may share one folder.
 package final class FileSnapshotStorage: SnapshotStorage {
     private let folder: SnapshotFolder
-    /// Where evidence is kept.
+    /// The folder for replay mismatch reports.
     private let evidence: String
 
-    /// Makes the folder if it is missing. `instance` differs between the processes of a group, `writer` between processes. Evidence of a defect is kept
-    /// there too, unless `evidence` names another folder.
+    /// Creates the folder if it is missing. `instance` is unique among the running processes of a group, and `writer`
+    /// also changes with each restart. Replay mismatch reports go to the same folder, unless `evidence` names another.
     package init(
         folder: String, evidence: String? = nil, instance: String, writer: String = FileSnapshotStorage.process,
         calls: FileCalls = .system,
@@ -22,7 +22,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         self.evidence = evidence ?? folder
     }
 
-    /// A random number of this process.
+    /// A random id for this process.
     package static let process = String(UInt64.random(in: 0 ... .max), radix: 16)
 
     package func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
@@ -33,8 +33,9 @@ package final class FileSnapshotStorage: SnapshotStorage {
         FileSnapshotSink(try SnapshotWriter(identity, in: folder))
     }
 
-    /// Waits until every snapshot that was published, dropped or let go of is on disk or gone, and one that is still held and not
-    /// published, too: for whoever removes the folder next (Bench, tests).
+    /// Waits until every snapshot has been published or its temporary file removed. It keeps waiting while a caller
+    /// holds a sink that is neither published nor dropped. Benchmarks and tests call this before they remove the
+    /// folder.
     package func waitForWriters() { folder.waitForWriters() }
 
     package func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
@@ -51,7 +52,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return (usable, damaged)
     }
 
-    /// Every snapshot of a shard, newest batch first, with header and footer verified.
+    /// Returns every snapshot of a shard, newest batch first, with the result of verifying its header and footer.
     private func examine(_ group: String, _ shard: Int32) throws(SnapshotFailure)
         -> [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)]
     {
@@ -61,7 +62,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         var found: [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)] = []
         for name in newestFirst {
             do throws(SnapshotFailure) {
-                // Between listing and opening it, the shard's owner may have pruned it.
+                // The shard's owner may have pruned the file since it was listed.
                 guard let file = try open(name) else { continue }
                 found.append((name, .success(file.identity)))
             } catch { found.append((name, .failure(error))) }
@@ -69,7 +70,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return found
     }
 
-    /// nil if it is not there.
+    /// Returns nil if the file does not exist.
     private func open(_ name: SnapshotName) throws(SnapshotFailure) -> SnapshotFile? {
         let path = folder.file(name.text)
         guard let file = try SnapshotFile(path, folder.calls) else { return nil }
@@ -96,8 +97,9 @@ package final class FileSnapshotStorage: SnapshotStorage {
     ) -> UInt64? {
         precondition(keep > 0, "one snapshot is always kept")
         let found: [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)]
-        // Without a list nothing is removed, and the journal is not trimmed. And the folder is synced before the list counts: after a loss of power a
-        // new snapshot might have lost its name, when older ones and the journal were already gone because of it.
+        // If the folder cannot be listed, nothing is removed and the journal is not trimmed. The folder must also be
+        // synced first. Otherwise a power failure could undo the rename of a new snapshot after the older snapshots and
+        // journal records had been deleted.
         do throws(SnapshotFailure) {
             found = try examine(group, shard)
             try folder.sync()
@@ -113,9 +115,9 @@ package final class FileSnapshotStorage: SnapshotStorage {
             let isOurs: Bool
             switch content {
             case .success: isOurs = true
-            // Newer snapshots are kept, so a damaged old one is of no use to anybody.
+            // Newer snapshots are kept, so an old corrupt one can be deleted.
             case .failure(.damaged): isOurs = true
-            // It may be a good snapshot of a newer rfmd, or one that the disk does not give now.
+            // This may be a valid snapshot from a newer rfmd, or one that is temporarily unreadable.
             case .failure(.tooNew), .failure(.io): isOurs = false
             }
             guard isOurs, folder.calls.unlink(folder.file(name.text)) != 0, errno != ENOENT else { continue }
@@ -124,7 +126,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return left
     }
 
-    /// Removes every snapshot of a group, whatever it is of; returns how many there were.
+    /// Removes all snapshots of a group, for every shard and genesis, and returns how many there were.
     package func forget(group: String) throws(SnapshotFailure) -> Int {
         let ours = SnapshotName.part(ofGroup: group)
         let names = try folder.names().filter { SnapshotName($0)?.group == ours }
@@ -150,7 +152,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
     }
 }
 
-/// One snapshot while it is written. Its owner alone calls it, from one thread at a time.
+/// A snapshot that is being written. Only its owner may call it, from one thread at a time.
 package final class FileSnapshotSink: SnapshotSink {
     private let writer: SnapshotWriter
 
@@ -168,6 +170,7 @@ package final class FileSnapshotSink: SnapshotSink {
     package var isPublished: Bool { writer.has(.published) }
     package func drop() { writer.drop() }
 
-    /// Waits until everything that was asked for is done, or the snapshot is lost (`failure`). For tests: a worker asks and never waits.
+    /// Waits until all requested work is done or the snapshot has failed (see `failure`). A worker never calls this,
+    /// because it polls instead of blocking.
     package func waitUntilDone() { writer.waitUntilDone() }
 }

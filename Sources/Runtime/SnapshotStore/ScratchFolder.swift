@@ -1,11 +1,12 @@
-// A folder that is of no use to anybody afterwards: of a demo, of a measurement.
+// A temporary folder for a demo or a benchmark.
 import Glibc
 import Worker
 
 package final class ScratchFolder {
     package let path: String
 
-    /// Makes an empty folder in TMPDIR, or else in /tmp; it is removed with the object.
+    /// Creates an empty folder in TMPDIR, or in /tmp if that is not set. The folder is removed when this object is
+    /// released.
     package init() throws(SnapshotFailure) {
         let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
         var template = Array("\(base)/rfmd-XXXXXX".utf8CString)
@@ -17,7 +18,7 @@ package final class ScratchFolder {
 
     deinit { ScratchFolder.remove(path) }
 
-    /// With everything in it; links are not followed.
+    /// Removes a folder recursively, without following symbolic links.
     private static func remove(_ path: String) {
         if let directory = opendir(path) {
             while let entry = readdir(directory) {

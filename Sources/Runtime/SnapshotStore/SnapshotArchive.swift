@@ -1,14 +1,15 @@
-// One snapshot under a name of somebody's own choice, which no journal knows of.
+// Reads and writes a standalone snapshot file at a path that the user chooses. No journal refers to it.
 import Glibc
 import Model
 import Worker
 
 package enum SnapshotArchive {
-    /// Writes the chunks that `next` gives until it gives none. The file is there whole then, or as it was before.
+    /// Writes the chunks that `next` returns, until it returns nil. The file is replaced atomically, and is unchanged
+    /// after a failure.
     package static func write(
         _ identity: SnapshotIdentity, to path: String, _ next: () -> ByteBuffer?
     ) throws(SnapshotFailure) {
-        // Beside the file, so that it can be renamed.
+        // The temporary folder is next to the target, so that the rename stays within one file system.
         let folder = "\(path).\(getpid()).tmp"
         let vault = try FileSnapshotStorage(folder: folder, instance: "archive")
         defer {
@@ -35,7 +36,7 @@ package enum SnapshotArchive {
         }
     }
 
-    /// Gives its identity, and then each chunk in order once that is verified.
+    /// Calls `begin` with the snapshot's identity, and then `body` with each verified chunk in order.
     package static func read(
         _ path: String, begin: (SnapshotIdentity) throws(SnapshotFailure) -> Void,
         _ body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void

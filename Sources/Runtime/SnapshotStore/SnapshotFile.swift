@@ -1,4 +1,4 @@
-// A snapshot file, open for reading. Nothing that it says is believed before a checksum has confirmed it.
+// A snapshot file that is open for reading. Its contents are trusted only after their checksum has been verified.
 import Glibc
 import Model
 import Worker
@@ -7,11 +7,11 @@ final class SnapshotFile {
     let identity: SnapshotIdentity
     private let source: PlacedReader
     private let footer: SnapshotFooter
-    /// Where the chunks begin and end, and the digest of what is before.
+    /// The byte range of the chunks.
     private let content: Range<Int>
     private let headerDigest: Digest
 
-    /// Verifies header and footer; nil if there is no such file (any more).
+    /// Opens the file and verifies its header and footer. Returns nil if the file does not exist.
     init?(_ path: String, _ calls: FileCalls) throws(SnapshotFailure) {
         guard let source = try PlacedReader(path, calls) else { return nil }
         self.source = source
@@ -48,18 +48,18 @@ final class SnapshotFile {
 
     var path: String { source.path }
 
-    /// Verifies everything as it is stored, without unpacking it.
+    /// Verifies the checksums of all chunks without decompressing them.
     func verify() throws(SnapshotFailure) {
         var walk = walk()
         let chunk = ByteBuffer(capacity: 1 << 16)
         while try walk.next(into: chunk) != nil {}
     }
 
-    /// From its first chunk on.
+    /// Returns an iterator that starts at the first chunk.
     func walk() -> ChunkWalk { ChunkWalk(source, footer, content, headerDigest) }
 }
 
-/// Goes through the chunks of a file as they are stored. One thread at a time uses it.
+/// Iterates over the compressed chunks of a file. Only one thread at a time may use it.
 struct ChunkWalk {
     private let source: PlacedReader
     private let footer: SnapshotFooter
@@ -77,16 +77,16 @@ struct ChunkWalk {
         digest = headerDigest
     }
 
-    /// A chunk that was read.
+    /// Describes a chunk that has been read.
     struct Found {
-        /// Where it lies in the file.
+        /// The chunk's offset in the file.
         var at: Int
-        /// Bytes before it was compressed, as the chunk says.
+        /// The uncompressed length in bytes, according to the chunk header.
         var length: Int
     }
 
-    /// Puts the next chunk, head included, in place of what is in `chunk`, with its digest verified; nil once all are through, and are
-    /// those that the footer names.
+    /// Reads the next chunk, including its header, into `chunk` and verifies its digest. After the last chunk, it
+    /// checks the totals against the footer and returns nil.
     mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> Found? {
         if at >= end {
             guard footer.chunks == index, footer.contentBytes == contentBytes, footer.digest == digest else {
@@ -98,7 +98,7 @@ struct ChunkWalk {
         guard left >= SnapshotFormat.chunkHeadBytes else { throw source.damaged("a chunk is cut off", at: at) }
         try source.read(at, SnapshotFormat.chunkHeadBytes, into: chunk)
         let stored = PlacedReader.length(chunk, at: SnapshotFormat.digestBytes)
-        // No more memory is taken than the file has bytes, nor than the largest chunk needs.
+        // Never allocate more than the rest of the file, or more than the largest possible chunk.
         guard stored <= min(left - SnapshotFormat.chunkHeadBytes, Compressor.largest) else {
             throw source.damaged("the length of a chunk is out of range", at: at)
         }
@@ -115,7 +115,7 @@ struct ChunkWalk {
         return found
     }
 
-    /// Puts what `chunk`, which `next` found, was before it was compressed in place of what is in `content`.
+    /// Decompresses a chunk that `next` has read, and replaces `content` with the result.
     func unpack(
         _ chunk: ByteBuffer, _ found: Found, with decompressor: Decompressor, into content: ByteBuffer
     ) throws(SnapshotFailure) {
@@ -126,14 +126,14 @@ struct ChunkWalk {
     }
 }
 
-/// Reads at given places of a file. Somebody may shorten it meanwhile: then a read fails, and does not go on behind the end.
+/// Reads a file at given offsets with pread(2). If the file is truncated meanwhile, a read past the new end fails.
 final class PlacedReader {
     let path: String
     let size: Int
     private let descriptor: Descriptor
     private let calls: FileCalls
 
-    /// nil if there is no such file.
+    /// Returns nil if the file does not exist.
     init?(_ path: String, _ calls: FileCalls) throws(SnapshotFailure) {
         guard let descriptor = Descriptor(path, O_RDONLY, calls) else {
             if errno == ENOENT { return nil }
@@ -148,7 +148,7 @@ final class PlacedReader {
         calls.advise(descriptor.number, POSIX_FADV_SEQUENTIAL)
     }
 
-    /// Puts exactly `length` bytes from `offset` on in place of what is in `buffer`.
+    /// Replaces the contents of `buffer` with exactly `length` bytes from `offset`.
     func read(_ offset: Int, _ length: Int, into buffer: ByteBuffer) throws(SnapshotFailure) {
         guard length <= size - offset else { throw damaged("the file is cut off", at: size) }
         buffer.removeAll()
@@ -162,7 +162,7 @@ final class PlacedReader {
         }
     }
 
-    /// A length of four bytes that was just read.
+    /// Decodes a four-byte length from `buffer`.
     static func length(_ buffer: ByteBuffer, at offset: Int) -> Int { Int(number(buffer, at: offset) as UInt32) }
 
     static func number<Number: FixedWidthInteger & BitwiseCopyable>(_ buffer: ByteBuffer, at offset: Int) -> Number {

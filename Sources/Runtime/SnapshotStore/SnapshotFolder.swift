@@ -1,15 +1,16 @@
-// The folder that all processes of a group share: made once, listed, synced, and cleared of what was left unfinished.
+// The snapshot folder that all processes of a group share. Creates, lists and syncs it, and removes abandoned temporary
+// files.
 import Glibc
 import Model
 import Worker
 
-/// Immutable but for its counts, which `lock` guards; shared by a vault and its writers.
+/// Shared by a `FileSnapshotStorage` and its writers. Only the counters are mutable, and `lock` guards them.
 final class SnapshotFolder: @unchecked Sendable {
     let path: String
     let instance: String
     let calls: FileCalls
     let lanes: any ExecutorFactory
-    /// The process, in the names of its temporary files.
+    /// Identifies this process in the names of its temporary files.
     private let writer: String
 
     private let lock = ConditionLock()
@@ -30,7 +31,8 @@ final class SnapshotFolder: @unchecked Sendable {
 
     func file(_ name: String) -> String { path.hasSuffix("/") ? path + name : "\(path)/\(name)" }
 
-    /// Makes the folder and those above it that are missing, for the owner alone: the state holds what customers bought.
+    /// Creates the folder and any missing parents. Only the owner gets access, because snapshots contain customers'
+    /// purchases.
     private static func create(_ path: String, _ calls: FileCalls) throws(SnapshotFailure) {
         if calls.makeFolder(path) == 0 { return try syncParent(of: path, calls) }
         switch errno {
@@ -39,7 +41,7 @@ final class SnapshotFolder: @unchecked Sendable {
         case ENOENT:
             guard let parent = parent(of: path) else { throw .failed("the folder cannot be created", path) }
             try create(parent, calls)
-            // Another process of the group may have made it in between.
+            // Another process of the group may have created it in the meantime.
             if calls.makeFolder(path) != 0 && errno != EEXIST { throw .failed("the folder cannot be created", path) }
             try syncParent(of: path, calls)
         default: throw .failed("the folder cannot be created", path)
@@ -52,7 +54,7 @@ final class SnapshotFolder: @unchecked Sendable {
         throw .failed("the folder cannot be used", path)
     }
 
-    /// nil where there is nothing above.
+    /// Returns the parent folder, or nil if there is none.
     private static func parent(of path: String) -> String? {
         var rest = path[...]
         while rest.last == "/" { rest.removeLast() }
@@ -72,10 +74,10 @@ final class SnapshotFolder: @unchecked Sendable {
         try calls.syncToDisk(folder.number, of: path)
     }
 
-    /// Waits until the names in it are on disk.
+    /// Syncs the folder's entries to disk.
     func sync() throws(SnapshotFailure) { try SnapshotFolder.sync(path, calls) }
 
-    /// Names of everything in it.
+    /// Returns the names of all entries in the folder.
     func names() throws(SnapshotFailure) -> [String] {
         guard let names = calls.names(path) else { throw .failed("the folder cannot be listed", path) }
         return names
@@ -83,7 +85,8 @@ final class SnapshotFolder: @unchecked Sendable {
 
     // MARK: Temporary files
 
-    /// A new temporary file, locked for as long as it is open: whoever can lock one knows that its writer is gone.
+    /// Creates a temporary file that stays locked while it is open. A process that can lock such a file therefore knows
+    /// that its writer is gone.
     func createTemporary(group: String) throws(SnapshotFailure) -> (name: TemporaryName, file: Descriptor) {
         let owner = TemporaryName.owner(group: group, instance: instance)
         while true {
@@ -92,7 +95,8 @@ final class SnapshotFolder: @unchecked Sendable {
                 if errno == EEXIST { continue }
                 throw .failed("cannot be created", self.file(name.text))
             }
-            // Some shared folders have no locks. That is no reason to fail: without one, only files of this instance are cleared away after a crash.
+            // Some shared file systems do not support locks, which is not an error. Without locks, each instance
+            // removes only its own files after a crash.
             if calls.lock(file.number) != 0 && errno == EWOULDBLOCK { continue }
             return (name, file)
         }
@@ -105,9 +109,11 @@ final class SnapshotFolder: @unchecked Sendable {
         }
     }
 
-    /// Removes what a crash left: files that another process began and nobody holds locked, if they are of this group and instance (of
-    /// which there is one process at a time), or far older than `file`, just created. Clocks are the file system's alone. Should one
-    /// be removed under a living writer all the same, its rename fails and that snapshot is dropped: nothing else is lost.
+    /// Removes the temporary files that crashed processes left behind.
+    ///
+    /// An unlocked file of another process is removed in two cases: it belongs to this group and instance, which only
+    /// one process runs at a time, or it is much older than the newly created `file`. Only file system timestamps are
+    /// compared. If a live writer's file is removed by mistake, its rename fails and only that snapshot is lost.
     func removeAbandoned(besides name: TemporaryName, _ file: Descriptor) throws(SnapshotFailure) {
         guard let now = file.status?.modified else { return }
         for text in try names() {
@@ -134,7 +140,7 @@ final class SnapshotFolder: @unchecked Sendable {
         }
     }
 
-    /// Waits until no writer is left.
+    /// Waits until all writers have finished.
     func waitForWriters() {
         lock.withLock { while writers > 0 { lock.wait() } }
     }

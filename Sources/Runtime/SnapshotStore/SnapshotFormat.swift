@@ -1,8 +1,8 @@
-// The bytes of a snapshot file but for its chunks' contents: docs/development/formats/snapshot.md.
+// The layout of a snapshot file, apart from the contents of its chunks. See docs/development/formats/snapshot.md.
 import Model
 import Worker
 
-/// What is wrong with the bytes, and where.
+/// Describes invalid bytes in a file, and gives their offset.
 struct Damage: Error {
     var reason: String
     var offset: Int
@@ -10,18 +10,20 @@ struct Damage: Error {
 
 enum SnapshotFormat {
     static let version: UInt32 = 4
-    /// The oldest that is read. Format 3 only adds to the header of the state and kinds of entries, format 4 only what entries hold.
+    /// The oldest format version that can be read. Version 3 only extends the state header and adds entry kinds, and
+    /// version 4 only extends the contents of entries.
     static let oldestVersion: UInt32 = 2
-    /// Magic, version and their check: the same in every version, so that an older rfmd knows what it cannot read.
+    /// The size of the prelude: magic number, format version and their checksum. Its layout never changes, so that an
+    /// older rfmd can recognise a newer format.
     static let preludeBytes = 16
-    /// Prelude and length of the identity.
+    /// The size of the prelude and the identity's length field.
     static let headBytes = preludeBytes + 4
     static let digestBytes = 16
-    /// Digest, stored length and length.
+    /// The size of a chunk header: digest, compressed length and uncompressed length.
     static let chunkHeadBytes = digestBytes + 8
     static let footerBytes = 64
 
-    // As little-endian numbers these are the texts "RFMDSNAP" and "RFMDSEND".
+    // In little-endian byte order, these spell "RFMDSNAP" and "RFMDSEND".
     static let magic: UInt64 = 0x5041_4E53_444D_4652
     static let footerMagic: UInt64 = 0x444E_4553_444D_4652
 
@@ -33,7 +35,7 @@ enum SnapshotFormat {
 
     // MARK: Header
 
-    /// The whole header of a file; nil if the identity is longer than Limits.snapshotIdentityBytes.
+    /// Encodes the file header. Returns nil if the identity is longer than `Limits.snapshotIdentityBytes`.
     static func header(_ identity: SnapshotIdentity) -> ByteBuffer? {
         let buffer = ByteBuffer(capacity: 4_096)
         buffer.append(magic)
@@ -58,7 +60,7 @@ enum SnapshotFormat {
         UInt32(truncatingIfNeeded: Digest(of: UnsafeRawBufferPointer(rebasing: bytes.prefix(12))).low)
     }
 
-    /// Reads the first `preludeBytes` of a file.
+    /// Decodes the first `preludeBytes` of a file.
     static func prelude(_ bytes: UnsafeRawBufferPointer) throws(Damage) -> Prelude {
         do throws(ByteReader.Damaged) {
             var reader = ByteReader(bytes)
@@ -73,7 +75,7 @@ enum SnapshotFormat {
         } catch { throw Damage(reason: "this is not the beginning of a snapshot", offset: error.offset) }
     }
 
-    /// Reads a whole header, whose prelude was read before.
+    /// Verifies and decodes a complete header. The caller has already checked its prelude.
     static func identity(_ header: UnsafeRawBufferPointer) throws(Damage) -> (SnapshotIdentity, digest: Digest) {
         do throws(ByteReader.Damaged) {
             let covered = UnsafeRawBufferPointer(rebasing: header.dropLast(digestBytes))
@@ -100,12 +102,13 @@ enum SnapshotFormat {
 
     // MARK: Chunks
 
-    /// The digest of a chunk: of everything behind it up to the next, with its place in the file, so that none can be exchanged.
+    /// Returns the digest of a chunk, which covers all its bytes after the digest field. The chunk's index is part of
+    /// the seed, so swapped chunks are detected.
     static func chunkDigest(_ bytes: UnsafeRawBufferPointer, index: UInt64) -> Digest {
         Digest(of: UnsafeRawBufferPointer(rebasing: bytes.dropFirst(digestBytes)), seed: index + 1)
     }
 
-    /// Adds one more digest to the one that covers the header and all chunks.
+    /// Folds `next` into the running digest of the header and all chunks.
     static func chain(_ digest: Digest, _ next: Digest) -> Digest {
         withUnsafeBytes(
             of: (digest.high.littleEndian, digest.low.littleEndian, next.high.littleEndian, next.low.littleEndian)
@@ -115,14 +118,14 @@ enum SnapshotFormat {
     }
 }
 
-/// The end of a file: what there must be before it.
+/// The end of a snapshot file. Its totals show whether the rest of the file is complete.
 struct SnapshotFooter: Equatable {
     var chunks: UInt64
-    /// Of the whole file, this footer included.
+    /// The size of the file, including this footer.
     var fileBytes: UInt64
-    /// Of all chunks before they were compressed.
+    /// The total uncompressed size of all chunks.
     var contentBytes: UInt64
-    /// Over the digests of the header and of all chunks.
+    /// The chained digest of the header and all chunks.
     var digest: Digest
 
     init(chunks: UInt64, fileBytes: UInt64, contentBytes: UInt64, digest: Digest) {
@@ -143,7 +146,7 @@ struct SnapshotFooter: Equatable {
         return buffer
     }
 
-    /// Reads the last bytes of a file of `size` bytes.
+    /// Verifies and decodes the footer from the last bytes of a file. `size` is the size of the file.
     init(_ bytes: UnsafeRawBufferPointer, size: Int) throws(Damage) {
         do throws(ByteReader.Damaged) {
             var reader = ByteReader(bytes)

@@ -1,18 +1,18 @@
-// A snapshot on its way back from disk: a lane reads, verifies and unpacks its chunks ahead of whoever takes them.
+// Loads a snapshot. A background executor reads, verifies and decompresses chunks ahead of the caller.
 import Model
 import Worker
 
-/// Shared by the one who takes the chunks and his lane, which does one chunk after the other as long as there is room. Everything that
-/// changes is touched with `lock` held, but for what is marked as the lane's.
+/// Shared by the calling thread and the executor, which decompresses one chunk at a time up to the read-ahead limit.
+/// `lock` guards all mutable state, except where a comment says that the executor owns it.
 final class SnapshotLoad: @unchecked Sendable {
-    /// Nothing more is unpacked while so many bytes wait: what the engine has for a few ms.
+    /// Decompression pauses while this many bytes are queued. The engine consumes that much in a few ms.
     static let bytesAhead = 4 << 20
 
     private let path: String
     private let lanes: any ExecutorFactory
     private let lane: any BackgroundExecutor
 
-    // The lane's, and from the end on the taker's.
+    // The executor owns these until it has stopped, and the calling thread owns them afterwards.
     private var walk: ChunkWalk?
     private let stored = ByteBuffer(capacity: 1 << 16)
     private let decompressor: Decompressor
@@ -20,11 +20,11 @@ final class SnapshotLoad: @unchecked Sendable {
     private let lock = ConditionLock()
     private var ready: [ByteBuffer] = []
     private var readyBytes = 0
-    /// Buffers to be used again.
+    /// Buffers that can be reused.
     private var spare: [ByteBuffer] = []
-    /// The lane does a chunk, or is to.
+    /// Whether a task is running or scheduled on the executor.
     private var isBusy = false
-    /// All chunks are unpacked, or one could not be.
+    /// Set when all chunks are decompressed, or when one has failed.
     private var isAtEnd = false
     private var failure: SnapshotFailure?
     private var isGivenUp = false
@@ -40,8 +40,8 @@ final class SnapshotLoad: @unchecked Sendable {
         lane = lanes.lane("snapshot-reader", .normal)
     }
 
-    /// Calls `body` with each chunk in order, once that chunk is verified. The file is closed and the lane done when this returns. To
-    /// be called once.
+    /// Calls `body` with each verified chunk in order. When this returns, the executor has stopped and the load has
+    /// released the file. Call it only once.
     func run(_ body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void) throws(SnapshotFailure) {
         defer { end() }
         lock.withLock { callLane() }
@@ -51,7 +51,8 @@ final class SnapshotLoad: @unchecked Sendable {
         }
     }
 
-    /// nil when all were taken. A failure comes after the chunks before it, however far ahead it was found.
+    /// Returns the next chunk, or nil after the last one. A failure found during read-ahead is thrown only after all
+    /// earlier chunks have been returned.
     private func next() throws(SnapshotFailure) -> ByteBuffer? {
         let isThere = lanes.wait { lock.withLock { !ready.isEmpty || isAtEnd } }
         guard isThere else { throw .io(file: path, reason: "the load was given up") }
@@ -70,22 +71,22 @@ final class SnapshotLoad: @unchecked Sendable {
 
     private func end() {
         lock.withLock { isGivenUp = true }
-        // False is no concern here: a simulated process was killed, and its lane with it.
+        // The result can be ignored. It is false only if a simulated process was killed, which also ends its executor.
         _ = lanes.wait { lock.withLock { !isBusy } }
         walk = nil
         lane.end()
     }
 
-    // MARK: The lane
+    // MARK: Background work
 
-    /// Only with `lock` held.
+    /// Schedules the next chunk if one is needed. The caller must hold `lock`.
     private func callLane() {
         if isBusy || isAtEnd || isGivenUp || readyBytes >= SnapshotLoad.bytesAhead { return }
         isBusy = true
         lane.run { [self] in work() }
     }
 
-    /// One chunk.
+    /// Reads and decompresses one chunk.
     private func work() {
         let (isOver, buffer) = lock.withLock { (isGivenUp, spare.popLast()) }
         var made: ByteBuffer?
@@ -108,7 +109,7 @@ final class SnapshotLoad: @unchecked Sendable {
         }
     }
 
-    /// nil at the end.
+    /// Returns nil after the last chunk.
     private func unpackNext(into content: ByteBuffer) throws(SnapshotFailure) -> ByteBuffer? {
         guard let found = try walk?.next(into: stored) else { return nil }
         try walk?.unpack(stored, found, with: decompressor, into: content)

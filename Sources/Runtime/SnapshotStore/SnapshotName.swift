@@ -1,8 +1,9 @@
-// What files are called: a snapshot's name says what it is of, an unfinished one's whose it is.
+// The names of snapshot files. A final name identifies the snapshot, and a temporary name identifies its writer.
 import Model
 import Worker
 
-/// GROUP.GROUPDIGEST.TOPICSDIGEST.SHARD.BATCH.CHAIN.snapshot: of one shard and the same topics names sort by batch.
+/// A name of the form GROUP.GROUPDIGEST.TOPICSDIGEST.SHARD.BATCH.CHAIN.snapshot. Names with the same shard and topics
+/// sort by batch.
 struct SnapshotName: Equatable {
     static let suffix = "snapshot"
     var group: String
@@ -21,7 +22,7 @@ struct SnapshotName: Equatable {
         chain = identity.chain
     }
 
-    /// nil for a file that is no snapshot.
+    /// Parses a file name. Returns nil if it is not the name of a snapshot.
     init?(_ file: String) {
         let parts = file.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 7, parts[6] == SnapshotName.suffix, let shard = Int32(parts[3]),
@@ -33,7 +34,7 @@ struct SnapshotName: Equatable {
         self.shard = shard
         self.batch = batch
         self.chain = chain
-        // Only the one way to write it counts, so that two files never have one meaning.
+        // Accept only the canonical spelling, so that two files can never name the same snapshot.
         guard text == file else { return nil }
     }
 
@@ -41,7 +42,8 @@ struct SnapshotName: Equatable {
         "\(group).\(topics).\(SnapshotName.padded(shard, 10)).\(SnapshotName.padded(batch, 20)).\(chain).\(SnapshotName.suffix)"
     }
 
-    /// For people the beginning of the group's name as far as a file may have it; the digest behind it tells groups apart.
+    /// Returns the GROUP.GROUPDIGEST prefix. The first part is the group's name, shortened and sanitised, for people to
+    /// read. The digest distinguishes groups.
     static func part(ofGroup group: String) -> String {
         let readable = group.unicodeScalars.prefix(40).map { scalar -> Character in
             let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil)
@@ -56,11 +58,11 @@ struct SnapshotName: Equatable {
     }
 }
 
-/// .rfmd-OWNER-PROCESS-NUMBER.tmp: hidden, and never taken for a snapshot.
+/// A name of the form .rfmd-OWNER-PROCESS-NUMBER.tmp. The file is hidden and is never mistaken for a snapshot.
 struct TemporaryName: Equatable {
-    /// Group and instance.
+    /// A digest of the group and the instance.
     var owner: String
-    /// A random number of the process that writes it.
+    /// The random id of the process that writes the file.
     var process: String
     var number: UInt64
 

@@ -1,12 +1,13 @@
-// One snapshot on its way to disk, and the lane that takes it there.
+// Writes one snapshot to disk on a background executor.
 import Glibc
 import Model
 import Worker
 
-/// Shared by a sink, which asks, and its lane, which does. The lane ends with the snapshot: published, dropped or failed; the
-/// temporary file is then gone. Everything that changes is touched with `lock` held, but `output`, which is the lane's.
+/// Shared by the sink, which requests work, and the executor, which does it. The executor stops when the snapshot is
+/// published, is dropped or fails, and the temporary file is gone by then. `lock` guards all mutable state except
+/// `output`, which only the executor uses.
 final class SnapshotWriter: @unchecked Sendable {
-    /// How far the file is, or is to come.
+    /// The stages that a file goes through, in order.
     enum Stage: Int, Comparable {
         case writing, durable, published
 
@@ -18,7 +19,7 @@ final class SnapshotWriter: @unchecked Sendable {
         case write([ByteBuffer])
         case complete
         case publish
-        /// Nothing more will be done.
+        /// Cleans up and stops the executor.
         case end
     }
 
@@ -33,12 +34,12 @@ final class SnapshotWriter: @unchecked Sendable {
     private var hasBegun = false
     private var isDropped = false
     private var firstFailure: SnapshotFailure?
-    /// True while the lane does something, or is to look for something to do.
+    /// Whether a task is running or scheduled on the executor.
     private var isBusy = false
     private var hasEnded = false
     private let output: SnapshotOutput
 
-    /// Begins at once.
+    /// Creates the temporary file and starts writing at once.
     init(_ identity: SnapshotIdentity, in folder: SnapshotFolder) throws(SnapshotFailure) {
         self.folder = folder
         output = try SnapshotOutput(identity, in: folder)
@@ -47,18 +48,18 @@ final class SnapshotWriter: @unchecked Sendable {
         lock.withLock { callLane() }
     }
 
-    /// Only with `lock` held.
+    /// Schedules a task unless one is pending or the writer has ended. The caller must hold `lock`.
     private func callLane() {
         if isBusy || hasEnded { return }
         isBusy = true
         lane.run { [self] in work() }
     }
 
-    // MARK: For the sink
+    // MARK: Called by the sink
 
     var pending: Int { lock.withLock { pendingBytes } }
 
-    /// 0 before it is complete.
+    /// The size of the file, or 0 until it is complete.
     var fileBytes: Int { lock.withLock { completeBytes } }
 
     var failure: SnapshotFailure? { lock.withLock { firstFailure } }
@@ -91,7 +92,7 @@ final class SnapshotWriter: @unchecked Sendable {
 
     func drop() {
         lock.withLock {
-            // What is published is committed: it stays.
+            // Publishing means that the snapshot's batch is committed, so the file is kept.
             if wanted == .published { return }
             isDropped = true
             discardQueue()
@@ -99,17 +100,17 @@ final class SnapshotWriter: @unchecked Sendable {
         }
     }
 
-    /// Waits until everything that was asked for is done, or the snapshot is lost.
+    /// Waits until all requested work is done or the snapshot has failed.
     func waitUntilDone() {
         lock.withLock {
-            // A snapshot that is dropped or published is done when the lane has closed the file.
+            // A dropped or published snapshot is done only when the executor has closed the file.
             while !hasEnded && (isBusy || isDropped || wanted == .published || !queue.isEmpty || reached < wanted) {
                 lock.wait()
             }
         }
     }
 
-    // MARK: The lane
+    // MARK: Background work
 
     private func work() {
         do throws(SnapshotFailure) {
@@ -133,7 +134,7 @@ final class SnapshotWriter: @unchecked Sendable {
         }
     }
 
-    /// What is to be done next; nil when that is nothing for now.
+    /// Returns the next step, or nil if there is nothing to do for now.
     private func nextStep() -> Step? {
         lock.withLock {
             if isDropped || reached == .published { return .end }
@@ -186,14 +187,14 @@ final class SnapshotWriter: @unchecked Sendable {
     }
 }
 
-/// The file itself. One thread at a time uses it.
+/// The file that is being written. Only one thread at a time may use it.
 private final class SnapshotOutput: @unchecked Sendable {
     private let folder: SnapshotFolder
     private let identity: SnapshotIdentity
     private let header: ByteBuffer
     private let compressor: Compressor
     private let name: TemporaryName
-    /// Open, and so locked, until the file has its final name or is gone.
+    /// Stays open, and therefore locked, until the file is renamed or removed.
     private var file: Descriptor?
     private var isPublished = false
 
@@ -253,14 +254,15 @@ private final class SnapshotOutput: @unchecked Sendable {
         self.digest = SnapshotFormat.chain(self.digest, digest)
     }
 
-    /// Ends the file and reads it back: the snapshots before it may be removed because of it.
+    /// Writes the footer, syncs the file and verifies it by reading it back, because older snapshots may be deleted on
+    /// the strength of this one.
     func complete() throws(SnapshotFailure) {
         let total = UInt64(fileBytes + SnapshotFormat.footerBytes)
         let footer = SnapshotFooter(chunks: chunks, fileBytes: total, contentBytes: contentBytes, digest: digest)
             .encoded
         try append(footer.bytes)
         try folder.calls.syncToDisk(opened.number, of: path)
-        // Asks the system to forget its copy in memory, so that the check below reads what is really on the disk.
+        // Ask the kernel to drop the cached pages, so that the verification reads from the disk.
         folder.calls.advise(opened.number, POSIX_FADV_DONTNEED)
         guard let written = try SnapshotFile(path, folder.calls), written.identity == identity else {
             throw .io(file: path, reason: "is not there any more after it was written")
@@ -276,7 +278,7 @@ private final class SnapshotOutput: @unchecked Sendable {
         try folder.sync()
     }
 
-    /// Closes the file, and removes it unless it has its final name. The last call.
+    /// Closes the file, and removes it unless it was published. This must be the last call.
     func discard() {
         if !isPublished { _ = folder.calls.unlink(path) }
         file = nil

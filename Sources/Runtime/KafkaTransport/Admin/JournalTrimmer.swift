@@ -1,4 +1,5 @@
-// Tidies up behind snapshots, on a thread of its own: prunes the folder, then deletes what the journal no longer needs.
+// Cleans up after a snapshot on a background thread: prunes old snapshots, then deletes the journal records that are no
+// longer needed.
 import Model
 import Synchronization
 import Worker
@@ -14,7 +15,7 @@ package final class JournalTrimmer: Housekeeper {
     }
 
     private struct State {
-        /// The newest request of each shard.
+        /// The latest request for each shard.
         var requests: [Int32: Request] = [:]
         var stops = false
     }
@@ -26,8 +27,8 @@ package final class JournalTrimmer: Housekeeper {
     private let state = Mutex(State())
     private let bell = Wakeup()
 
-    /// `isCurrent` says whether a snapshot is of the genesis with this id. `onFailure` is told when the journal could not be trimmed:
-    /// that is tried again after the next snapshot.
+    /// `isCurrent` returns whether a snapshot belongs to the genesis with the given id. `onFailure` is called when the
+    /// journal cannot be trimmed. The trim is retried after the next snapshot.
     package init(
         _ options: ClientOptions, vault: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
@@ -49,7 +50,7 @@ package final class JournalTrimmer: Housekeeper {
         bell.ring()
     }
 
-    /// Ends the thread; what was asked for and not begun is left to the next snapshot.
+    /// Stops the thread. Requests that have not started are dropped, and the next snapshot's clean-up covers them.
     package func stop() {
         state.withLock { $0.stops = true }
         bell.ring()
@@ -68,7 +69,7 @@ package final class JournalTrimmer: Housekeeper {
                 let admin = try KafkaAdmin(options)
                 defer { admin.close() }
                 for request in requests.values {
-                    // One journal that cannot be trimmed does not keep the others, and their snapshots.
+                    // A failure for one shard must not keep the other shards from being pruned and trimmed.
                     do throws(TransportFailure) { try tidy(request, admin) } catch { onFailure(error.text) }
                 }
             } catch { onFailure(error.text) }

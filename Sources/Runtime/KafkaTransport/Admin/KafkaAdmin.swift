@@ -1,11 +1,11 @@
-// Topics: what they are, and making them.
+// The admin client: describes, creates and deletes topics, and deletes consumer groups and records.
 import CRDKafka
 import Worker
 
 package struct TopicSpecification: Sendable {
     package var name: String
     package var partitions: Int32
-    /// nil: as many as the brokers give by default.
+    /// The replication factor, or nil for the broker default.
     package var replicas: Int32?
     package var configuration: [(String, String)]
 
@@ -16,12 +16,13 @@ package struct TopicSpecification: Sendable {
     }
 }
 
-/// Sendable because librdkafka's functions may be called from any thread; callbacks come only from `poll`, on the thread that calls it.
+/// Sendable because librdkafka's functions are thread-safe. Callbacks run only inside `poll`, on the calling thread.
 package final class KafkaAdmin: @unchecked Sendable {
     private let client: Client
     private static let timeout: Int32 = 10_000
 
-    /// `onNoBroker` is called by `poll` when no broker can be reached, with the last reason that one of them gave.
+    /// `poll` calls `onNoBroker` when all brokers are down, and passes the last error that librdkafka reported before
+    /// that.
     package init(_ options: ClientOptions, onNoBroker: ((String) -> Void)? = nil) throws(TransportFailure) {
         client = try Client(options, .admin, clientID: "rfmd-\(options.instance)-admin")
         var last: String?
@@ -32,7 +33,7 @@ package final class KafkaAdmin: @unchecked Sendable {
 
     package func close() { client.destroy() }
 
-    /// Serves callbacks: log lines and connection problems.
+    /// Serves the log and error callbacks.
     package func poll() { rd_kafka_poll(client.pointer, 0) }
 
     package func clusterID() throws(TransportFailure) -> String {
@@ -43,10 +44,10 @@ package final class KafkaAdmin: @unchecked Sendable {
         return String(cString: text)
     }
 
-    /// Partition counts of all topics.
+    /// Returns the partition count of every topic.
     package func topics() throws(TransportFailure) -> [String: Int32] { try describe { $0.partition_cnt } }
 
-    /// The number of replicas of each topic's partition that has the fewest.
+    /// Returns, for each topic, the lowest replica count among its partitions.
     package func fewestReplicas() throws(TransportFailure) -> [String: Int32] {
         try describe { topic in
             UnsafeBufferPointer(start: topic.partitions, count: Int(topic.partition_cnt)).map(\.replica_cnt).min() ?? 0
@@ -65,7 +66,7 @@ package final class KafkaAdmin: @unchecked Sendable {
         try configuration(RD_KAFKA_RESOURCE_TOPIC, topic)
     }
 
-    /// Of one of the brokers; nil if it does not tell, as where this user has no right to it.
+    /// Returns the configuration of an arbitrary broker, or nil if the request fails, for example for lack of an ACL.
     package func brokerConfiguration() -> [String: String]? {
         do throws(TransportFailure) {
             let broker = try client.anyBroker(within: KafkaAdmin.timeout)
@@ -89,7 +90,7 @@ package final class KafkaAdmin: @unchecked Sendable {
                     rd_kafka_event_DescribeConfigs_result(event), &count), count == 1
             else { throw .retriable("configuration of \(name)") }
             let error = rd_kafka_ConfigResource_error(resources[0])
-            // One that has just been made is not known to every broker yet.
+            // The metadata of a newly created topic may not have reached every broker yet.
             if error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART {
                 throw .retriable("configuration of \(name): not known yet")
             }
@@ -107,7 +108,7 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    /// One that exists already is no failure: whoever came first made it.
+    /// Creates topics. A topic that already exists is not an error, because another process may have created it first.
     package func create(_ topics: [TopicSpecification]) throws(TransportFailure) {
         if topics.isEmpty { return }
         var list: [OpaquePointer?] = []
@@ -134,7 +135,7 @@ package final class KafkaAdmin: @unchecked Sendable {
                 if error == RD_KAFKA_RESP_ERR_NO_ERROR || error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS { continue }
                 let reason = rd_kafka_topic_result_error_string(results[index]).map { String(cString: $0) } ?? ""
                 let text = "create topic \(String(cString: rd_kafka_topic_result_name(results[index]))): \(reason)"
-                // While a broker starts or stops there are too few for the replicas: it is tried again.
+                // While a broker starts or stops, there can briefly be fewer brokers than the replication factor.
                 if error == RD_KAFKA_RESP_ERR_INVALID_REPLICATION_FACTOR { throw .retriable(text) }
                 throw TransportFailure(error, text)
             }
@@ -152,13 +153,13 @@ package final class KafkaAdmin: @unchecked Sendable {
     }
 
     package enum GroupDeletion {
-        /// Also if there was none.
+        /// The group was deleted, or did not exist.
         case done
-        /// It has a member, or had one until a moment ago.
+        /// The group has a member, or had one whose session has not timed out yet.
         case isInUse
     }
 
-    /// Forgets a group with its positions.
+    /// Deletes a consumer group and its committed offsets.
     package func delete(group: String) throws(TransportFailure) -> GroupDeletion {
         var deletion: OpaquePointer? = rd_kafka_DeleteGroup_new(group)
         defer { rd_kafka_DeleteGroup_destroy(deletion) }
@@ -177,7 +178,7 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    /// Deletes the records below each offset.
+    /// Deletes the records below the given offset in each partition.
     package func deleteRecords(before positions: [(TopicPartition, Int64)]) throws(TransportFailure) {
         if positions.isEmpty { return }
         let list = PartitionList(positions)

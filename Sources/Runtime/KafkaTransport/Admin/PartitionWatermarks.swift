@@ -1,20 +1,23 @@
-// Where a partition begins and ends, asked within a time. rd_kafka_query_watermark_offsets is of no use for that: librdkafka 2.0.2 lets it
-// wait for as long as the leader that it knows is away, and whoever waits for the caller's thread waits too.
+// Queries the start and end offsets of partitions, with a timeout.
+//
+// `rd_kafka_query_watermark_offsets` cannot be used for this. In librdkafka 2.0.2 it blocks for as long as the cached
+// leader is unreachable, and so blocks anything that waits for the calling thread.
 import CRDKafka
 import Worker
 
-/// An edge of a partition. The raw value is Kafka's timestamp that stands for it.
+/// The start or the end of a partition. The raw value is the special timestamp that selects it in a ListOffsets
+/// request.
 enum PartitionWatermarks: Int64 {
     case first = -2
-    /// What a client of its isolation level may read up to.
+    /// The last stable offset for a `read_committed` client, or the high watermark for a `read_uncommitted` one.
     case end = -1
 
-    /// At most `timeout` ms.
+    /// Returns this offset for one partition. Blocks for at most `timeout` ms.
     func ask(_ client: OpaquePointer, _ partition: TopicPartition, timeout: Int32) -> Result<Int64, KafkaCode> {
         ask(client, [partition], timeout: timeout).map { $0[partition] ?? 0 }
     }
 
-    /// The same of several partitions at once: all, or the failure of one.
+    /// Returns this offset for several partitions at once. Fails if the query fails for any of them.
     func ask(
         _ client: OpaquePointer, _ partitions: [TopicPartition], timeout: Int32
     ) -> Result<[TopicPartition: Int64], KafkaCode> {
@@ -31,8 +34,8 @@ enum PartitionWatermarks: Int64 {
 }
 
 extension PartitionWatermarks {
-    /// Partitions that are led by one broker, and so answered by one request. Those without a leader are together; all, if nobody tells who leads
-    /// them.
+    /// Groups partitions by leader, so that one request covers each group. Partitions without a leader form one group.
+    /// If the metadata request fails, all partitions form one group.
     static func byLeader(
         _ client: OpaquePointer, _ partitions: [TopicPartition], timeout: Int32
     ) -> [[TopicPartition]] {
@@ -52,12 +55,12 @@ extension PartitionWatermarks {
     }
 }
 
-/// librdkafka's error code as an error.
+/// A librdkafka error code as a Swift error.
 struct KafkaCode: Error {
     let code: rd_kafka_resp_err_t
 
     init(_ code: rd_kafka_resp_err_t) { self.code = code }
 
-    /// A broker said so: it was reached.
+    /// Whether a broker returned this error, which shows that it is reachable. False for local errors and timeouts.
     var isAnswer: Bool { code.rawValue > 0 && code != RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT }
 }

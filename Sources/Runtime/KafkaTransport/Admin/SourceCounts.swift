@@ -1,18 +1,19 @@
-// How many partitions the intake's sources have: a question small enough to be asked twice a second, in a cluster of any size.
+// Fetches the partition counts of the intake's source topics. The metadata request covers only those topics, so it is
+// cheap enough to send twice a second in a cluster of any size.
 import CRDKafka
 import Synchronization
 import Worker
 
-/// Its client is made by the first question, and again after one that had no answer.
+/// Creates its client on the first request, and again after a failed request.
 package final class SourceCounts: Sendable {
-    /// Used behind the mutex alone.
+    /// Accessed only while the mutex is held.
     private final class Asker: @unchecked Sendable {
         let client: Client
-        /// librdkafka asks for the topics of which it has given out a handle.
+        /// Topic handles. librdkafka requests metadata for the topics that have one.
         private let topics: [OpaquePointer]
 
         init(_ options: ClientOptions, _ names: [String]) throws(TransportFailure) {
-            // A reader, for the question of a producer would make a topic that is not there.
+            // Use a consumer, because a producer's metadata request would auto-create a missing topic.
             let client = try Client(options, .reader, clientID: "rfmd-\(options.instance)-intake-counts")
             (self.client, topics) = (client, names.compactMap { rd_kafka_topic_new(client.pointer, $0, nil) })
         }
@@ -23,12 +24,12 @@ package final class SourceCounts: Sendable {
     private let options: ClientOptions
     private let names: [String]
     private let asker = Mutex<Asker?>(nil)
-    /// ms.
+    /// The timeout of a metadata request, in ms.
     private static let patience: Int32 = 5_000
 
     package init(_ options: ClientOptions, topics: [String]) { (self.options, names) = (options, topics) }
 
-    /// Without those that the broker does not know.
+    /// Returns the partition count of each topic. Topics that the broker does not know are omitted.
     package func ask() throws(TransportFailure) -> [String: Int32] {
         try asker.withLock { (kept) throws(TransportFailure) in
             let asker = if let known = kept.take() { known } else { try Asker(options, names) }

@@ -1,8 +1,9 @@
-// How many partitions all topics of a cluster have, for whoever looks for some of them.
+// Fetches the partition counts of all topics in the cluster, for callers that need to find out which topics exist.
 import Synchronization
 import Worker
 
-/// May be asked from any thread, one at a time. Its client is made by the first question, and again after one that had no answer.
+/// May be called from any thread, but not concurrently. Creates its client on the first request, and again after a
+/// failed request.
 package final class TopicCounts: Sendable {
     private let options: ClientOptions
     private let admin = Mutex<KafkaAdmin?>(nil)

@@ -1,19 +1,19 @@
-// A client of librdkafka: its configuration, its callbacks, and the C object that is destroyed once.
+// Wraps a librdkafka client handle (`rd_kafka_t`) with its configuration and callbacks.
 import CRDKafka
 import Glibc
 import Synchronization
 import Worker
 
-/// What callbacks need, alive as long as their client.
+/// The state that librdkafka's callbacks reach through the opaque pointer. It lives as long as the client.
 final class ClientCallbacks {
     let onLog: (@Sendable (Int32, String, String) -> Void)?
     var onRebalance:
         ((rd_kafka_resp_err_t, OpaquePointer?, UnsafeMutablePointer<rd_kafka_topic_partition_list_t>?) -> Void)?
     var onError: ((rd_kafka_resp_err_t, String) -> Void)?
     var onDelivery: ((UnsafePointer<rd_kafka_message_t>) -> Void)?
-    /// Of a consumer.
+    /// Used only by consumers.
     let returned = ReturnedRecords()
-    /// Of a producer.
+    /// Used only by producers.
     let unreported = UnreportedRuns()
 
     init(onLog: (@Sendable (Int32, String, String) -> Void)?) { self.onLog = onLog }
@@ -23,12 +23,12 @@ final class ClientCallbacks {
     }
 }
 
-/// A client of librdkafka with its callbacks: destroyed once.
+/// Owns a librdkafka client handle and its callbacks, and destroys the handle exactly once.
 final class Client {
     enum Kind {
         case consumer(FetchAhead)
         case reader
-        /// nil: it writes without transactions.
+        /// The producer is not transactional if `transactionalID` is nil.
         case producer(transactionalID: String?)
         case admin
     }
@@ -36,7 +36,8 @@ final class Client {
     let pointer: OpaquePointer
     let callbacks: ClientCallbacks
     private var isDestroyed = false
-    /// `destroy` saw librdkafka end. It does not where librdkafka waits for ever, as for a message that nobody freed.
+    /// Whether librdkafka finished shutting down within `destroy`. It stays false if librdkafka hangs, for example
+    /// because a message was never freed.
     private(set) var hasEnded = false
 
     init(_ options: ClientOptions, _ kind: Kind, clientID: String, extra: [(String, String)] = [])
@@ -67,8 +68,9 @@ final class Client {
         var text = [CChar](repeating: 0, count: 512)
         guard let pointer = rd_kafka_new(isConsumer ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER, conf, &text, text.count)
         else {
-            // Once interceptors were called, a client that could not be made has freed those of its configuration, and before 2.13
-            // `rd_kafka_conf_destroy` would free them again (librdkafka's issue 4142). So the little that the rest takes is lost.
+            // If `rd_kafka_new` fails after calling the interceptors, it has already freed the configuration's
+            // interceptors. Before librdkafka 2.13, `rd_kafka_conf_destroy` would free them again (librdkafka's issue
+            // 4142), so we leak the small remainder of the configuration instead.
             if !callbacks.returned.hasClient { rd_kafka_conf_destroy(conf) }
             throw .fatal(cText(text))
         }
@@ -78,15 +80,16 @@ final class Client {
         self.callbacks = callbacks
     }
 
-    /// One that is asked where partitions end: a client that reads committed records only is told of the last stable offset in place of the high
-    /// watermark.
+    /// Creates a client for querying high watermarks. It must be `read_uncommitted`, because a `read_committed` client
+    /// gets the last stable offset instead.
     static func ofHighWatermarks(_ options: ClientOptions, clientID: String) throws(TransportFailure) -> Client {
         try Client(options, .reader, clientID: clientID, extra: [("isolation.level", "read_uncommitted")])
     }
 
-    /// The properties of a client in the order in which they are set: the user's overrule what is only a good start, and nothing else.
+    /// Returns the client's properties in the order in which they are set: rfmd's defaults, then the user's properties,
+    /// then the properties that the user must not override.
     private static func settings(_ options: ClientOptions, _ kind: Kind, _ clientID: String) -> [(String, String)] {
-        // A client that is made only to check its properties has no brokers.
+        // A client that is created only to validate its properties has no brokers.
         var settings = options.bootstrap.isEmpty ? [] : [("bootstrap.servers", options.bootstrap)]
         settings += [
             ("client.id", clientID), ("log.queue", "true"), ("socket.nagle.disable", "true"),
@@ -105,15 +108,20 @@ final class Client {
                     ("queued.max.messages.kbytes", String(ahead.kilobytes)), ("fetch.wait.max.ms", "50"),
                 ]
             } else {
-                // This client reads partitions to their end, one after the other. A broker answers at the end only when `fetch.wait.max.ms` is over:
-                // so that is short.
+                // This client reads one partition after another to its end. A broker holds a fetch at the end of a
+                // partition for `fetch.wait.max.ms`, so that is kept short.
                 settings += [("queued.min.messages", "20000"), ("fetch.wait.max.ms", "5")]
             }
         case .producer:
-            // A transaction lasts from the sealing of a batch to its commit. When its owner dies, the next one waits for its time to run out.
-            // Messages linger until there are enough for a request, but never behind the last of a transaction: its commit sends what is left
-            // at once. A broker that has not yet written the markers of the transaction before refuses what comes for a partition, for some
-            // milliseconds: it is sent again soon, not after 100 ms as by default (docs/development/decisions/0018).
+            // A transaction lasts from the sealing of a batch to its commit. If its producer dies, the next owner of
+            // the shard waits for the transaction to time out.
+            //
+            // Messages linger until there are enough for a request. This never delays the last messages of a
+            // transaction, because the commit flushes them at once.
+            //
+            // Until the previous transaction's markers are written, which takes a few milliseconds, a broker rejects
+            // produce requests for the partition. The retry backoff is therefore much shorter than the default of 100
+            // ms (docs/development/decisions/0018).
             settings += [
                 ("linger.ms", "50"), ("retry.backoff.ms", "10"), ("compression.codec", "lz4"),
                 ("queue.buffering.max.messages", "1000000"),
@@ -122,11 +130,12 @@ final class Client {
         case .admin: break
         }
         settings += options.properties.map { ($0.name, $0.value) }
-        // Nobody reads them, and in a client that is not polled they would pile up.
+        // rfmd does not read statistics, and they would pile up in a client that is not polled.
         settings.append(("statistics.interval.ms", "0"))
         switch kind {
         case .consumer, .reader:
-            // Also for who is no member: librdkafka looks for the coordinator of the group, and of another one this user might not be told.
+            // Clients that never join the group also use its id. librdkafka looks up the group coordinator regardless,
+            // and the principal may not be authorised for any other group.
             settings += [
                 ("group.id", options.group),
                 ("enable.auto.commit", "false"), ("enable.auto.offset.store", "false"),
@@ -142,7 +151,7 @@ final class Client {
         return settings
     }
 
-    /// Where the group goes on in these partitions, as far as it ever committed that.
+    /// Returns the group's committed offsets. Partitions without a committed offset are omitted.
     func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         let list = PartitionList(partitions)
         let error = rd_kafka_committed(pointer, list.pointer, 5_000)
@@ -157,8 +166,11 @@ final class Client {
         return positions
     }
 
-    /// Without waiting for the group or for what is in flight. librdkafka 2.0.2 joins its threads, and one of them may never end (an input
-    /// that was deleted while it was read): then the client is left to itself.
+    /// Destroys the client without leaving the group or waiting for in-flight requests.
+    ///
+    /// librdkafka 2.0.2 joins its threads here, and one of them may never exit (seen when an input topic is deleted
+    /// while it is consumed). The call therefore runs on its own thread, and the client is abandoned after
+    /// `destroyTimeoutMilliseconds`.
     func destroy() {
         if isDestroyed { return }
         isDestroyed = true
@@ -171,7 +183,7 @@ final class Client {
 
     private static let mostDestroyMilliseconds: Int64 = 3_000
 
-    /// The destruction of a client, which keeps alive what callbacks need.
+    /// Destroys a client handle, and keeps the callback state alive until that has finished.
     private final class End: Sendable {
         private nonisolated(unsafe) let pointer: OpaquePointer
         private nonisolated(unsafe) let callbacks: ClientCallbacks
@@ -192,8 +204,9 @@ final class Client {
 
     deinit { destroy() }
 
-    /// Calls `body` with each topic that the brokers know, also one that is without a leader at the moment. Makes none. `timeout` in ms.
-    /// `ofItsOwn`: only those of which this client has a handle.
+    /// Calls `body` with the metadata of each topic, including topics that currently have no leader. It does not
+    /// auto-create topics. With `localTopicsOnly`, it requests only the topics for which this client has a handle.
+    /// `timeout` is in ms.
     func describeTopics(ofItsOwn: Bool = false, within timeout: Int32, _ body: (rd_kafka_metadata_topic) -> Void)
         throws(TransportFailure)
     {
@@ -204,7 +217,7 @@ final class Client {
         for index in 0..<Int(metadata.pointee.topic_cnt) { body(metadata.pointee.topics[index]) }
     }
 
-    /// False also if no broker answers within a second.
+    /// Returns whether the topic exists. Also returns false if no broker responds within a second.
     func hasTopic(_ name: String) -> Bool {
         guard let topic = rd_kafka_topic_new(pointer, name, nil) else { return false }
         defer { rd_kafka_topic_destroy(topic) }
@@ -216,22 +229,23 @@ final class Client {
         return metadata.pointee.topic_cnt == 1 && metadata.pointee.topics[0].err == RD_KAFKA_RESP_ERR_NO_ERROR
     }
 
-    /// Asks anew who leads a topic: librdkafka keeps what it was told once for a topic that it does not read, right or wrong.
+    /// Refreshes a topic's metadata. For a topic that it does not consume, librdkafka keeps the cached leaders even
+    /// when they are stale.
     func refresh(_ name: String) {
         guard let topic = rd_kafka_topic_new(pointer, name, nil) else { return }
         defer { rd_kafka_topic_destroy(topic) }
         var metadata: UnsafePointer<rd_kafka_metadata>?
         let error = rd_kafka_metadata(pointer, 0, topic, &metadata, 1_000)
-        // If this gets no answer, the next question about the topic fails, and this is called again.
+        // A failure needs no handling: the next request for the topic fails as well, which triggers another refresh.
         if error == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata { rd_kafka_metadata_destroy(metadata) }
     }
 
-    /// Of a reader that is asked and reads nothing: only errors come, and librdkafka logs them, too.
+    /// Drains the queue of a consumer that has no assignment. Only errors arrive there, and librdkafka also logs them.
     func serveErrors() {
         while let message = rd_kafka_consumer_poll(pointer, 0) { rd_kafka_message_destroy(message) }
     }
 
-    /// The number of a broker; nil if none is known. `timeout` in ms.
+    /// Returns the id of an arbitrary broker, or nil if none is known. `timeout` is in ms.
     func anyBroker(within timeout: Int32) throws(TransportFailure) -> Int32? {
         var metadata: UnsafePointer<rd_kafka_metadata>?
         let error = rd_kafka_metadata(pointer, 0, nil, &metadata, timeout)
@@ -245,21 +259,21 @@ final class Client {
             client, level, facility, text in
             guard let opaque = rd_kafka_opaque(client), let facility, let text else { return }
             let words = String(cString: text)
-            // The user's properties are given to consumers and producers alike: each ignores the other's.
+            // The user's properties go to both consumers and producers, so each warns about those meant for the other.
             if words.contains("property and will be ignored by this") { return }
             ClientCallbacks.of(opaque).onLog?(Client.level(level, of: words), String(cString: facility), words)
         }
 
-    /// What brokers answer to a sound start as long as they are busy with the producer before, or have just started: librdkafka warns of it, and asks
-    /// again.
+    /// Suffixes of the warnings that librdkafka logs during a normal start, while the coordinator is still finishing
+    /// the previous producer's transaction or has only just started. librdkafka retries these errors itself.
     private static let ordinary = [
         RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS, RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS,
         RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE, RD_KAFKA_RESP_ERR_NOT_COORDINATOR,
     ].map { "\(String(cString: rd_kafka_err2str($0))): retrying" }
 
-    /// How much a line of librdkafka matters, as syslog counts.
+    /// Returns the syslog level for a librdkafka log line. Expected warnings are lowered to info.
     package static func level(_ level: Int32, of words: String) -> Int32 {
-        // Who takes over ends the turn of the one before: the worker that hears of it says what follows.
+        // Fencing is the normal result of a takeover. The fenced worker logs the consequences itself.
         let isOrdinary = ordinary.contains { words.hasSuffix($0) } || words.contains("fenced by a newer instance")
         return isOrdinary ? max(level, LOG_INFO) : level
     }
@@ -285,7 +299,7 @@ final class Client {
         }
 }
 
-/// The text that librdkafka wrote into a buffer.
+/// Returns the NUL-terminated string that librdkafka wrote into `buffer`.
 func cText(_ buffer: [CChar]) -> String {
     String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
 }

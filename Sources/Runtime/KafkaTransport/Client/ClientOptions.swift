@@ -1,4 +1,5 @@
-// What the user may say about the clients of librdkafka, and what the guarantees depend on.
+// The librdkafka settings that the user controls, and checks that protect the settings on which rfmd's guarantees
+// depend.
 import CRDKafka
 import Model
 import Worker
@@ -7,15 +8,15 @@ package struct ClientOptions: Sendable {
     package var bootstrap: String
     package var group: String
     package var instance: String
-    /// librdkafka properties of the user.
+    /// The librdkafka properties from the user's configuration.
     package var properties: [(name: String, value: String)]
-    /// The largest record of what is read, bytes: an answer of a broker may be as large.
+    /// The size of the largest record that the consumed topics allow, in bytes. A fetch response can be this large.
     package var largestRecord = 0
-    /// No message that librdkafka sends may be larger, bytes: there `message.max.bytes` ends.
+    /// The highest value that librdkafka accepts for `message.max.bytes`.
     package static let mostMessageBytes = 1_000_000_000
-    /// The largest batch of messages that all topics take which are written to, bytes.
+    /// The size of the largest record batch that every output topic accepts, in bytes.
     package var largestBatch = 1_000_000
-    /// Called with librdkafka's log lines: syslog level, facility, text. From the thread that polls the client.
+    /// Receives librdkafka's log lines (syslog level, facility and message) on the thread that polls the client.
     package var onLog: (@Sendable (Int32, String, String) -> Void)?
 
     package init(
@@ -29,7 +30,7 @@ package struct ClientOptions: Sendable {
         self.onLog = onLog
     }
 
-    /// Properties that a configuration may not set, with the reason.
+    /// The properties that the user must not set, each with the reason.
     package static let protected: [String: String] = [
         "bootstrap.servers": "set kafka.bootstrap", "metadata.broker.list": "set kafka.bootstrap",
         "group.id": "set kafka.group", "group.instance.id": "it is made of instance and worker",
@@ -52,7 +53,7 @@ package struct ClientOptions: Sendable {
         "test.mock.num.brokers": "it would replace the brokers", "plugin.library.paths": "plugins could change records",
     ]
 
-    /// What is wrong with the user's properties: protected, unknown or of a bad value.
+    /// Returns an error for each property that is protected, is unknown or has an invalid value.
     package static func problems(_ properties: [(name: String, value: String)]) -> [(name: String, message: String)] {
         let conf = rd_kafka_conf_new()
         defer { rd_kafka_conf_destroy(conf) }
@@ -64,9 +65,10 @@ package struct ClientOptions: Sendable {
         }
     }
 
-    /// Why no client can be made with these properties: what does not fit together, certificates that cannot be read. Asks no broker.
+    /// Creates and destroys a consumer and a producer with these properties, and returns the error if that fails. This
+    /// finds conflicting properties and unreadable certificates without contacting a broker.
     package static func trial(_ properties: [(name: String, value: String)]) -> String? {
-        // With Kerberos, which is the default mechanism, making a client would run kinit.
+        // Skip the check for Kerberos, the default SASL mechanism, because creating a client would run kinit.
         let mechanism =
             properties.last { $0.name == "sasl.mechanism" || $0.name == "sasl.mechanisms" }?.value ?? "GSSAPI"
         let isKerberos = mechanism.uppercased() == "GSSAPI"
@@ -84,43 +86,45 @@ package struct ClientOptions: Sendable {
         return nil
     }
 
-    /// What a client that reads takes as one answer, bytes. librdkafka gives up the connection over a larger one, and asks for it again for
-    /// ever; its own default is too little for topics that take records of 100 MB.
+    /// The consumer's `receive.message.max.bytes`. On a larger response, librdkafka disconnects and retries the fetch
+    /// forever. Its default is too small for topics that allow records of 100 MB.
     var answerBytes: Int {
         let own = properties.last { $0.name == "receive.message.max.bytes" }.flatMap { Int($0.value) } ?? 100_000_000
         return min(max(own, largestRecord + ClientOptions.answerMargin), Int(Int32.max))
     }
 
-    /// What a producer holds of messages. There would never be room for one that is larger.
+    /// Returns the producer's `queue.buffering.max.kbytes`. The queue must hold the `largest` message (in bytes), or
+    /// that message could never be enqueued.
     func producerKilobytes(largest: Int) -> Int {
         let own = properties.last { $0.name == "queue.buffering.max.kbytes" }.flatMap { Int($0.value) }
         return max(own ?? Limits.unconfirmedKilobytes, largest / 1_024 + 1)
     }
 
-    /// librdkafka's `batch.size` to begin with.
+    /// The producer's initial `batch.size`.
     var batchBytes: Int {
         min(properties.last { $0.name == "batch.size" }.flatMap { Int($0.value) } ?? 1_000_000, largestBatch)
     }
 
-    /// For what stands in an answer beside the record, other partitions' included.
+    /// Extra space for the rest of a fetch response, including the data of other partitions.
     private static let answerMargin = 1 << 20
 
-    /// After which brokers abort a transaction, ms.
+    /// The effective `transaction.timeout.ms`, after which the coordinator aborts an open transaction.
     package var transactionMilliseconds: Int64 {
         properties.last { $0.name == "transaction.timeout.ms" }.flatMap { Int64($0.value) }
             ?? ClientOptions.transactionTimeout
     }
 
-    /// Between two words of a member to its group, ms.
+    /// The effective `heartbeat.interval.ms`.
     package var heartbeatMilliseconds: Int64 {
-        // librdkafka's own default.
+        // The fallback is librdkafka's default.
         properties.last { $0.name == "heartbeat.interval.ms" }.flatMap { Int64($0.value) } ?? 3_000
     }
 
-    /// ms: as long as the group waits for a dead owner by default. Most brokers that restart are back before (docs/development/decisions/0010).
+    /// rfmd's default for `transaction.timeout.ms`. It equals the default `session.timeout.ms`, for which the group
+    /// waits for a dead member anyway. Most broker restarts take less time (docs/development/decisions/0010).
     package static let transactionTimeout: Int64 = 45_000
 
-    /// What may be set, and weakens a guarantee or cannot work.
+    /// Returns a warning for each property that is allowed, but weakens a guarantee or cannot work.
     package static func doubts(_ properties: [(name: String, value: String)]) -> [(name: String, message: String)] {
         properties.compactMap { name, value in
             switch name {
@@ -140,7 +144,7 @@ package struct ClientOptions: Sendable {
             + "be shown twice (docs/operating.md)"
     }
 
-    /// By Kafka's own default brokers refuse more, for good.
+    /// Kafka's default for `transaction.max.timeout.ms`. Brokers reject a longer timeout with a fatal error.
     private static let brokersTransactionTimeout = 900_000
 
     private static func longTransaction(_ value: String) -> String? {
@@ -149,7 +153,8 @@ package struct ClientOptions: Sendable {
             "more than \(brokersTransactionTimeout): brokers refuse it, unless their transaction.max.timeout.ms was raised"
     }
 
-    /// Before 2.6.1 librdkafka sends a wrong nonce in SCRAM. Older brokers did not check it, Kafka 4 does (confluentinc/librdkafka #4895).
+    /// Before 2.6.1, librdkafka sends a wrong SCRAM nonce. Older brokers do not check it, but Kafka 4 does
+    /// (confluentinc/librdkafka #4895).
     private static func oldSCRAM(_ value: String) -> String? {
         guard value.hasPrefix("SCRAM"), rd_kafka_version() < 0x0206_01FF else { return nil }
         return

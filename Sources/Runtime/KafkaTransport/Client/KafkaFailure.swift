@@ -1,4 +1,4 @@
-// librdkafka's errors in the closed taxonomy of the worker.
+// Maps librdkafka's errors to the cases of `TransportFailure`.
 import CRDKafka
 import Worker
 
@@ -20,7 +20,8 @@ extension TransportFailure {
         RD_KAFKA_RESP_ERR_NETWORK_EXCEPTION.rawValue, RD_KAFKA_RESP_ERR_BROKER_NOT_AVAILABLE.rawValue,
         brokerForgotten,
     ]
-    /// RD_KAFKA_RESP_ERR__DESTROY_BROKER, which newer versions of librdkafka have: the broker that was asked is not among the known ones any more.
+    /// `RD_KAFKA_RESP_ERR__DESTROY_BROKER`, which only newer versions of librdkafka define. The request went to a
+    /// broker that has since been removed from the client's list of brokers.
     private static let brokerForgotten: Int32 = -137
 
     private static let missing: Set<Int32> = [
@@ -34,12 +35,12 @@ extension TransportFailure {
         RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED.rawValue,
     ]
 
-    /// What helps against an error, behind its text.
+    /// Returns advice to append to the error message, or an empty string.
     private static func hint(_ code: rd_kafka_resp_err_t) -> String {
         forbidden.contains(code.rawValue) ? ". The rights that rfmd needs: docs/operating.md" : ""
     }
 
-    /// Of a call that answers with a code.
+    /// Classifies an error code. `operation` describes the call that failed.
     init(_ code: rd_kafka_resp_err_t, _ what: String) {
         let text = "\(what): \(String(cString: rd_kafka_err2str(code)))\(TransportFailure.hint(code))"
         if TransportFailure.fencing.contains(code.rawValue) {
@@ -53,7 +54,8 @@ extension TransportFailure {
         }
     }
 
-    /// Of a transactional call; takes the error. One without a flag counts as fatal, as librdkafka's manual asks.
+    /// Classifies the error object of a transactional call, and destroys it. An error that is neither retriable nor
+    /// abortable counts as fatal, as librdkafka's documentation requires.
     init(taking error: OpaquePointer, _ what: String) {
         defer { rd_kafka_error_destroy(error) }
         let code = rd_kafka_error_code(error)

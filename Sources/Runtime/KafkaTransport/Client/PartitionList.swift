@@ -1,4 +1,4 @@
-// A list of partitions with offsets, owned.
+// Owns an `rd_kafka_topic_partition_list_t`, a list of partitions with their offsets.
 import CRDKafka
 import Worker
 

@@ -1,9 +1,9 @@
-// Something to wait on that both librdkafka and other threads can ring: a pipe.
+// A pipe that a thread can wait on, and that both librdkafka and other threads write to in order to wake it.
 import Glibc
 
 final class Wakeup: Sendable {
     private let output: Int32
-    /// Where a byte is written to ring.
+    /// Writing a byte to this file descriptor wakes the waiting thread.
     let input: Int32
 
     init() {
@@ -21,13 +21,13 @@ final class Wakeup: Sendable {
         close(input)
     }
 
-    /// A write to a full pipe fails, which does no harm: whoever waits finds the bytes that are in it.
+    /// Wakes the waiting thread. A write to a full pipe fails, which is harmless because the pipe is already readable.
     func ring() {
         var one: UInt8 = 1
         _ = write(input, &one, 1)
     }
 
-    /// Waits at most `timeout` ms for a ring since the last wait.
+    /// Waits at most `timeout` ms for a signal. Returns at once if one has arrived since the last wait.
     func wait(timeout: Int32) {
         var descriptor = pollfd(fd: output, events: Int16(POLLIN), revents: 0)
         guard poll(&descriptor, 1, timeout) > 0 else { return }

@@ -1,10 +1,11 @@
-// Asks the brokers, a few times a second, where every assigned partition ends: what lets the clock move in silence.
+// Queries the end offset of every assigned partition a few times a second. This lets a shard's clock advance while its
+// inputs are idle.
 import CRDKafka
 import Glibc
 import Synchronization
 import Worker
 
-/// The input that the intake writes, and who hears how far it is.
+/// The topic that the intake writes events to, and the reader that tracks the intake's progress.
 package struct IntakeInput: Sendable {
     var topic: String
     var follower: IntakeFollower
@@ -12,12 +13,13 @@ package struct IntakeInput: Sendable {
     package init(topic: String, follower: IntakeFollower) { (self.topic, self.follower) = (topic, follower) }
 }
 
-/// Two background threads per consumer: one asks for the partitions that answer, all at once, and the other for those that did not, so that nobody
-/// waits for a broker that is away. Its answers are those of the present assignment only.
+/// Runs two background threads per consumer. One queries all responsive partitions together. The other retries the
+/// partitions whose last query failed, so that an unreachable broker does not delay the rest. Only results for the
+/// current assignment are kept.
 final class EndProber: Sendable {
     private struct State {
         var partitions: [TopicPartition] = []
-        /// Those that did not answer last time.
+        /// The partitions whose last query failed.
         var silent: Set<TopicPartition> = []
         var assignment = 0
         var answers: [TopicPartition: EndAnswer] = [:]
@@ -26,18 +28,18 @@ final class EndProber: Sendable {
     }
 
     private let state = Mutex(State())
-    /// Only handed to librdkafka, whose functions may be called from any thread.
+    /// Only passed to librdkafka, whose functions are thread-safe.
     nonisolated(unsafe) private let client: OpaquePointer
     private let threads = Mutex<[SystemThread]>([])
-    /// us.
+    /// The pause between queries, in µs.
     private static let interval: UInt32 = 150_000
-    /// ms.
+    /// The timeout of a query, in ms.
     private static let patience: Int32 = 1_000
 
     private let now: @Sendable () -> Int64
     private let intake: IntakeInput?
 
-    /// `now` is the machine's clock as far as it is believed, ms.
+    /// `now` returns the trusted wall-clock time, in ms.
     init(_ client: OpaquePointer, intake: IntakeInput?, now: @escaping @Sendable () -> Int64) {
         self.client = client
         self.intake = intake
@@ -65,10 +67,10 @@ final class EndProber: Sendable {
         isOfIntake(partition) && intake?.follower.isAtWork == true
     }
 
-    /// Answers of any assignment so far.
+    /// The number of successful queries so far, across all assignments.
     var answerCount: Int { state.withLock { $0.answerCount } }
 
-    /// Ends the threads, which takes at most as long as one question.
+    /// Stops and joins the threads. This waits for any query that is in progress.
     func stop() {
         state.withLock { $0.stops = true }
         let ended = threads.withLock { threads in
@@ -84,7 +86,7 @@ final class EndProber: Sendable {
                 (state.partitions.filter { state.silent.contains($0) == isForSilent }, state.assignment, state.stops)
             }
             if stops { return }
-            // One client is asked about the intake's events, and another about all else.
+            // The intake's events topic is queried through a different client than the other topics.
             for kind in [partitions.filter(isOfIntake), partitions.filter({ !isOfIntake($0) })] {
                 if isForSilent { askOneByOne(kind, assignment) } else { _ = ask(kind, assignment) }
             }
@@ -94,8 +96,8 @@ final class EndProber: Sendable {
 
     private func isOfIntake(_ partition: TopicPartition) -> Bool { partition.topic == intake?.topic }
 
-    /// One question to each broker. If its answer is an error, as when one topic was deleted, one question for each partition: the others have an end
-    /// to tell.
+    /// Sends one query to each leader. If a broker returns an error, for example because one topic was deleted, its
+    /// partitions are queried one by one so that the healthy ones still get an end offset.
     private func askOneByOne(_ partitions: [TopicPartition], _ assignment: Int) {
         if partitions.isEmpty { return }
         for group in PartitionWatermarks.byLeader(client, partitions, timeout: EndProber.patience) {
@@ -104,12 +106,14 @@ final class EndProber: Sendable {
         }
     }
 
-    /// Asks for all of them at once, which are of one kind: all answer, or none.
+    /// Queries the partitions together, and returns the error if that fails. The query succeeds or fails as a whole.
+    /// Either all of the partitions belong to the intake's events topic, or none does.
     private func ask(_ partitions: [TopicPartition], _ assignment: Int) -> KafkaCode? {
         if partitions.isEmpty || state.withLock({ $0.stops || $0.assignment != assignment }) { return nil }
         let askedAt = now()
         let follower = isOfIntake(partitions[0]) ? intake?.follower : nil
-        // Heard before the question: what the intake had committed by then lies before the answer.
+        // Read this before the query, so that all events that the intake had committed by then lie below the returned
+        // end offset.
         let readUntil = follower?.readUntil
         let result =
             follower?.ends(of: partitions, timeout: EndProber.patience)

@@ -1,31 +1,33 @@
-// How much the client of one worker fetches ahead of what is applied, and how soon it goes on.
+// How much a worker's consumer prefetches, and how soon it resumes fetching after its queue was full.
 import CRDKafka
 import Model
 
-/// The bounds of what waits in the client, for each of its partitions.
+/// The limits on librdkafka's fetch queue for each partition.
 package struct FetchAhead: Sendable {
     let records: Int
     let kilobytes: Int
 
-    /// With less, a worker that has one busy partition among many waits for its records.
+    /// With lower limits, a worker that has one busy partition among many runs out of records between fetches.
     private static let leastRecords = 20_000
     private static let leastKilobytes = 8_192
 
-    /// The bounds of `Limits`, shared out over as many partitions as a worker may have, 1 and more.
+    /// Divides the totals in `Limits` among `partitions`, the most that a worker can be assigned (at least 1).
     package init(partitions: Int) {
         records = max(Limits.waitingRecords / partitions, FetchAhead.leastRecords)
         kilobytes = min(
             max(Limits.waitingKilobytes / partitions, FetchAhead.leastKilobytes), Limits.waitingKilobytes / 2)
     }
 
-    /// Of a follower, which gives way to the daemon: a quarter of that.
+    /// The limits for a follower. It has lower priority than the daemon, so it gets a quarter of a worker's memory
+    /// budget.
     package init(followedPartitions partitions: Int) {
         records = FetchAhead.leastRecords
         kilobytes = max(Limits.waitingKilobytes / 4 / max(1, partitions), 1_024)
     }
 
-    /// Properties by which any consumer asks for more within 5 ms after it had enough. librdkafka from 2.2 on would wait for a second; older
-    /// ones have no such property, and look whenever something wakes them.
+    /// Sets `fetch.queue.backoff.ms`, so that a consumer checks again 5 ms after its queue was full. From version 2.2
+    /// on, librdkafka waits a second by default. Older versions lack the property, and check whenever the broker thread
+    /// wakes up.
     package static let soonAgain: [(String, String)] = {
         let name = "fetch.queue.backoff.ms"
         let defaults = rd_kafka_conf_new()

@@ -1,12 +1,12 @@
-// A member of the consumer group that reads each partition through a queue of its own.
+// A consumer group member that reads each partition through a separate librdkafka queue.
 import CRDKafka
 import Glibc
 import Model
 import Worker
 
-/// Group metadata of one generation.
+/// The consumer group metadata of one generation, as `rd_kafka_send_offsets_to_transaction` needs it.
 final class ConsumerMembership: Membership, @unchecked Sendable {
-    /// Read by librdkafka only, from whichever thread commits.
+    /// Only librdkafka reads it, on the thread that commits.
     let pointer: OpaquePointer
 
     init(_ pointer: OpaquePointer) { self.pointer = pointer }
@@ -14,32 +14,33 @@ final class ConsumerMembership: Membership, @unchecked Sendable {
     deinit { rd_kafka_consumer_group_metadata_destroy(pointer) }
 }
 
-/// A partition that is not taken from is held back by librdkafka's bounds on its queue: nothing is ever paused or sought.
+/// Never pauses or seeks a partition. Backpressure comes from librdkafka, which stops fetching a partition while its
+/// queue is full.
 package final class GroupConsumer: RecordSource {
     let client: Client
     let returned: ReturnedRecords
     private let prober: EndProber
-    /// librdkafka writes to it when a queue that was empty gets something.
+    /// librdkafka signals this when a queue goes from empty to non-empty.
     private let bell: Wakeup
     private let groupQueue: OpaquePointer
     private var events: [GroupEvent] = []
     private var queues: [TopicPartition: Queue] = [:]
     private var isClosed = false
-    /// How many answers the prober had when the last broker was lost; nil while brokers can be reached. One more answer shows that they can be
-    /// reached again. A record does not: it may have waited in this client.
+    /// The prober's success count at the time when all brokers went down, or nil while brokers are reachable. A higher
+    /// count shows that they are back. A record does not show that, because it may have been prefetched.
     private var answersWhenDown: Int?
-    /// The last reason that a single broker gave: when librdkafka says that all brokers are down, it gives none.
+    /// The last connection error for an individual broker. librdkafka's "all brokers down" error gives no cause.
     private var lastReason: (code: rd_kafka_resp_err_t, text: String)?
     private var batch = [UnsafeMutablePointer<rd_kafka_message_t>?](repeating: nil, count: 4_096)
 
     private struct Queue {
         var pointer: OpaquePointer
-        /// The next offset to give out. A record below it comes a second time, and is dropped.
+        /// The next offset to return. A record below it is a duplicate and is dropped.
         var next: Int64
     }
 
-    /// `worker` counts from 0. `now` is the machine's clock as far as it is believed, ms. `ahead` bounds what librdkafka holds of
-    /// each partition.
+    /// `worker` is the zero-based worker index. `now` returns the trusted wall-clock time, in ms. `prefetch` limits how
+    /// much librdkafka queues for each partition.
     package convenience init(
         _ options: ClientOptions, worker: Int, topics: [String], ahead: FetchAhead, intake: IntakeInput? = nil,
         now: @escaping @Sendable () -> Int64
@@ -48,7 +49,8 @@ package final class GroupConsumer: RecordSource {
             options, name: "\(options.instance)-\(worker)", topics: topics, ahead: ahead, intake: intake, now: now)
     }
 
-    /// `name` is the member's. Without `topics` it joins no group, and `assign` alone says what is read.
+    /// `name` identifies the group member. If `topics` is nil, the consumer joins no group and reads only the
+    /// partitions that are passed to `assign`.
     package init(
         _ options: ClientOptions, name: String, topics: [String]?, ahead: FetchAhead, intake: IntakeInput? = nil,
         now: @escaping @Sendable () -> Int64
@@ -102,7 +104,8 @@ package final class GroupConsumer: RecordSource {
         }
     }
 
-    /// Why this client is lost. The error that librdkafka reports says only that it is; the reason is asked for here.
+    /// Returns the underlying cause of a fatal error. The error that librdkafka delivers only has the generic fatal
+    /// code.
     private func fatalFailure() -> TransportFailure {
         var reason = [CChar](repeating: 0, count: 512)
         let code = rd_kafka_fatal_error(client.pointer, &reason, reason.count)
@@ -111,7 +114,7 @@ package final class GroupConsumer: RecordSource {
 
     package func poll(timeout: Int32) -> GroupEvent? {
         if events.isEmpty, let message = rd_kafka_consumer_poll(client.pointer, timeout) {
-            // Partitions have queues of their own: what comes here is an error of the group.
+            // Partitions have their own queues, so only consumer-level errors arrive here.
             let error = message.pointee.err
             if error == RD_KAFKA_RESP_ERR__FATAL {
                 events.append(.failed(fatalFailure()))
@@ -138,7 +141,8 @@ package final class GroupConsumer: RecordSource {
             guard let queue = rd_kafka_queue_get_partition(client.pointer, partition.topic, partition.partition) else {
                 throw .fatal("\(partition) has no queue")
             }
-            // Before the assignment: the first records would otherwise arrive in the group's queue, where nobody takes them.
+            // Stop forwarding before the assignment. Otherwise the first records would go to the main consumer queue,
+            // where they would be discarded.
             rd_kafka_queue_forward(queue, nil)
             rd_kafka_queue_io_event_enable(queue, bell.input, &one, 1)
             queues[partition] = Queue(pointer: queue, next: offset)
@@ -149,8 +153,9 @@ package final class GroupConsumer: RecordSource {
         prober.watch(Array(positions.keys))
     }
 
-    /// The static member's name. Its inputs are part of it: one that comes back with others would be given its old assignment, without
-    /// asking the group's leader (docs/development/decisions/0007).
+    /// Returns the `group.instance.id`. It includes a digest of the subscribed topics, because a static member that
+    /// rejoins with a different subscription gets its old assignment back without a rebalance
+    /// (docs/development/decisions/0007).
     private static func member(_ name: String, _ topics: [String]) -> String {
         "\(name)-\(Digest(of: Array(topics.sorted().joined(separator: ",").utf8)).short)"
     }
@@ -213,7 +218,8 @@ package final class GroupConsumer: RecordSource {
         return end
     }
 
-    /// nil for an error after which librdkafka tries again by itself. It is logged, for librdkafka may try for ever, as with a damaged batch.
+    /// Returns the failure for a fetch error, or nil if librdkafka retries by itself. A retried error is logged,
+    /// because the retries may never succeed, as with a corrupt record batch.
     static func failure(
         _ message: UnsafeMutablePointer<rd_kafka_message_t>, _ partition: TopicPartition, _ client: Client
     ) -> TransportFailure? {

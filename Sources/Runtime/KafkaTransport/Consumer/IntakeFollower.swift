@@ -1,13 +1,15 @@
-// Hears until which instant the intake has read its sources, from the topic in which it writes that down, and asks where its events end.
+// Tracks the intake's progress: tails its state topic for the read-until time, and queries the high watermarks of its
+// events topic.
 import CRDKafka
 import Glibc
 import Model
 import Synchronization
 import Worker
 
-/// One for each process, on a thread of its own. While brokers are away, or nobody runs the intake, its last word grows old.
+/// Each process has one, with its own thread. The read-until time expires while the brokers are unreachable or no
+/// process runs the intake.
 package final class IntakeFollower: Sendable {
-    /// librdkafka lets any thread ask it. It lasts as long as somebody does.
+    /// A client that any thread may use, as librdkafka allows. It is destroyed when the last user releases it.
     private final class Asked: @unchecked Sendable {
         let client: Client
         init(_ client: Client) { self.client = client }
@@ -16,20 +18,20 @@ package final class IntakeFollower: Sendable {
     private struct State {
         var asked: Asked?
         var latest: (readUntil: Int64, heardAt: Int64)?
-        /// When the intake last wrote anything down.
+        /// When the last state record of any kind was received, in monotonic ms.
         var heardAt: Int64?
         var stops = false
     }
 
     private let state = Mutex(State())
     private let thread = Mutex<SystemThread?>(nil)
-    /// A word that is older says nothing about today, ms.
+    /// How long a read-until time stays valid after it was received, in ms.
     private static let patience: Int64 = 2_000
     private static let retryMilliseconds: UInt32 = 1_000
-    /// Between two things that the intake writes down while it is busy, ms.
+    /// The longest expected gap between two state records while the intake is busy, in ms.
     private static let longestBatch: Int64 = 10_000
 
-    /// `topic` is that of `OutputTopics.intake`.
+    /// `topic` is the intake's state topic, `OutputTopics.intake`.
     package init(_ options: ClientOptions, topic: String) {
         thread.withLock {
             $0 = SystemThread("intake-time") { [self] in
@@ -41,7 +43,8 @@ package final class IntakeFollower: Sendable {
         }
     }
 
-    /// All that the sources held at this instant is in the topic of events; nil if that is not known of late.
+    /// Every record that the sources held at this time has been mapped to the events topic. It is nil if no such time
+    /// was received recently.
     var readUntil: Int64? {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
@@ -49,14 +52,17 @@ package final class IntakeFollower: Sendable {
         }
     }
 
-    /// Whoever runs the intake wrote something down of late: also while he works off what came in a night.
+    /// Whether the intake wrote a state record recently. This is also true while it works through a backlog.
     var isAtWork: Bool {
         let now = TrustedClock.monotonic()
         return state.withLock { $0.heardAt.map { now - $0 <= IntakeFollower.longestBatch } ?? false }
     }
 
-    /// The high watermarks of partitions of the events: behind what is hidden by any open transaction, also one that is not the intake's, as that
-    /// of a replay of dead letters that was killed. Whoever has read up to them has read all events that there were.
+    /// Returns the high watermarks of partitions of the events topic. A consumer that has reached them has seen every
+    /// event written so far.
+    ///
+    /// The last stable offset would not do. Any open transaction holds it back, including one that is not the intake's,
+    /// such as that of a dead-letter replay that was killed.
     func ends(
         of partitions: [TopicPartition], timeout: Int32
     ) -> Result<[TopicPartition: Int64], KafkaCode> {
@@ -75,13 +81,13 @@ package final class IntakeFollower: Sendable {
         thread?.join()
     }
 
-    /// Reads from the end on, until something is wrong with the client.
+    /// Tails the state topic from its end, until the client fails or the reader is stopped.
     private func follow(_ options: ClientOptions, _ partition: TopicPartition) {
         guard let client = try? Client(options, .reader, clientID: "rfmd-\(options.instance)-intake-time") else {
             return
         }
         defer { client.destroy() }
-        // Whoever follows the daemon may be there before its first source is: then nobody has made the topic yet.
+        // A follower may start before the daemon has its first source, in which case the topic does not exist yet.
         while !client.hasTopic(partition.topic) {
             if state.withLock(\.stops) { return }
             client.serveErrors()
@@ -90,7 +96,7 @@ package final class IntakeFollower: Sendable {
         guard let asked = try? Asked(Client.ofHighWatermarks(options, clientID: "rfmd-\(options.instance)-intake-end"))
         else { return }
         state.withLock { $0.asked = asked }
-        // Not under the lock: the end of a client takes its time.
+        // Keep the client alive until the lock is released, because destroying it is slow.
         defer { withExtendedLifetime(asked) { state.withLock { $0.asked = nil } } }
         let list = PartitionList([(partition, Int64(RD_KAFKA_OFFSET_END))])
         guard rd_kafka_assign(client.pointer, list.pointer) == RD_KAFKA_RESP_ERR_NO_ERROR else { return }

@@ -1,4 +1,4 @@
-// Reads partitions from a place to a place, without a group.
+// Reads offset ranges of partitions without joining a consumer group.
 import CRDKafka
 import Glibc
 import Worker
@@ -6,9 +6,10 @@ import Worker
 package final class PartitionReader: LogReader {
     private let client: Client
     private let uncommitted: Client
-    /// ms. A range is two questions, and the service manager must hear of the worker in between (20 s).
+    /// In ms. `range` makes two requests, and both must finish before the service manager's watchdog expects to hear
+    /// from the worker (20 s).
     private static let questionTimeout: Int32 = 4_000
-    /// How long the next record may take, in polls of a second: the longest transaction that is waited for.
+    /// How many one-second polls to wait for the next record. This bounds the wait for an open transaction.
     private static let mostIdlePolls = 180
 
     package init(_ options: ClientOptions, name: String) throws(TransportFailure) {
@@ -26,7 +27,7 @@ package final class PartitionReader: LogReader {
         uncommitted.serveErrors()
     }
 
-    /// Where the group goes on in these partitions, as far as it ever committed that.
+    /// Returns the group's committed offsets. Partitions without a committed offset are omitted.
     package func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try client.committed(partitions)
     }
@@ -35,12 +36,13 @@ package final class PartitionReader: LogReader {
         (try ask(.first, partition), try ask(.end, partition))
     }
 
-    /// Before them every transaction has ended, so that whoever reads what is committed has seen it all.
+    /// Returns the last stable offsets. Every transaction below them has ended, so a `read_committed` consumer can read
+    /// that far.
     package func stableEnds(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try ends(of: partitions, client)
     }
 
-    /// Behind open transactions, too.
+    /// Returns the high watermarks, which also count the records of open transactions.
     package func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try ends(of: partitions, uncommitted)
     }
@@ -50,11 +52,13 @@ package final class PartitionReader: LogReader {
         try uncommitted.describeTopics(within: PartitionReader.questionTimeout) {
             known.insert(String(cString: $0.topic))
         }
-        // Asked where a topic ends that does not exist, librdkafka would wait until somebody makes it.
+        // If asked for the end offset of a topic that does not exist, librdkafka would wait for the topic to be
+        // created.
         if let absent = partitions.first(where: { !known.contains($0.topic) }) {
             throw .missing("there is no \(absent)")
         }
-        // High watermarks first: the other way round, a transaction that ends between the two questions would look open.
+        // Query the high watermarks first. In the opposite order, a transaction that ends between the two queries would
+        // appear to be open.
         let ends = try self.ends(of: partitions, uncommitted)
         let stable = try self.ends(of: partitions, client)
         return partitions.filter { ends[$0, default: 0] > stable[$0, default: 0] }
@@ -99,13 +103,13 @@ package final class PartitionReader: LogReader {
                 continue
             }
             defer { rd_kafka_message_destroy(message) }
-            // Errors count as silence: librdkafka may repeat one for ever, and this loop would never end.
+            // Errors count as idle polls and do not reset the count, because librdkafka may repeat an error forever.
             idle = message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR ? 0 : idle + 1
             position = try handle(message, partition, position, end, body)
         }
     }
 
-    /// Returns the position behind a message.
+    /// Handles one polled message, and returns the next offset to read.
     private func handle(
         _ message: UnsafeMutablePointer<rd_kafka_message_t>, _ partition: TopicPartition, _ position: Int64,
         _ end: Int64,
@@ -113,7 +117,8 @@ package final class PartitionReader: LogReader {
     ) throws(TransportFailure) -> Int64 {
         switch message.pointee.err {
         case RD_KAFKA_RESP_ERR_NO_ERROR:
-            // A message of the partition that was read before may still come: it has another topic or partition, or an offset below the position.
+            // A message from the previous assignment may still arrive. It has another topic or partition, or an offset
+            // below the current position.
             guard let topic = message.pointee.rkt, String(cString: rd_kafka_topic_name(topic)) == partition.topic,
                 message.pointee.partition == partition.partition, message.pointee.offset >= position
             else { return position }
@@ -125,7 +130,7 @@ package final class PartitionReader: LogReader {
             else { return position }
             return max(position, message.pointee.offset)
         case RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED:
-            // librdkafka would ask for ever, and a recovery begin again and again.
+            // librdkafka would retry forever, and recovery would restart in a loop.
             throw .denied(TransportFailure(message.pointee.err, "read \(partition)").text)
         default:
             if let failure = GroupConsumer.failure(message, partition, client) { throw failure }

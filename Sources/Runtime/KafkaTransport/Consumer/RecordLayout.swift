@@ -1,14 +1,18 @@
-// Whether a record has headers, told by where it lies in a broker's answer: most have none, and to ask librdkafka takes 0.2 to 0.4 µs.
+// A fast check that a record has no headers, based on its layout in the fetch response. Most records have none, and
+// asking librdkafka takes 0.2 to 0.4 µs.
 
-/// Kafka's record format 2: length of the key, key, length of the value, value, number of headers, headers. Lengths and the number are
-/// zigzag varints. Source: https://kafka.apache.org/documentation/#record
+/// In Kafka's record format v2, a record ends with key length, key, value length, value, header count and headers. The
+/// lengths and the count are zigzag varints. Source: https://kafka.apache.org/documentation/#record
 enum RecordLayout {
-    /// Of a varint for 32 bits.
+    /// The maximum length of a 32-bit varint.
     private static let mostVarintBytes = 5
 
-    /// True if the record has no headers for certain. librdkafka gives out a key and a value where they lie in the answer, or in what it
-    /// unpacked of it. It does not promise that, so it is believed only where the length of the value stands between the two, exactly as
-    /// the format has it; older formats have four bytes there that are no such length. What follows the value is then the number of headers.
+    /// Returns true only if the record certainly has no headers.
+    ///
+    /// librdkafka's key and value pointers point into the fetch response, or into the decompressed batch. It does not
+    /// guarantee this, so we rely on it only if the bytes between key and value are exactly the varint of the value's
+    /// length. The byte after the value is then the header count. Older message formats have a four-byte length there,
+    /// which never matches.
     @inline(__always)
     static func hasNoHeaders(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> Bool {
         guard let key, let value, let keyStart = key.baseAddress, let start = value.baseAddress else { return false }

@@ -1,14 +1,15 @@
-// Applied records on their way back to the thread of librdkafka that fetched them, which frees them.
+// Hands consumed messages back to the librdkafka broker thread that allocated them, so that they are freed there.
 import CRDKafka
 import Model
 import Synchronization
 import Worker
 
-/// librdkafka's thread of a broker makes an object for each record that it fetches. If the worker frees them, both threads want the same
-/// part of malloc's memory all the time, and what one frees comes back to the other cold. Here they wait, by the broker that they came
-/// from, until its next answer is there, and are freed on its thread just before it makes new ones of that answer (docs/development/decisions/0024).
+/// A librdkafka broker thread allocates an object for each record that it fetches. If the worker freed them, the two
+/// threads would contend for the same malloc arena, and the freed memory would be cold in the broker thread's cache.
+/// Messages are therefore queued here by broker. An interceptor frees them on the broker thread when the next fetch
+/// response arrives, just before that thread allocates new ones (docs/development/decisions/0024).
 ///
-/// What waits is bounded: what is too much the worker frees itself, as it does with all when the assignment ends.
+/// The queue is bounded. The worker frees any excess itself, and frees everything when the assignment ends.
 final class ReturnedRecords: Sendable {
     private typealias Message = UnsafeMutablePointer<rd_kafka_message_t>
 
@@ -37,16 +38,17 @@ final class ReturnedRecords: Sendable {
         mostBytes = kilobytes << 10
     }
 
-    /// librdkafka has called this: so the making of a client has begun, even if it failed then.
+    /// Whether librdkafka has called the `on_new` interceptor. Creating the client may still have failed afterwards.
     var hasClient: Bool { clientHasBegun.load(ordering: .acquiring) }
 
-    /// Records that wait.
+    /// The number of messages that are waiting to be freed.
     var count: Int { state.withLock { $0.piles.values.reduce(0) { $0 + $1.messages.count } } }
 
-    /// Records that librdkafka's threads took so far, to free them.
+    /// The number of messages that broker threads have freed so far.
     var broughtBack: Int { state.withLock(\.broughtBack) }
 
-    /// Before a client is made of `conf`, which keeps no reference: this has to outlive it.
+    /// Registers the interceptor. Call this before creating the client. `conf` does not retain this object, so it must
+    /// outlive the client.
     func attach(to conf: OpaquePointer) {
         rd_kafka_conf_interceptor_add_on_new(
             conf, ReturnedRecords.name, ReturnedRecords.clientBegun, Unmanaged.passUnretained(self).toOpaque())
@@ -54,14 +56,16 @@ final class ReturnedRecords: Sendable {
 
     private static let name = "returned-records"
 
-    /// Records of one partition, so mostly of one broker: where that changed among them, the first one's thread frees all.
+    /// Queues the records of one partition. They normally come from one broker. If the leader changed in between, the
+    /// first record's broker thread frees them all.
     func add(_ records: ArraySlice<RawRecord>) {
         guard let first = records.first(where: { $0.message != nil })?.message else { return }
         add(records, of: rd_kafka_message_broker_id(UnsafePointer<rd_kafka_message_t>(first)))
     }
 
-    /// When there is no room, records of other brokers are freed first, on this thread: one of them may lead no partition any more, so that no answer
-    /// of it would ever free its own.
+    /// Queues records for `broker`. If the queue is full, the records of other brokers are freed first, on the calling
+    /// thread. One of those brokers may no longer lead any partition, and would then never send the fetch response that
+    /// frees its records.
     func add(_ records: ArraySlice<RawRecord>, of broker: Int32) {
         let bytes = records.reduce(0) { $0 + ($1.key?.count ?? 0) + ($1.value?.count ?? 0) }
         let (isKept, others) = state.withLock { state -> (Bool, [Pile]) in
@@ -83,13 +87,13 @@ final class ReturnedRecords: Sendable {
         }
     }
 
-    /// Whether so many more have room beside what waits in `piles`.
+    /// Returns whether `records` and `bytes` fit within the limits in addition to `buckets`.
     private func fits(_ records: Int, _ bytes: Int, _ piles: [Pile]) -> Bool {
         piles.reduce(records) { $0 + $1.messages.count } <= mostRecords
             && piles.reduce(bytes) { $0 + $1.bytes } <= mostBytes
     }
 
-    /// Frees what waits, on the thread that calls.
+    /// Frees all queued messages on the calling thread.
     func freeAll() {
         let all = state.withLock { state in
             defer { state.piles = [:] }
@@ -120,7 +124,8 @@ final class ReturnedRecords: Sendable {
             return rd_kafka_interceptor_add_on_response_received(client, name, answered, opaque)
         }
 
-    /// On the thread of the broker that answered, or whose request failed; it holds no lock then.
+    /// The `on_response_received` interceptor. It runs on the thread of the broker that responded or whose request
+    /// failed, with no lock held.
     private static let answered:
         @convention(c) (
             OpaquePointer?, Int32, UnsafePointer<CChar>?, Int32, Int16, Int16, Int32, Int, Int64, rd_kafka_resp_err_t,
@@ -132,6 +137,6 @@ final class ReturnedRecords: Sendable {
             return RD_KAFKA_RESP_ERR_NO_ERROR
         }
 
-    /// The key of a fetch request in Kafka's protocol.
+    /// The API key of a Fetch request in the Kafka protocol.
     private static let fetch: Int16 = 1
 }

@@ -1,4 +1,4 @@
-// What a delivery report says of a message: whether a broker has stored it.
+// Interprets a delivery report to decide whether a broker has stored the message.
 import CRDKafka
 import Worker
 
@@ -7,11 +7,12 @@ struct Delivery {
 
     init(_ message: UnsafePointer<rd_kafka_message_t>) { self.message = message }
 
-    /// That a report has no error is not enough. librdkafka takes a refused batch for stored when a later one was, and brokers do store a later
-    /// one of a producer that is new to a partition. Only an offset is a broker's own word (docs/development/decisions/0038).
+    /// A report without an error is not proof. librdkafka treats a rejected batch as delivered once a later batch
+    /// succeeds, and a broker does accept a later batch from a producer for which it has no state in that partition.
+    /// Only an offset shows that the broker acknowledged this message (docs/development/decisions/0038).
     var isStored: Bool { message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR && message.pointee.offset >= 0 }
 
-    /// Of one that is not known to be stored.
+    /// The failure to report when `isStored` is false.
     var failure: TransportFailure {
         let topic = message.pointee.rkt.map { String(cString: rd_kafka_topic_name($0)) } ?? "a topic"
         let what = "a message to \(TopicPartition(topic: topic, partition: message.pointee.partition))"

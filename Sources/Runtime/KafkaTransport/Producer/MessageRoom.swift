@@ -1,21 +1,23 @@
-// How large the messages and batches of a producer may be: at first what is known of its topics, then what brokers and librdkafka refuse.
+// A producer's message and batch size limits. They start from the topic configuration, and adapt when a broker or
+// librdkafka rejects a message as too large.
 
 struct MessageRoom {
-    /// The largest message that librdkafka takes, bytes.
+    /// librdkafka's `message.max.bytes`.
     private(set) var messageBytes: Int
-    /// librdkafka's `batch.size`: brokers bound whole batches, and one that holds a single message may be larger than this.
+    /// librdkafka's `batch.size`. Brokers apply their size limit to whole batches. A batch with a single message may
+    /// exceed this value.
     private(set) var batchBytes: Int
 
-    /// A message that was refused for its size.
+    /// A message that was rejected as too large.
     struct Refused {
-        /// In its transaction.
+        /// The message's index in its transaction.
         var number: Int
         var bytes: Int
-        /// librdkafka did not take it; else a broker refused its batch.
+        /// True if librdkafka rejected the message locally, and false if a broker rejected its batch.
         var byClient = false
     }
 
-    /// librdkafka counts some bytes more for each message.
+    /// Allows for the per-message overhead that librdkafka adds, in bytes.
     private static let margin = 1_024
 
     init(messageBytes: Int, batchBytes: Int) {
@@ -23,14 +25,16 @@ struct MessageRoom {
         self.batchBytes = max(1, min(batchBytes, self.messageBytes))
     }
 
-    /// Makes room for what need not be too large for the brokers, and returns the numbers of those that are: none if all are to be sent again.
+    /// Returns the indexes of the messages that are too large by themselves. If the broker might accept all of them
+    /// under other limits, it raises `messageBytes` or lowers `batchBytes` and returns none, and the caller resends
+    /// everything.
     mutating func learn(from refused: [Refused]) -> [Int] {
         let largest = refused.filter(\.byClient).map { $0.bytes + MessageRoom.margin }.max() ?? 0
         if largest > messageBytes && largest <= ClientOptions.mostMessageBytes {
             messageBytes = largest
             return []
         }
-        // Each of them was alone in its batch, or is as good as that.
+        // These messages were alone in their batch, or would be too large even then.
         let alone = refused.count == 1 ? refused : refused.filter { $0.byClient || max(1, $0.bytes) >= batchBytes }
         if alone.isEmpty { batchBytes = max(1, min(batchBytes, refused.map(\.bytes).reduce(0, +)) / 4) }
         return alone.map(\.number)

@@ -1,4 +1,5 @@
-// A producer without transactions: one that ends in the middle leaves nothing open, behind which others' records would be hidden.
+// An idempotent producer without transactions. If it dies midway, it leaves no open transaction that would block
+// `read_committed` consumers.
 import CRDKafka
 import Model
 import Worker
@@ -6,9 +7,9 @@ import Worker
 package final class PlainProducer {
     private let client: Client
     private var topics: [String: OpaquePointer] = [:]
-    /// Why a message was not delivered; the first one tells.
+    /// The first delivery failure.
     private var undelivered: TransportFailure?
-    /// How long brokers are waited for, ms.
+    /// The producer's `message.timeout.ms`.
     private static let patience: Int32 = 60_000
 
     package init(_ options: ClientOptions, name: String) throws(TransportFailure) {
@@ -29,7 +30,7 @@ package final class PlainProducer {
         client.destroy()
     }
 
-    /// Copies the message and goes on; `flush` tells whether it arrived.
+    /// Enqueues a copy of the message without waiting for its delivery. `flush` reports whether it was delivered.
     package func send(
         to partition: TopicPartition, key: [UInt8], value: UnsafeRawBufferPointer,
         header: (name: String, value: String)?, timestamp: Int64?
@@ -62,7 +63,7 @@ package final class PlainProducer {
         return topic
     }
 
-    /// Waits until all messages have arrived.
+    /// Waits until all messages are delivered, and throws if any was not.
     package func flush() throws(TransportFailure) {
         let error = rd_kafka_flush(client.pointer, PlainProducer.patience + 10_000)
         if let undelivered { throw undelivered }

@@ -1,4 +1,4 @@
-// A transactional producer: everything of a batch, or nothing.
+// A transactional producer that commits a batch's messages and input offsets atomically.
 import CRDKafka
 import Glibc
 import Model
@@ -6,39 +6,42 @@ import Worker
 
 package final class TransactionalProducer: TransactionSink {
     private var client: Client
-    /// The client was given up with its transaction: the next one takes a new one of the same name, which aborts it.
+    /// Set when the client was destroyed with its transaction still open. The next transaction creates a new client
+    /// with the same `transactional.id`, which aborts the old transaction.
     private var needsClient = false
     private let makeClient: (MessageRoom) throws(TransportFailure) -> Client
     private var room: MessageRoom
     private let denials: [Int32: String]
     private var isGivenUp: () -> Bool = { false }
-    /// librdkafka's handles of the topics that were written to.
+    /// The librdkafka handles of the topics that have been produced to.
     private var topics: [String: OpaquePointer] = [:]
     private var open: OpenTransaction?
 
-    /// What is known of the transaction that is being written.
+    /// The state of the open transaction.
     private struct OpenTransaction {
-        /// Names of the topics it writes to.
+        /// The names of the topics that it writes to.
         var topics: [String] = []
         var messages = 0
-        /// Offsets of delivered messages that the caller asked for, by number; -1 until then.
+        /// The offsets of tracked messages, by message index. An offset is -1 until the message is delivered.
         var offsets: [Int: Int64] = [:]
         var tooLarge: [MessageRoom.Refused] = []
-        /// The first message that was not delivered, and why.
+        /// A description of the first delivery failure.
         var undelivered: String?
-        /// librdkafka takes a message for delivered that may not be, and would commit without it.
+        /// Set when librdkafka reported a message as delivered without an offset. The message may be lost, and
+        /// librdkafka would commit without it.
         var hasGap = false
-        /// librdkafka takes no more messages: the transaction is lost already, and what follows is not sent. The reason is told by the calls that
-        /// would end it. The client never outlives it, and so nothing of what was not taken is reported.
+        /// Set when librdkafka stops accepting messages because the transaction has already failed. Later messages are
+        /// skipped, and `commit` or `abort` reports the cause. The client is never reused after this, so it does not
+        /// matter that the skipped messages get no delivery report.
         var refusal: TransportFailure?
     }
 
-    /// `worker` counts from 0. `messageBytes`: the largest message that is expected, with room for headers.
+    /// `worker` is the zero-based worker index. `messageBytes` is the largest expected message size, including headers.
     package convenience init(_ options: ClientOptions, worker: Int, messageBytes: Int) throws(TransportFailure) {
         try self.init(options, name: "\(options.instance)-\(worker)", messageBytes: messageBytes)
     }
 
-    /// A producer of the same group and name fences this one.
+    /// The `transactional.id` is `GROUP/NAME`, so a later producer with the same group and name fences this one.
     package init(_ options: ClientOptions, name: String, messageBytes: Int) throws(TransportFailure) {
         denials = TransactionalProducer.denials(options)
         makeClient = { (room) throws(TransportFailure) in
@@ -74,8 +77,8 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    /// What a message carries with it to its report: its number in the transaction, the block of memory that it lies in, and whether its
-    /// offset is wanted.
+    /// The per-message opaque that comes back in the delivery report. It packs the message's index in the transaction,
+    /// the memory block that holds the message, and whether its offset is tracked.
     private struct Mark {
         var number: Int
         var block: Int
@@ -128,13 +131,14 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    /// Of a client that is lost librdkafka may say no more than that.
+    /// The advice for the cause of a fatal error, if there is any. A failed call may return only the generic fatal
+    /// code.
     private var fatalDenial: String? {
         var text = [CChar](repeating: 0, count: 512)
         return denials[rd_kafka_fatal_error(client.pointer, &text, text.count).rawValue]
     }
 
-    /// By the error with which brokers refuse a producer, and would again: the way out.
+    /// Returns advice for the operator, keyed by the error codes with which brokers permanently reject a producer.
     private static func denials(_ options: ClientOptions) -> [Int32: String] {
         [
             RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT.rawValue:
@@ -178,14 +182,16 @@ package final class TransactionalProducer: TransactionSink {
         do throws(TransportFailure) {
             try sendPositions(inputs)
             if let refusal = open?.refusal { throw refusal }
-            // The commit would wait for the reports too, but then it is too late to heed them. Messages time out with their transaction.
+            // The commit would also flush, but the delivery reports must be checked before it starts. The wait is
+            // bounded, because messages time out with their transaction.
             rd_kafka_flush(client.pointer, -1)
             if open?.hasGap == true { throw .abort("a transaction may not be whole, and is not committed") }
             if let error = rd_kafka_commit_transaction(client.pointer, -1) {
                 throw TransportFailure(taking: error, "commit").asAbort
             }
         } catch {
-            // A message that the broker finds too large fails the transaction wherever it has come to: its delivery report tells.
+            // A message that the broker rejects as too large can fail any of the calls above. Only its delivery report
+            // shows that cause.
             if !hasTooLarge { rd_kafka_poll(client.pointer, 100) }
             if case .fenced = error { throw error }
             guard hasTooLarge else { throw explained(error) }
@@ -196,8 +202,9 @@ package final class TransactionalProducer: TransactionSink {
         return .committed(offsets: offsets.sorted { $0.key < $1.key }.map(\.value))
     }
 
-    /// Brokers write a transaction's markers when its commit has been answered. Whoever begins the next one before that is refused, and librdkafka
-    /// tries again after 20 ms (docs/development/decisions/0018).
+    /// Sleeps briefly after a commit. The coordinator writes the transaction markers after it has responded to the
+    /// commit. A transaction that starts before then gets CONCURRENT_TRANSACTIONS, and librdkafka waits 20 ms to retry
+    /// (docs/development/decisions/0018).
     package func rest() { usleep(TransactionalProducer.markerMicroseconds) }
 
     private static let markerMicroseconds: useconds_t = 4_000
@@ -207,7 +214,7 @@ package final class TransactionalProducer: TransactionSink {
     package func abort(_ inputs: InputPositions) throws(TransportFailure) {
         try begin()
         try sendPositions(inputs)
-        // An abort takes back what was not sent yet.
+        // Flush first, because an abort purges the messages that have not been sent yet.
         let flushed = rd_kafka_flush(client.pointer, TransactionalProducer.flushMilliseconds)
         if let error = rd_kafka_abort_transaction(client.pointer, -1) {
             throw TransportFailure(taking: error, "abort").asAbort
@@ -222,7 +229,7 @@ package final class TransactionalProducer: TransactionSink {
 
     private var hasTooLarge: Bool { open?.tooLarge.isEmpty == false }
 
-    /// Of a failure librdkafka says little: what became of a message, and whether a topic is gone, is found here.
+    /// Adds detail to librdkafka's terse error: the first delivery failure, and any topic that no longer exists.
     private func explained(_ failure: TransportFailure) -> TransportFailure {
         var text = failure.text
         if let undelivered = open?.undelivered { text += "; \(undelivered)" }
@@ -233,7 +240,7 @@ package final class TransactionalProducer: TransactionSink {
                 text += "; there is no topic '\(topic)' any more: start rfmd again, which makes it"
             }
         } catch {
-            // Without an answer, the failure is told as far as it is known.
+            // Without metadata, report only what is already known.
         }
         switch failure {
         case .abort: return .abort(text)
@@ -249,7 +256,8 @@ package final class TransactionalProducer: TransactionSink {
         guard let membership = inputs.membership as? ConsumerMembership else {
             throw .fatal("not a membership of Kafka")
         }
-        // Retriable, and sent again with the same arguments: nothing of it is visible before the commit.
+        // A retriable failure is retried with the same arguments. This is safe because the offsets are not visible
+        // before the commit.
         var attempts = 0
         while let error = rd_kafka_send_offsets_to_transaction(client.pointer, list.pointer, membership.pointer, 30_000)
         {
@@ -259,8 +267,8 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    /// Leaves the transaction to the next one's producer: after a refused message the sequence numbers of this one are out of step with the
-    /// broker's.
+    /// Destroys the client and leaves the open transaction for the next client to abort. After a rejected message, this
+    /// client's sequence numbers no longer match the broker's.
     private func giveUp() -> CommitOutcome {
         let refused = room.learn(from: open?.tooLarge ?? [])
         open = nil
@@ -269,7 +277,8 @@ package final class TransactionalProducer: TransactionSink {
         return refused.isEmpty ? .again : .refused(tooLarge: refused.sorted())
     }
 
-    /// Aborts a transaction that was given up, where there is no next one that would: readers of what is committed wait behind it.
+    /// Aborts an abandoned transaction. Call this when no further transaction follows, because the open one blocks
+    /// `read_committed` consumers.
     package func abortGivenUp() throws(TransportFailure) { if needsClient { try replaceClient() } }
 
     private func replaceClient() throws(TransportFailure) {
@@ -302,7 +311,7 @@ package final class TransactionalProducer: TransactionSink {
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             if let list { rd_kafka_headers_destroy(list) }
             switch error {
-            // Room is made where delivery reports are served; the call returns when one was.
+            // Serving delivery reports frees space in the queue. The poll returns as soon as it has served one.
             case RD_KAFKA_RESP_ERR__QUEUE_FULL: rd_kafka_poll(client.pointer, 50)
             case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
                 let bytes =
@@ -322,7 +331,7 @@ package final class TransactionalProducer: TransactionSink {
         TransportFailure(error, "produce to \(String(cString: rd_kafka_topic_name(topic)))").asAbort
     }
 
-    /// At least what they take in a message.
+    /// Returns an upper bound on the encoded size of the headers.
     private static func bytes(of headers: OpaquePointer?) -> Int {
         var (sum, place) = (0, 0)
         var (name, value, length) = (nil as UnsafePointer<CChar>?, nil as UnsafeRawPointer?, 0)
@@ -339,7 +348,7 @@ package final class TransactionalProducer: TransactionSink {
         for header in headers {
             if let value = header.value {
                 value.withUnsafeBytes {
-                    // An empty value is not a missing one: librdkafka tells them apart by the pointer.
+                    // An empty value differs from a null value, and librdkafka distinguishes them by the pointer.
                     let base = $0.baseAddress ?? UnsafeRawPointer(bitPattern: 1)
                     _ = rd_kafka_header_add(list, header.name, -1, base, $0.count)
                 }
@@ -352,7 +361,8 @@ package final class TransactionalProducer: TransactionSink {
 }
 
 extension TransportFailure {
-    /// A retriable failure that was not retried in time leaves the transaction in doubt.
+    /// Turns a retriable failure into an abort. Once it is no longer retried, the outcome of the transaction is
+    /// unknown.
     fileprivate var asAbort: TransportFailure {
         if case .retriable(let text) = self { return .abort(text) }
         return self

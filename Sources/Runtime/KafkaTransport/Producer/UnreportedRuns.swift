@@ -1,36 +1,41 @@
-// Runs of messages that a producer was given, where librdkafka sends them from.
+// The memory that holds produced messages until their delivery reports arrive.
 import Model
 
-/// A run is copied once, into a block of memory, and librdkafka reads its messages there: it would take memory from malloc for each, and
-/// give it back. A block is used again when all its messages were reported. So while one partition cannot be written to, the blocks of all
-/// runs with messages for it wait, at most those of a transaction.
+/// Each run of messages is copied once into a block, and librdkafka reads the messages from there. This avoids a malloc
+/// and a free for every payload. A block is reused once all its messages have delivery reports. While one partition is
+/// unavailable, every block with a message for it therefore stays in use, up to the size of one transaction.
 ///
-/// Used by the thread that produces, on which reports are served too. It has to outlive its client.
+/// Only the producing thread uses this object, and that thread also serves the delivery reports. It must outlive its
+/// client.
 final class UnreportedRuns {
-    /// A run is handed on when it has 128 KiB, and the message that passes them.
+    /// A run ends with the message that takes it past 128 KiB, so a block is somewhat larger than that.
     private static let usualBytes = 160 << 10
 
     private struct Block {
         var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
-        /// Messages that were not reported yet.
+        /// The number of messages that have no delivery report yet.
         var messages = 0
     }
 
     private var blocks: [Block] = []
-    /// Numbers of blocks without messages; the one that was used last, and may lie in a cache, comes next.
+    /// The indexes of the unused blocks. The most recently used one is reused first, because it may still be in the CPU
+    /// cache.
     private var free: [Int] = []
-    /// Their memory: at most `Limits.unconfirmedKilobytes`, about what the producer's queue holds.
+    /// The total size of the unused blocks. It is at most `Limits.unconfirmedKilobytes`, about the size of the
+    /// producer's queue.
     private(set) var freeBytes = 0
 
     deinit { for block in blocks { block.memory.deallocate() } }
 
-    /// Copies what `messages` messages consist of, at least one. Each of them is to be told to `forget`.
+    /// Copies a run of `messages` messages (at least one) into a block. The caller must call `release` once for each
+    /// message.
     func keep(_ run: UnsafeRawBufferPointer, messages: Int) -> (block: Int, bytes: UnsafeRawBufferPointer) {
         precondition(messages > 0, "a run has messages")
         let number = free.popLast() ?? blocks.count
         if number == blocks.count { blocks.append(Block()) }
         freeBytes -= blocks[number].memory.count
-        // At least one byte, also for a run of empty messages: without an address librdkafka would take an empty value for none.
+        // Allocate even for a run of empty messages, because librdkafka treats a value with a null pointer as a null
+        // value.
         if blocks[number].memory.count < max(1, run.count) {
             blocks[number].memory.deallocate()
             blocks[number].memory = .allocate(byteCount: max(run.count, UnreportedRuns.usualBytes), alignment: 64)
@@ -40,7 +45,7 @@ final class UnreportedRuns {
         return (number, UnsafeRawBufferPointer(rebasing: blocks[number].memory[..<run.count]))
     }
 
-    /// A message of this block was reported, or librdkafka did not take it.
+    /// Releases one message of a block, after its delivery report has arrived or librdkafka has rejected it.
     func forget(_ number: Int) {
         precondition(blocks[number].messages > 0, "each message is reported once")
         blocks[number].messages -= 1

@@ -1,40 +1,42 @@
-// One shard as a follower has it: a recovery that goes on as the journal grows. Whatever stands in its way is only a doubt, and then it begins anew.
+// A follower's copy of one shard. It recovers the shard and then keeps replaying the journal as that grows. No error is
+// fatal: the state is discarded and restored again later.
 import Codec
 import Engine
 import Model
 
 final class FollowedShard {
-    /// Why a shard cannot be followed at the moment.
+    /// The reason why a shard cannot be followed at the moment.
     struct Doubt: Error {
         var reason: String
-        /// It tells against the daemon.
+        /// Whether a replayed batch differs from the one that the daemon committed.
         var isDifference = false
     }
 
     let index: Int32
     private let context: RecoveryContext
     private let journal: TopicPartition
-    /// nil: its state is not there.
+    /// The shard's state, or nil while it is not loaded.
     private(set) var shard: Shard?
-    /// Records of the journal that were heard, and not redone yet.
+    /// The journal records that have been read but not yet scheduled for replay.
     private var heard: [JournalRecord] = []
-    /// The last that was heard of the journal, and where reading it goes on.
+    /// The last journal record that was read. `journalPosition` is the next offset to read.
     private var last: JournalRecord?
     private var journalPosition: Int64 = 0
-    /// Where the journal's records lie whose batches are not in the state yet.
+    /// The journal offsets of the batches that are not in the state yet.
     private var awaited: [(batch: UInt64, offset: Int64)] = []
-    /// A batch that differed: nothing is made from before it, or it would be told again and again.
+    /// The batch that had a replay mismatch. The state is never restored from a point before it, because the mismatch
+    /// would be reported again each time.
     private var differedAt: (genesis: Digest, batch: UInt64)?
     private(set) var problem: String? = FollowerStatus.Shard.beginning
     private var nextTry: Int64 = 0
     private var delay = FollowedShard.shortestDelay
-    /// When nothing of the journal was left to redo, ms.
+    /// When there was last nothing left to replay, in monotonic ms.
     private(set) var caughtUpAt: Int64 = .min
     private(set) var compared: UInt64 = 0
-    /// The inputs that are to be read are others than before.
+    /// Set when the consumer's assignment must be updated for this shard.
     var needsReading = false
 
-    /// Between two tries, ms.
+    /// The shortest and the longest delay between two restore attempts, in ms.
     private static let shortestDelay: Int64 = 500
     private static let longestDelay: Int64 = 15_000
 
@@ -46,11 +48,12 @@ final class FollowedShard {
     var isDue: Bool { shard == nil && context.clock.elapsed() >= nextTry }
     var isUntried: Bool { shard == nil && nextTry == 0 }
 
-    // MARK: From what is committed
+    // MARK: Restoring
 
-    /// Makes the state again from the newest snapshot that the journal holds, or from the genesis.
+    /// Restores the state from the newest snapshot whose batch is in the journal, or else from the genesis.
     func begin() throws(Doubt) -> RecoveryPoint {
-        // Before the journal is read: the daemon goes on meanwhile, and what it writes later is of a batch that was not read.
+        // List the snapshots before reading the journal. The daemon keeps running, so a later listing could contain a
+        // snapshot of a batch that was not read.
         let found = context.vault.list(group: context.group, shard: index)
         let history: JournalHistory
         do throws(WorkerFailure) {
@@ -71,13 +74,13 @@ final class FollowedShard {
         do throws(RecoveryError) { (made, point) = try restore.restore(upTo: last) } catch {
             throw FollowedShard.doubt(error)
         }
-        // That snapshot may have turned out to be of no use.
+        // The snapshot that was found above may have turned out to be unusable.
         if let differedAt, last.genesis.id == differedAt.genesis, made.sealed.batch < differedAt.batch {
             throw FollowedShard.waitsBehind(differedAt.batch)
         }
         (shard, problem, heard) = (made, nil, [])
         (self.last, journalPosition) = (last, history.end)
-        // Where the others lie is not known: none of them counts before the last one is there.
+        // The offsets of the earlier batches are unknown, so report offset 0 until the last batch has been replayed.
         awaited = [(last.batch, 0)]
         delay = FollowedShard.shortestDelay
         needsReading = true
@@ -108,7 +111,7 @@ final class FollowedShard {
         try context.versions.readStored(context.topics.versions, context.reader, progress: context.progress)
     }
 
-    /// Lets go of the state; it is made again a little later.
+    /// Discards the state and schedules the next restore attempt, with exponential backoff.
     func letGo(_ doubt: Doubt, release: (ArraySlice<RawRecord>) -> Void) {
         if doubt.isDifference, let shard { differedAt = (shard.genesis.id, shard.sealed.batch + 1) }
         if shard != nil { needsReading = true }
@@ -118,9 +121,9 @@ final class FollowedShard {
         delay = min(2 * delay, FollowedShard.longestDelay)
     }
 
-    // MARK: What is read
+    // MARK: Reading
 
-    /// Where reading goes on, of the journal and of every input that is needed.
+    /// The next offset to read in the journal and in every input that is needed.
     var positions: [TopicPartition: Int64] {
         guard let shard, let last else { return [:] }
         let topics = context.versions[last.version]?.version.mappings.map(\.topic) ?? []
@@ -129,7 +132,7 @@ final class FollowedShard {
         return positions
     }
 
-    /// Takes what was added to the journal. False if that is nothing.
+    /// Reads new journal records. Returns false if there were none.
     private func hear(_ source: any RecordSource) throws(Doubt) -> Bool {
         var records: [RawRecord] = []
         defer { source.release(records[...]) }
@@ -152,7 +155,7 @@ final class FollowedShard {
         guard let value = raw.value, let record = JournalRecord(value), record.shard == index, let last else {
             throw Doubt(reason: "\(journal), offset \(raw.offset): this is no journal record of this rfmd")
         }
-        // Two groups that begin at once both write a genesis: the other's is passed over.
+        // Two groups that start at the same time both write a genesis. Skip that of the other group.
         if record.genesis.group != context.group && record.batch == 0 { return }
         guard record.genesis.id == last.genesis.id else {
             throw Doubt(reason: "the daemon began anew, with a new genesis")
@@ -165,9 +168,9 @@ final class FollowedShard {
         self.last = record
     }
 
-    // MARK: Following
+    // MARK: Replaying
 
-    /// Redoes the next slice, or reads on. False if there was nothing to do.
+    /// Replays the next slice or reads more records. Returns false if there was nothing to do.
     func advance(_ source: any RecordSource) throws(Doubt) -> Bool {
         guard let shard else { return false }
         let didHear = try hear(source)
@@ -195,7 +198,8 @@ final class FollowedShard {
         guard let last = heard.last else { return }
         let named = Set(heard.flatMap { $0.slices.map(\.version) } + [last.version])
         do throws(TransportFailure) {
-            // Read after the journal: whatever that names was written with it, or before.
+            // A rules version is committed no later than the journal record that refers to it, so reading the versions
+            // now will find it.
             if named.contains(where: { context.versions[$0] == nil && context.versions.stored[$0] == nil }) {
                 try readVersions()
             }
@@ -203,19 +207,20 @@ final class FollowedShard {
         do throws(RecoveryError) { _ = try context.planRedo(shard, heard[...], upTo: last) } catch {
             throw FollowedShard.doubt(error)
         }
-        // Which inputs are read may change with it.
+        // A new rules version may change the set of inputs.
         if heard.contains(where: { $0.slices.contains(where: \.installs) }) { needsReading = true }
         heard = []
     }
 
-    /// It is the daemon's, or this one's, only if every record of the batch was still there to be read.
+    /// Diagnoses a batch that replayed differently. It counts as a mismatch, and so as a bug in the daemon or the
+    /// follower, only if all input records of the batch were still available.
     private func difference(_ committed: JournalRecord, _ made: JournalRecord, _ shard: Shard) throws(Doubt) -> Doubt {
         for (slice, number) in zip(committed.slices, 0...) {
             guard let version = context.versions[slice.version]?.version else { continue }
             for (mapping, range) in zip(version.mappings, slice.ranges) where !range.isEmpty {
                 let partition = TopicPartition(topic: mapping.topic, partition: index)
                 let first: Int64
-                // A topic that was made anew in between ends before what the daemon had read.
+                // Detect a recreated topic, which ends before the offset that the daemon had reached.
                 let readUpTo = last?.positions[mapping.topic] ?? range.upperBound
                 do throws(RecoveryError) { first = try context.range(of: partition, readUpTo: readUpTo).first } catch {
                     throw FollowedShard.doubt(error)
@@ -232,20 +237,24 @@ final class FollowedShard {
         return Doubt(reason: text, isDifference: true)
     }
 
-    /// All that the journal holds before this offset is in the state. Called now and then, it also forgets what is done.
+    /// Returns the journal offset below which every batch is in the state. It also drops the entries of replayed
+    /// batches, so call it regularly.
     func journalDone() -> Int64 {
         guard let shard else { return 0 }
         awaited.removeFirst(awaited.prefix { $0.batch <= shard.sealed.batch }.count)
         return awaited.first?.offset ?? journalPosition
     }
 
-    // MARK: Being asked
+    // MARK: Queries
 
-    /// The state is that of a batch, and not of a part of one.
+    /// Whether the state is at a batch boundary, with no batch partly applied.
     var isBetweenBatches: Bool { shard?.pending.isEmpty ?? true }
 
-    /// The latest instant at which the state is known to be the daemon's: its clock, or, where all is quiet, when the inputs were last known to hold
-    /// nothing that the journal had not taken, and no deadline was due. nil before the first accepted record.
+    /// Returns the latest time at which this state is known to equal the daemon's, or nil before the first accepted
+    /// record.
+    ///
+    /// This is normally the shard's clock. If the shard is idle and no timer is due, it is the time at which the inputs
+    /// were last known to have no records beyond those in the journal.
     func instant(_ source: any RecordSource) -> Int64? {
         guard let shard, let clock = shard.engine.clock else { return nil }
         guard shard.applier.version.clockMode == .wall, heard.isEmpty, !shard.isRedoing else { return clock }
@@ -260,7 +269,7 @@ final class FollowedShard {
         return quiet <= clock || shard.engine.hasDue(at: quiet) ? clock : quiet
     }
 
-    /// ms that the state is behind the daemon's; nil if it is not there.
+    /// Returns how far the state lags behind the daemon's, in ms, or nil if it is not loaded.
     func behind(_ source: any RecordSource) -> Int64? {
         guard let shard else { return nil }
         if shard.applier.version.clockMode == .wall, let instant = instant(source) {
@@ -269,6 +278,6 @@ final class FollowedShard {
         return sinceJournal
     }
 
-    /// ms since all that the journal told was in the state; nil if it is not there.
+    /// The time since replay last caught up with the journal, in ms, or nil if the state is not loaded.
     var sinceJournal: Int64? { shard == nil ? nil : max(0, context.clock.elapsed() - max(caughtUpAt, 0)) }
 }

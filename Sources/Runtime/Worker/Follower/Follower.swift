@@ -1,25 +1,28 @@
-// A follower: a thread that has the daemon's state of some shards a moment later, exactly, and may be asked anything. It joins no group and commits
-// nothing, so the daemon does not notice.
+// A follower is a thread that keeps an exact, slightly delayed copy of some of the daemon's shards and runs queries on
+// them. It joins no consumer group and commits nothing, so it does not affect the daemon.
 import Codec
 import Engine
 import Model
 import Synchronization
 
-/// A shard as it can be asked, between two of its batches; valid inside the call that gives it. Whoever asks changes nothing.
+/// A view of a shard at a batch boundary, for queries. It is valid only during the call that receives it, and the
+/// caller must not modify the engine.
 package struct AskedShard {
     package let index: Int32
     package let engine: Engine
-    /// The version in force, and its name.
+    /// The active rules version, which `digest` identifies.
     package let version: Version
     package let digest: Digest
-    /// Of the journal record of the last batch that it holds: names this state among all that the daemon ever had. nil: it comes from no journal.
+    /// The chain digest of the last applied batch, which identifies this state among all that the daemon has had. It is
+    /// nil if the state does not come from a journal.
     package let chain: Digest?
-    /// The last that it has, and the instant before which nobody was told of anything, ms.
+    /// The last applied batch. `emitFrom` is the time before which no events were emitted, in ms.
     package let batch: UInt64
     package let toldFrom: Int64
-    /// At which it is asked: the state is known to be the daemon's then. nil: there is no customer yet.
+    /// The time at which queries are evaluated, when the state is known to equal the daemon's. It is nil if there is no
+    /// customer yet.
     package let instant: Int64?
-    /// ms.
+    /// How far the state lags behind the daemon's, in ms.
     package let behind: Int64
 
     package init(
@@ -33,7 +36,7 @@ package struct AskedShard {
 }
 
 package final class Follower: Sendable {
-    /// Something that every shard is asked once.
+    /// A query that runs once on each shard.
     private struct Inquiry: Sendable {
         var left: Set<Int32>
         let since: Int64
@@ -53,7 +56,7 @@ package final class Follower: Sendable {
     private let state = Mutex(State())
     private let stops = Atomic(false)
     private let thread = Mutex<SystemThread?>(nil)
-    /// How long a question waits for a shard that is inside a batch whose records do not come, ms.
+    /// How long a query waits for a shard that is in the middle of a batch and is waiting for records, in ms.
     private static let patience: Int64 = 2_000
 
     package init(_ options: FollowerOptions, _ ports: FollowerPorts) { (self.options, self.ports) = (options, ports) }
@@ -62,13 +65,13 @@ package final class Follower: Sendable {
         thread.withLock { $0 = SystemThread("follower-\(options.number)") { [self] in live() } }
     }
 
-    /// Its thread ends a little later.
+    /// Asks the thread to stop, without waiting for it.
     package func requestStop() {
         stops.store(true, ordering: .relaxed)
         state.withLock { $0.wake }?()
     }
 
-    /// Ends the thread, which takes as long as a broker's answer at most.
+    /// Stops and joins the thread. This waits for at most one broker request.
     package func stop() {
         requestStop()
         let thread = thread.withLock { thread in
@@ -84,10 +87,10 @@ package final class Follower: Sendable {
 
     func update(_ body: (inout FollowerStatus) -> Void) { state.withLock { body(&$0.status) } }
 
-    // MARK: Questions
+    // MARK: Queries
 
-    /// Calls `each` on the follower's thread once with every shard that is there, and then `finally` with the indexes of those that are not. May be called
-    /// from any thread, and does not wait.
+    /// Calls `each` on the follower's thread, once for every available shard, and then calls `finally` with the indexes
+    /// of the unavailable shards. Any thread may call this, and it does not block.
     package func ask(
         _ each: @escaping @Sendable (AskedShard) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
     ) {
@@ -100,7 +103,7 @@ package final class Follower: Sendable {
         if hasEnded { finally(options.shards) } else { wake?() }
     }
 
-    /// Answers what can be answered. On the follower's thread.
+    /// Runs the pending queries on the shards that are at a batch boundary. Must be called on the follower's thread.
     func answer(_ shards: [FollowedShard], _ source: any RecordSource) {
         let waiting = state.withLock { state in
             defer { state.inquiries = [] }
@@ -125,9 +128,9 @@ package final class Follower: Sendable {
         if !unanswered.isEmpty { state.withLock { $0.inquiries.insert(contentsOf: unanswered, at: 0) } }
     }
 
-    // MARK: The thread
+    // MARK: Thread
 
-    /// All that the thread does, until it is asked to stop.
+    /// The body of the thread. Runs one session after another until a stop is requested.
     package func live() {
         while !stopRequested {
             do throws(TransportFailure) {
@@ -152,7 +155,7 @@ package final class Follower: Sendable {
         for inquiry in left { inquiry.finally(inquiry.left.sorted()) }
     }
 
-    /// No shard is there, until a new client is.
+    /// Marks all shards as unavailable until a new session restores them.
     private func lose(_ reason: String) {
         let isNews = state.withLock { state in
             defer { state.status.shards = options.shards.map { .init(index: $0, problem: reason) } }

@@ -1,13 +1,13 @@
-// What a follower is told when it is made, and what it tells.
+// A follower's options, ports, events and status.
 import Codec
 import Model
 
 package struct FollowerOptions: Sendable {
-    /// Counts from 0 within the process.
+    /// The follower's zero-based index within the process.
     package var number: Int
-    /// Partition indexes that it follows.
+    /// The partition indexes of the shards to follow.
     package var shards: [Int32]
-    /// The daemon's.
+    /// The daemon's consumer group.
     package var group: String
     package var topics: OutputTopics
     package var bounds = BatchBounds()
@@ -18,11 +18,11 @@ package struct FollowerOptions: Sendable {
 }
 
 package struct FollowerPorts: Sendable {
-    /// Joins no group, and commits nothing.
+    /// Creates a consumer that joins no group and commits nothing.
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
     package var lanes: any ExecutorFactory
-    /// Only read; evidence of a difference is kept elsewhere.
+    /// The daemon's snapshots, which are only read. Mismatch reports are written to a different folder.
     package var vault: any SnapshotStorage
     package var clock: TrustedClock
     package var observe: @Sendable (FollowerEvent) -> Void
@@ -38,36 +38,37 @@ package struct FollowerPorts: Sendable {
 }
 
 package enum FollowerEvent: Sendable, Equatable {
-    /// The state was made from there, and goes on with the journal.
+    /// The shard was restored from the given point, and now replays the journal.
     case follows(shard: Int32, from: RecoveryPoint, batches: Int)
-    /// The state of a shard was let go of, or cannot be had yet. That says nothing against the daemon.
+    /// The shard's state was discarded or cannot be restored yet. This does not indicate a bug in the daemon.
     case away(shard: Int32, reason: String)
-    /// A batch came out otherwise than the daemon committed it, though all of its records were read.
+    /// A replayed batch differs from the one that the daemon committed, although all its records were read.
     case differs(shard: Int32, reason: String)
     case snapshotUnusable(shard: Int32, reason: String)
-    /// The brokers cannot be reached, or can again (nil).
+    /// The brokers are unreachable, or are reachable again if `problem` is nil.
     case connection(problem: String?)
 }
 
-/// What can be read about a follower from outside, published by its thread a few times a second.
+/// A follower's status, which its thread publishes a few times a second for other threads.
 package struct FollowerStatus: Sendable, Equatable {
     package struct Shard: Sendable, Equatable {
-        /// The problem of each until its state is made.
+        /// The `problem` of every shard before its first restore.
         package static let beginning = "its state is not made yet"
 
         package var index: Int32
-        /// Why it is not there; nil: it can be asked.
+        /// Why the shard is unavailable, or nil if it can be queried.
         package var problem: String?
         package var customers = 0
-        /// The last batch that was made again and compared.
+        /// The last batch that was replayed and verified.
         package var batch: UInt64 = 0
-        /// Up to which the state is known to be the daemon's, ms; nil before the first accepted record.
+        /// The latest time at which the state is known to equal the daemon's, in ms. It is nil before the first
+        /// accepted record.
         package var instant: Int64?
-        /// ms; nil: it is not there.
+        /// How far the state lags behind the daemon's, in ms, or nil if the shard is unavailable.
         package var behind: Int64?
-        /// All that its journal holds before this offset is in the state.
+        /// The journal offset below which every batch is in the state.
         package var journalDone: Int64 = 0
-        /// ms since all that the journal told was in the state; nil: it is not there.
+        /// The time since replay last caught up with the journal, in ms, or nil if the shard is unavailable.
         package var sinceJournal: Int64?
 
         package init(
@@ -81,7 +82,7 @@ package struct FollowerStatus: Sendable, Equatable {
     }
 
     package var shards: [Shard] = []
-    /// Batches that came out as the daemon committed them.
+    /// The number of replayed batches that matched what the daemon committed.
     package var compared: UInt64 = 0
     package var differences: UInt64 = 0
     package var connectionProblem: String?

@@ -1,4 +1,5 @@
-// One life of a follower: its clients and its shards, in rounds, until a client is lost. Everything here runs on the follower's thread.
+// One session of a follower. It owns the clients and the shards, and loops until a client fails or the follower stops.
+// Everything here runs on the follower's thread.
 import Codec
 import Engine
 import Model
@@ -48,14 +49,15 @@ final class FollowerSession {
     func run() throws(TransportFailure) {
         while !follower.stopRequested {
             try hearClient()
-            // One a round: the others go on in between.
+            // Restore at most one shard per iteration, so that the others keep advancing.
             if let due = shards.first(where: \.isDue) { begin(due) }
-            // Each time all of them are read anew: at the start that waits until every shard was tried.
+            // Each assignment restarts fetching for all shards, so at startup wait until every shard has had one
+            // restore attempt.
             if shards.contains(where: \.needsReading) && !shards.contains(where: \.isUntried) { try assign() }
             var didWork = false
             for shard in shards where advance(shard) { didWork = true }
             serveOthers()
-            // Not while it reads: what it reads would be taken from it.
+            // Never call this during a read, because it would discard the reader's records.
             reader.serve()
             if !didWork { source.wait(timeout: 50) }
         }
@@ -78,7 +80,7 @@ final class FollowerSession {
     }
 
     private func letGo(_ shard: FollowedShard, _ doubt: FollowedShard.Doubt) {
-        // The same reason again is no news.
+        // Do not log the same reason twice in a row.
         let isNews = shard.problem != doubt.reason
         shard.letGo(doubt, release: source.release)
         if follower.stopRequested { return }
@@ -90,7 +92,7 @@ final class FollowerSession {
         }
     }
 
-    /// Reads from where each shard stands.
+    /// Assigns each shard's partitions at its current offsets.
     private func assign() throws(TransportFailure) {
         source.unassign()
         var positions: [TopicPartition: Int64] = [:]
@@ -101,7 +103,7 @@ final class FollowerSession {
         if !positions.isEmpty { try source.assign(positions) }
     }
 
-    // MARK: Meanwhile
+    // MARK: Client events, queries and status
 
     private func hearClient() throws(TransportFailure) {
         while let event = source.poll(timeout: 0) {
@@ -122,7 +124,7 @@ final class FollowerSession {
         serveOthers()
     }
 
-    /// Answers questions, and publishes how the shards are.
+    /// Runs the pending queries and publishes the status of the shards.
     private func serveOthers() {
         follower.answer(shards, source)
         let now = ports.clock.elapsed()

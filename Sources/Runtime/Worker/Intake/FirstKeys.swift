@@ -1,11 +1,11 @@
-// How the producers of the direct inputs deal customers out to partitions: their first keys tell.
+// Detects which partitioner the producers of the direct inputs use, by sampling the first keys of each partition.
 import Model
 
 struct FirstKeys {
     private let reader: any LogReader
     private let progress: () throws(TransportFailure) -> Void
     private let pause: () throws(TransportFailure) -> Void
-    /// Of each partition.
+    /// The number of offsets to sample in each partition.
     private static let most: Int64 = 3
 
     init(
@@ -15,7 +15,8 @@ struct FirstKeys {
         (self.reader, self.progress, self.pause) = (reader, progress, pause)
     }
 
-    /// What holds for the events of the intake. `fixed`: what it was when the first of them were written.
+    /// Returns the partitioner for the intake's events, and throws if a direct input does not match it. `fixed` is the
+    /// partitioner that was stored with the first event, if any. It cannot change afterwards.
     func placement(
         in inputs: [String], partitions: Int32, fixed: KeyPlacement?
     ) throws(WorkerFailure) -> KeyPlacement {

@@ -1,15 +1,18 @@
-// Before the intake goes on, what a broker left open of its earlier transactions is ended (docs/development/decisions/0010).
+// Aborts the intake's hanging transactions before it resumes (docs/development/decisions/0010).
 import Model
 
 extension IntakeAssignment {
-    /// As in a recovery of shards (`AssignmentRecovery.stablePositions`).
+    /// The same limits as in the recovery of shards (see `AssignmentRecovery`).
     private static let leftOpenMilliseconds: Int64 = 5_000
     private static let mostAborts = 3
 
-    /// Ends transactions that were completed without their markers: nobody could read the events behind them, nor what the intake remembers.
+    /// Aborts transactions that the coordinator completed without writing their markers. They would block
+    /// `read_committed` consumers of the events topic and of the intake's state topic.
     ///
-    /// The producer is initialized, so no further one can be left open. A partition that was seen without any is done with, also that of dead letters,
-    /// where workers write too. An aborted transaction in the same places ends what this producer left there, and does nothing to another's.
+    /// The producer is already initialised, so its predecessors cannot leave any more of them. A partition that is once
+    /// seen without an open transaction is therefore not checked again. This includes the dead-letter partitions, which
+    /// workers also write to. Aborting a new transaction in the remaining partitions ends what this `transactional.id`
+    /// left open there, and does not affect other producers.
     static func endLeftOpen(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ reader: any LogReader,
         _ committer: Committer<IntakeWriter>

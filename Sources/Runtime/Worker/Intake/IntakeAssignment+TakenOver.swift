@@ -1,9 +1,11 @@
-// A source that was a direct input before goes on where shards left off: what they read is counted.
+// Finds the start offsets for a source that used to be a direct input. The intake resumes where the shards stopped,
+// because they have already counted the earlier records.
 import Codec
 import Model
 
 extension IntakeAssignment {
-    /// The next offset to read of those partitions that shards have read: none of a topic that never was a direct input.
+    /// Returns the next offset of each partition that shards have read directly. The result is empty for a topic that
+    /// was never a direct input.
     static func whereShardsLeftOff(
         _ partitions: [TopicPartition], _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember,
         _ reader: any LogReader
@@ -13,7 +15,8 @@ extension IntakeAssignment {
         do throws(TransportFailure) {
             known = try retrying(pause) { () throws(TransportFailure) in try ports.directPositions(partitions) }
         } catch { throw .transport(error) }
-        // Kafka forgets a group seven days after its last member left. The journal goes on naming every input that there was.
+        // By default, Kafka expires a group's offsets seven days after its last member leaves. The journal keeps the
+        // offsets of every past input.
         for partition in partitions where known[partition] == nil && partition.partition < options.partitions {
             let journal = TopicPartition(topic: options.topics.journal, partition: partition.partition)
             do throws(TransportFailure) {

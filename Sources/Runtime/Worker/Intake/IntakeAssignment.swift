@@ -1,4 +1,4 @@
-// The time in which this process has the intake: records of the sources become events, a transaction at a time.
+// Runs the intake while it is assigned to this process: maps source records to events, one transaction at a time.
 import Codec
 import Intake
 import Model
@@ -15,37 +15,39 @@ final class IntakeAssignment {
     private let placement: KeyPlacement
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
-    /// The next offset to read of each partition of a source: `records` has what is read of them.
+    /// The next offset to read in each partition, by source topic. `savePositions` updates it from `records`.
     private var positions: [String: [Int64]] = [:]
-    /// Sources whose positions are not written down as they are.
+    /// The sources whose current offsets have not been written to the state topic yet.
     private var unwritten: Set<String> = []
-    /// What was last written down.
+    /// The read-until time that was last written to the state topic.
     private var readUntil: Int64?
-    /// Nothing was written down yet, not even in which format.
+    /// True while the state topic is empty. The first batch then writes the format version and the group.
     private var needsHead: Bool
-    /// How customers are placed is written down with the first event.
+    /// Whether the partitioner has been written to the state topic. That happens with the first event.
     private var hasPlacement: Bool
-    /// When the sources were known to have no partitions but those that are read, ms: of a later instant nobody can say that all was read.
+    /// When the last successful request for partition counts was made, in ms. The read-until time must not pass it,
+    /// because a partition may have been added since.
     private var countedAt = Int64.min
     private var isMarkDue = true
     private var nextLookAt: Int64 = 0
     private var nextStatusAt: Int64 = 0
     private var problem = Reminder()
     private var silence = InputSilence()
-    /// What the next record needs that is not there, as a schema.
+    /// Why the next record cannot be mapped yet, such as a schema that is unavailable.
     private var waitsFor: String?
-    /// What was committed in this turn.
+    /// The number of events committed during this assignment.
     private var events: UInt64 = 0
-    /// Counted before this mapper began, also in earlier turns of this process.
+    /// The counts from before the current mapper was created, including this process's earlier assignments.
     private var earlier: IntakeStatus
 
-    /// Partitions are counted, and the instant up to which all was read is written down, so often, ms: deadlines wait for it.
+    /// How often partition counts are refreshed and the read-until time is written, in ms. Customers' timers fire only
+    /// when that time has passed them.
     private static let markMilliseconds: Int64 = 500
-    /// The bounds of one transaction.
+    /// The limits on one transaction.
     private static let mostRecords = 20_000
     private static let mostBytes = 8 << 20
 
-    /// Takes the intake over: whoever had it before can commit nothing any more, and what he committed is known.
+    /// Takes over the intake. Fences the previous owner's producer, and then loads the state that it committed.
     init(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ control: WorkerControl,
         _ reader: any LogReader, _ membership: any Membership
@@ -88,7 +90,8 @@ final class IntakeAssignment {
         }
     }
 
-    /// What is remembered must be this group's, and what it speaks of must be there.
+    /// Checks that the stored state belongs to this group, that no former source is now a direct input, and that the
+    /// events topic has not been deleted.
     private static func check(
         _ memory: IntakeMemory, _ options: IntakeOptions, _ reader: any LogReader,
         _ pause: () throws(TransportFailure) -> Void
@@ -130,9 +133,10 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
     }
 
-    // MARK: Where reading begins
+    // MARK: Start offsets
 
-    /// Reads also what sources have by now that they had not when they were last looked at.
+    /// Refreshes the partition counts. On the first call, or if a source has gained partitions, it assigns all
+    /// partitions again.
     private func lookForPartitions() throws(WorkerFailure) {
         let askedAt = ports.clock.now()
         defer { nextLookAt = ports.clock.elapsed() + IntakeAssignment.markMilliseconds }
@@ -140,7 +144,7 @@ final class IntakeAssignment {
         do throws(TransportFailure) {
             counts = try records.inputs.isEmpty ? retrying(pause, ports.partitionCounts) : ports.partitionCounts()
         } catch {
-            // What is known is read on meanwhile.
+            // Keep reading the known partitions until the next attempt.
             if case .retriable = error { return }
             throw .transport(error)
         }
@@ -162,19 +166,22 @@ final class IntakeAssignment {
             } else {
                 throw .transport(.retriable("the topic '\(name)' is not known to its brokers"))
             }
-            // One that was made anew may have fewer.
+            // A recreated topic may have fewer partitions.
             if options.rebuilds && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
                 offsets.removeSubrange(Int(count)...)
             }
-            // Brokers that have just started may not know all partitions yet: those that were read are there all the same.
+            // A broker that has just started may not know all partitions yet. Those with a stored offset exist
+            // nevertheless.
             for partition in 0..<max(Int(counts[name] ?? 0), offsets.count) {
                 let place = TopicPartition(topic: name, partition: Int32(partition))
-                // One that was added since is read from its first record on, or its loss is told.
+                // A partition that was added to a known source starts at offset 0, so that records already deleted from
+                // it are reported as lost.
                 let position = try begin(place, at: partition < offsets.count ? offsets[partition] : isKnown ? 0 : nil)
                 if partition < offsets.count { offsets[partition] = position } else { offsets.append(position) }
                 all.append((place, position))
             }
-            // Also where nothing was read yet: what is deleted from here on is lost, and must not go unnoticed.
+            // Store the offsets even if nothing has been read yet, so that records deleted from now on are detected as
+            // lost.
             if positions[name] != offsets { unwritten.insert(name) }
             positions[name] = offsets
         }
@@ -184,7 +191,8 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
     }
 
-    /// Where shards left off, if this was a direct input before: what they read is counted.
+    /// Returns the offsets at which the shards stopped, if the topic used to be a direct input. They have already
+    /// counted the earlier records.
     private func directPositions(of topic: String, _ partitions: Int32) throws(WorkerFailure) -> [Int64] {
         let all = (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
         let known = try IntakeAssignment.whereShardsLeftOff(all, options, ports, member, reader)
@@ -201,7 +209,8 @@ final class IntakeAssignment {
         return offsets
     }
 
-    /// A partition that was never read begins where it does; one that was must still hold what comes next.
+    /// Returns the offset at which to start reading. That is the log start offset if `position` is nil. Otherwise
+    /// `position` must still be within the partition's range.
     private func begin(_ partition: TopicPartition, at position: Int64?) throws(WorkerFailure) -> Int64 {
         let range: (first: Int64, end: Int64)
         do throws(TransportFailure) {
@@ -209,7 +218,8 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
         guard let position else { return range.first }
         if position >= range.first && position <= range.end { return position }
-        // A loss that comes later than the first start of the intake in this process was accepted by nobody.
+        // `--rebuild` accepts data loss only the first time that this process takes over the intake, and not any later
+        // loss.
         if options.rebuilds && !control.hasRecovered {
             ports.observer.observe(
                 .sourceLost(partition, from: position, to: range.first), worker: IntakeAssignment.workerNumber)
@@ -222,7 +232,7 @@ final class IntakeAssignment {
         throw .refused("\(lost). 'rfmd run --rebuild' accepts that, and goes on with what it holds")
     }
 
-    /// In the log, where workers count from 0.
+    /// The worker index that identifies the intake in log events. Real workers count from 0.
     static let workerNumber = -1
 
     private func pause() throws(TransportFailure) { try member.pauseWhileBusy() }
@@ -233,9 +243,9 @@ final class IntakeAssignment {
         }
     }
 
-    // MARK: Rounds
+    // MARK: Main loop
 
-    /// False if there was nothing to do.
+    /// Runs one loop iteration. Returns false if there was nothing to do.
     func goRound() throws(WorkerFailure) -> Bool {
         do throws(TransportFailure) {
             if let report = try committer.takeReport() {
@@ -268,7 +278,7 @@ final class IntakeAssignment {
         }
     }
 
-    /// The events of what has arrived, as far as its turn has come.
+    /// Maps the buffered records, merged by timestamp, into the batch for the next transaction.
     private func makeBatch() throws(TransportFailure) -> IntakeBatch {
         var batch = IntakeBatch()
         let now = IntakeMapper.Now(ports.clock)
@@ -276,7 +286,7 @@ final class IntakeAssignment {
             batch.notes += [.format(IntakeNote.formatNumber), .group(options.group)]
             needsHead = false
         }
-        // Before anything more is taken: this is true of what is committed.
+        // Compute the read-until time before mapping more records, so that it covers only committed events.
         note(records.endedAt(member.source).map { min($0, countedAt) }, &batch)
         var changed = batch.notes.isEmpty ? [] : records.passMarkers()
         var count = 0
@@ -300,7 +310,8 @@ final class IntakeAssignment {
             keepPositions()
             unwritten.formUnion(changed.map { records.inputs[$0].partition.topic })
         }
-        // All partitions of a source together, also in the group: a monitor would miss those that were never read.
+        // Commit the offsets of all partitions of a source together, to the consumer group as well. Otherwise a lag
+        // monitor would miss the partitions that were never read.
         let told = records.inputs.filter { unwritten.contains($0.partition.topic) }
         if !told.isEmpty {
             batch.inputs = InputPositions(positions: told.map { ($0.partition, $0.position) }, membership: membership)
@@ -315,7 +326,7 @@ final class IntakeAssignment {
         return batch
     }
 
-    /// `reason`: why the record there cannot be read yet; nil if none waits.
+    /// Stores and logs why the record at `offset` cannot be mapped yet. `reason` is nil if no record is blocked.
     private func noteWait(_ reason: String?, of partition: TopicPartition, at offset: Int64) {
         waitsFor = reason
         if let reason {
@@ -327,7 +338,7 @@ final class IntakeAssignment {
         }
     }
 
-    /// Another way to read the same sources: for every record that is not an event yet.
+    /// Applies new mappings for the same sources to all records that have not been mapped yet.
     func take(_ next: IntakeOptions) {
         tell(isLast: true)
         earlier = counts
@@ -343,7 +354,7 @@ final class IntakeAssignment {
     }
 
     private func note(_ endedAt: Int64?, _ batch: inout IntakeBatch) {
-        // Also an earlier instant than before: the clock was ahead then, and was set right.
+        // The time may also move backwards, if the clock was ahead and has been corrected.
         if let endedAt, endedAt != readUntil, records.hasWaiting || isMarkDue {
             readUntil = endedAt
             isMarkDue = false
@@ -375,9 +386,10 @@ final class IntakeAssignment {
         }
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
-    /// Waits a little for what is under way: the next owner would abort it, and begin with the same records.
+    /// Waits briefly for the commit in progress. Otherwise the next owner would abort it and map the same records
+    /// again.
     func finish() {
         let until = ports.clock.elapsed() + 5_000
         while committer.hasBatch && ports.clock.elapsed() < until {
@@ -387,7 +399,7 @@ final class IntakeAssignment {
         }
     }
 
-    /// Gives the producer up, whatever it is doing, and forgets what was read.
+    /// Stops the producer, even in the middle of a transaction, and discards the buffered records.
     func letGo() {
         nextStatusAt = 0
         publish()

@@ -1,16 +1,17 @@
-// What one transaction of the intake holds, and how it is written: events, notes, dead letters, positions.
+// The contents of one intake transaction (events, state records, dead letters and offsets), and the writer that
+// produces them.
 import Codec
 import Model
 
-/// Sendable because it changes hands whole: who made it does not touch it again.
+/// Sendable because it is handed over as a whole. Its creator does not access it afterwards.
 struct IntakeBatch: @unchecked Sendable {
     struct Event {
         var partition: Int32
-        /// In `bytes`: the key from here to `valueStart`, the value from there to `end`.
+        /// Offsets into `bytes`. The key is `keyStart..<valueStart`, and the value is `valueStart..<end`.
         var keyStart: Int
         var valueStart: Int
         var end: Int
-        /// Of the record that it was made of, ms.
+        /// The Kafka timestamp of the source record, in ms.
         var timestamp: Int64
         var isBackfill: Bool
         var addsToOrder: Bool
@@ -34,10 +35,10 @@ final class IntakeWriter: TransactionWriter {
 
     private static let backfill = RecordHeader(name: "rfm-backfill", value: Array("true".utf8))
     private static let addsToOrder = RecordHeader(name: "rfm-adds-to-order", value: Array("true".utf8))
-    /// They have the numbers 1 to 3 in every run.
+    /// These header lists have the indexes 1 to 3 in every run.
     private static let headers = [[backfill], [addsToOrder], [backfill, addsToOrder]]
 
-    /// `partitions`: how many the topics of events and dead letters have.
+    /// `partitions` is the partition count of both the events topic and the dead-letter topic.
     init(_ sink: any TransactionSink, topics: OutputTopics, partitions: Int32) {
         run = RunWriter(sink, shared: IntakeWriter.headers)
         letters = DeadLetterWriter(run, topic: topics.deadLetters)

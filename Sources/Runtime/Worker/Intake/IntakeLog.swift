@@ -1,23 +1,23 @@
-// What the intake writes down for whoever runs it next: records of a compacted topic, as text that people can read
+// The state that the intake stores for its next owner, as human-readable records in a compacted topic
 // (docs/development/formats/intake.md).
 import Model
 
-/// One record of rfm.intake.
+/// One record of the intake's state topic, `rfm.intake`.
 enum IntakeNote: Equatable {
-    /// The format of what follows.
+    /// The format version of the topic's records.
     case format(Int64)
-    /// Whose all this is.
+    /// The consumer group that owns the topic.
     case group(String)
-    /// How customers are dealt out to the partitions of the events: written with the first of them.
+    /// The partitioner of the events topic. It is written with the first event.
     case placement(KeyPlacement)
-    /// Every source was read to its end at this instant, ms, and what it held is committed.
+    /// A time, in ms, at which every source had been read to its end. The events for all those records are committed.
     case readUntil(Int64)
-    /// The next offset to read of each partition of a source, in their order.
+    /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
-    /// Who placed an order; nil: forgotten.
+    /// The customer who placed an order. A nil customer is written as a tombstone.
     case owner(source: String, order: [UInt8], customer: [UInt8]?)
 
-    /// What this program writes, and the newest that it reads.
+    /// The format version that this build writes, which is also the newest that it can read.
     static let formatNumber: Int64 = 1
 
     var key: [UInt8] {
@@ -31,7 +31,7 @@ enum IntakeNote: Equatable {
         }
     }
 
-    /// The name of a shop is anything, and ends at a slash here.
+    /// Percent-encodes `/` and `%`. A shop's name may contain any character, but a slash ends it in the key.
     private static func escaped(_ name: String) -> String {
         name.contains { $0 == "%" || $0 == "/" }
             ? name.replacing("%", with: "%25").replacing("/", with: "%2F") : name
@@ -51,7 +51,8 @@ enum IntakeNote: Equatable {
         }
     }
 
-    /// nil for what is none of these: another's record, or a mark that a transaction was aborted.
+    /// Decodes a record. Returns nil for anything else, such as another program's record or the placeholder that an
+    /// aborted transaction writes.
     init?(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?) {
         let owner = Array("owner/".utf8)
         if key.starts(with: owner) {
@@ -88,17 +89,17 @@ enum IntakeNote: Equatable {
     }
 }
 
-/// What the notes come to, read from the first to the last.
+/// The intake's state, rebuilt by reading the state topic from start to end.
 struct IntakeMemory {
     var positions: [String: [Int64]] = [:]
     var readUntil: Int64?
     var placement: KeyPlacement?
     var group: String?
     let owners = OrderOwnerIndex()
-    /// Whether anything was ever written.
+    /// True if the topic has no state records.
     private(set) var isNew = true
 
-    /// Reads everything that is committed. `now`, ms, tells which orders are too old to be known.
+    /// Reads all committed records. `now`, in ms, determines which orders have expired.
     static func read(
         _ partition: TopicPartition, _ reader: any LogReader, now: Int64,
         progress: () throws(TransportFailure) -> Void, pause: () throws(TransportFailure) -> Void
@@ -106,7 +107,7 @@ struct IntakeMemory {
         var memory = IntakeMemory()
         var format: Int64 = 0
         do throws(TransportFailure) {
-            // A topic that was made just now is not led yet.
+            // A newly created topic may not have a leader yet.
             let range = try retrying(pause) { () throws(TransportFailure) in try reader.range(of: partition) }
             try reader.read(partition, from: range.first, end: range.end, progress: progress) { record in
                 guard let key = record.key, let note = IntakeNote(key: key, value: record.value) else { return }
@@ -131,7 +132,7 @@ struct IntakeMemory {
     }
 }
 
-/// For an import, which knows who placed older orders.
+/// Encodes order-owner records for the import, which knows who placed older orders.
 package enum IntakeOwner {
     package static func note(shop: String, order: String, customer: String) -> (key: [UInt8], value: [UInt8]) {
         let note = IntakeNote.owner(source: shop, order: Array(order.utf8), customer: Array(customer.utf8))
@@ -139,9 +140,9 @@ package enum IntakeOwner {
     }
 }
 
-/// For whoever follows what the intake writes down.
+/// Decodes the intake's progress for readers that tail the state topic.
 package enum IntakeClock {
-    /// The instant up to which every source was read, if this record tells it.
+    /// Returns the time up to which every source has been read, or nil if this is not a `read-until` record.
     package static func readUntil(_ record: RawRecord) -> Int64? {
         guard let key = record.key, case .readUntil(let instant)? = IntakeNote(key: key, value: record.value) else {
             return nil

@@ -1,16 +1,16 @@
-// Makes the events of a transaction from records of the sources, and dead letters of those that have no use.
+// Maps source records to the events of a transaction, and turns rejected records into dead letters.
 import Codec
 import Intake
 import Model
 
 final class IntakeMapper {
-    /// What the machine's clock says, and whether it may yet be set right.
+    /// A reading of the wall clock, and whether the clock is steady or may still be corrected.
     struct Now {
         let isSteady: Bool
         let reading: Int64
 
         init(_ clock: TrustedClock) {
-            // In this order: a clock that is taken over in between gives the new time.
+            // Read `isSteady` first, so that if a clock jump is accepted in between, the reading has the new time.
             isSteady = clock.isSteady
             reading = clock.now()
         }
@@ -21,7 +21,7 @@ final class IntakeMapper {
     private let partitions: Int32
     private let maxFuture: Int64
     private let followsTheWall: Bool
-    /// Records that became events, and by topic those that were skipped or rejected.
+    /// The number of records that produced events. `unused` counts the skipped and rejected records by topic.
     private(set) var used: UInt64 = 0
     private(set) var unused: [String: TopicRecordCounts] = [:]
     var telling = IntakeReporter()
@@ -34,7 +34,8 @@ final class IntakeMapper {
         followsTheWall = options.followsTheWall
     }
 
-    /// Maps records of one partition until one has to wait. Tells how many are dealt with, and what the next one waits for.
+    /// Maps records of one partition until one is blocked. Returns how many were processed, and why the next one is
+    /// blocked.
     func take(
         _ records: ArraySlice<RawRecord>, of partition: TopicPartition, _ now: Now,
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch
@@ -42,7 +43,8 @@ final class IntakeMapper {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source has a mapping") }
         for (count, record) in records.enumerated() {
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.reading)
-            // As shards do it: either clock may be wrong, and no record is rejected for that.
+            // Wait, as shards do. Either the producer's clock or ours may be wrong, and no record should be rejected
+            // for that.
             if followsTheWall && !now.isSteady && timestamp > now.reading + RecordApplier.clockTolerance {
                 return (count, "it is days ahead of this machine's clock, which may yet be set right")
             }
@@ -87,13 +89,14 @@ final class IntakeMapper {
             outcome = withExtendedLifetime(bytes) { mapper.read(source) }
         }
         guard case .events = outcome else { return outcome }
-        // As shards judge it (`RecordApplier`): here the letter still has the record as it came.
+        // Shards apply the same check (see `RecordApplier`). Doing it here lets the dead letter contain the original
+        // record.
         let latest = followsTheWall ? min(timestamp, reading + RecordApplier.clockTolerance) : timestamp
         let isAhead = mapper.events.contains { $0.occurredAt > latest + maxFuture }
         return isAhead ? .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name)) : outcome
     }
 
-    /// Names and values one behind the other, where they stay as long as `bytes` lives.
+    /// Copies the header names and values into `bytes`. The returned pointers are valid for as long as `bytes` lives.
     private static func copy(
         _ headers: [RecordHeader], into bytes: ByteBuffer
     ) -> [(UnsafeRawBufferPointer, UnsafeRawBufferPointer?)] {

@@ -1,24 +1,24 @@
-// What the intake is told when it is made: its sources, where it writes, and its ports.
+// The intake's options, ports and status.
 import Codec
 import Intake
 import Model
 
 package struct IntakeOptions: Sendable {
     package var sources: [SourceMapping]
-    /// That of the workers: what the intake writes belongs to it alone.
+    /// The workers' consumer group. The intake's topics belong to this group alone.
     package var group: String
-    /// Inputs that shards read beside the events of the intake: a customer must have the same partition in all of them.
+    /// The topics that shards read directly, besides the intake's events. They must all be co-partitioned by customer.
     package var directInputs: [String]
-    /// How far an event may lie ahead of its record, ms.
+    /// How far an event's time may be ahead of its record's timestamp, in ms.
     package var maxFuture: Int64
-    /// The clock of shards is the machine's: what is far ahead of it is rejected too.
+    /// Whether shards use the wall clock. If so, events that are far ahead of it are rejected as well.
     package var followsTheWall = true
     package var topics: OutputTopics
-    /// Of the topic of events.
+    /// The partition count of the events topic.
     package var partitions: Int32
-    /// What is lost of the sources is accepted.
+    /// Whether to continue when source records have been lost (`--rebuild`).
     package var rebuilds: Bool
-    /// Time in which a transaction must be committed, ms.
+    /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 
     package init(
@@ -32,16 +32,20 @@ package struct IntakeOptions: Sendable {
     }
 }
 
-/// Clients are made anew for every life, the sink each time that this process is given the intake.
+/// The intake's external dependencies. Clients are created for each session, and the sink each time that this process
+/// is assigned the intake.
 package struct IntakePorts: Sendable {
-    /// A member of the intake's own group, which deals out one partition: that of `OutputTopics.intake`.
+    /// Creates a member of the intake's own consumer group. That group assigns only the single partition of
+    /// `OutputTopics.intake`, and the member that gets it runs the intake.
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
-    /// Its name is the group's, not the process's: the last one to begin fences all others.
+    /// Creates the producer. All processes of the group use the same `transactional.id`, so the newest producer fences
+    /// the others.
     package var sink: @Sendable () throws(TransportFailure) -> any TransactionSink
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-    /// How many partitions each source has.
+    /// Returns the partition count of each source.
     package var partitionCounts: @Sendable () throws(TransportFailure) -> [String: Int32]
-    /// Where the group of the shards goes on in these partitions, as far as it ever read them and Kafka has not forgotten it.
+    /// Returns the committed offsets of the workers' group. Offsets that were never committed or have expired are
+    /// omitted.
     package var directPositions: @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
     package var schemas: (@Sendable () -> any SchemaSource)?
     package var lanes: any ExecutorFactory
@@ -63,26 +67,27 @@ package struct IntakePorts: Sendable {
     }
 }
 
-/// What can be read about the intake from outside.
+/// The intake's status, for other threads to read.
 package struct IntakeStatus: Sendable, Equatable {
-    /// This process has it; otherwise another one of the group.
+    /// Whether this process runs the intake, rather than another process of the group.
     package var isHere = false
-    /// Records that wait in the sources; nil while that is not known.
+    /// The number of unprocessed records in the sources, or nil while that is unknown.
     package var lag: Int64?
-    /// The timestamp of the oldest of them, ms; nil if none waits, or that is not known.
+    /// The timestamp of the oldest unprocessed record, in ms. It is nil if there is none or the timestamp is unknown.
     package var waitsSince: Int64?
-    /// Every source was read to its end at this instant, ms.
+    /// A time, in ms, at which every source had been read to its end.
     package var readUntil: Int64?
-    /// What waits in each partition of which it is known where it ends.
+    /// The lag of each partition whose end offset is known.
     package var sources: [PartitionLag] = []
-    /// Records since the process began: those that became events, and by topic those that were skipped or rejected.
+    /// The number of records that produced events since the process started. `unused` counts the skipped and rejected
+    /// records by topic.
     package var used: UInt64 = 0
     package var unused: [String: TopicRecordCounts] = [:]
     package var skipped: UInt64 { unused.total.skipped }
     package var rejected: UInt64 { unused.total.rejected }
-    /// Events that were made of them.
+    /// The number of events that those records produced.
     package var events: UInt64 = 0
-    /// Why a record waits to be read, as when a schema registry does not answer.
+    /// Why the next record is blocked, for example because the schema registry does not respond.
     package var problem: String?
 
     package init() {}

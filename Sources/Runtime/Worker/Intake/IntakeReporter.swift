@@ -1,14 +1,15 @@
-// What the intake tells of records that come to nothing: in the log, a while after they came, so that many make one line.
+// Logs the records that the intake rejects or skips. It collects them for a few seconds, so that one log line covers
+// many records.
 import Codec
 import Model
 
 struct IntakeReporter {
-    /// ms.
+    /// The time between reports, in ms.
     private static let pause: Int64 = 5_000
-    /// So many records of a source without an event among them are most likely read in the wrong way.
+    /// If a source has this many skipped records and no event, its mapping is probably wrong.
     private static let many: UInt64 = 100
 
-    /// What became of a source's records since the process was given the intake.
+    /// The record counts of one source since the mapper was created.
     struct Fate {
         var used: UInt64 = 0
         var skipped: UInt64 = 0
@@ -25,7 +26,8 @@ struct IntakeReporter {
 
     mutating func countSkipped(_ topic: String) { fates[topic, default: Fate()].skipped += 1 }
 
-    /// `isLast`: nothing is told later.
+    /// Returns the log events that are due. `isLast` marks the final call, which returns them without waiting for the
+    /// interval.
     mutating func events(at now: Int64, isLast: Bool = false) -> [WorkerEvent] {
         if now < nextAt && !isLast { return [] }
         nextAt = now + IntakeReporter.pause

@@ -1,9 +1,10 @@
-// The intake: a thread beside the workers that turns the records of any source into events, for as long as the group leaves it to this process.
+// The intake's thread. It runs beside the workers, and maps source records to events while the group assigns the intake
+// to this process.
 import Model
 import Synchronization
 
 package final class IntakeStage: Sendable {
-    /// Of the next life.
+    /// The options for the next session.
     private let options: Mutex<IntakeOptions>
     private let ports: IntakePorts
     private let control: WorkerControl
@@ -14,23 +15,24 @@ package final class IntakeStage: Sendable {
         control = WorkerControl(clock: ports.clock)
     }
 
-    /// Reads the same sources in another way, from the next record on.
+    /// Applies new mappings for the same sources, starting with the next record.
     package func take(_ new: IntakeOptions) {
         options.withLock { $0 = new }
         control.nextSources.leave(new)
     }
 
     package var status: WorkerStatus { control.board.status }
-    /// ms since the loop last went round.
+    /// The time since the last loop iteration, in ms.
     package var sinceTick: Int64 { control.board.sinceTick }
-    /// nil as long as it lives.
+    /// Why the intake ended, or nil while it is running.
     package var ending: WorkerEnding? { control.ending.withLock { $0 } }
 
     package func requestStop() { control.requestStop() }
 
     package func start() { SystemThread.detached("intake") { [self] in live() } }
 
-    /// One life after the other, each like a start of the process, until it is stopped.
+    /// Runs one session after another until the intake is stopped or fails permanently. Each session starts from
+    /// scratch, like a new process.
     package func live() {
         var delay = RestartBackoff()
         while true {
@@ -54,7 +56,8 @@ package final class IntakeStage: Sendable {
         }
     }
 
-    /// nil for a failure after which a new life begins. Also when it was fenced: another process has the intake then, and may leave it again.
+    /// Returns why the intake must end, or nil if it should start a new session. Fencing also leads to a new session,
+    /// because the process that took over the intake may give it up again.
     private func ending(of failure: WorkerFailure?) -> WorkerEnding? {
         switch failure {
         case nil: .stopped
@@ -76,14 +79,14 @@ package final class IntakeStage: Sendable {
     }
 }
 
-/// One life: from new clients to the failure or the stop that ends it.
+/// One session of the intake. It starts with new clients, and ends with a failure or a stop request.
 private final class IntakeSession {
     private var options: IntakeOptions
     private let ports: IntakePorts
     private let control: WorkerControl
     private let member: GroupMember
     private let reader: any LogReader
-    /// While this process has the intake.
+    /// Set while the intake is assigned to this process.
     private var turn: IntakeAssignment?
 
     init(_ options: IntakeOptions, _ ports: IntakePorts, _ control: WorkerControl) throws(TransportFailure) {
@@ -128,7 +131,7 @@ private final class IntakeSession {
         case .assigned(let assignment):
             member.noteConnection(nil)
             if assignment.partitions.isEmpty {
-                // Another one of the group has it. The client waits for an answer all the same.
+                // Another member runs the intake. librdkafka still needs an `assign` call to complete the rebalance.
                 do throws(TransportFailure) { try member.source.assign([:]) } catch { throw .transport(error) }
             } else {
                 control.board.update { $0.phase = .recovering }

@@ -1,9 +1,9 @@
-// Which partition a key belongs to, as Kafka's clients choose it.
+// The partitioners with which Kafka clients map a key to a partition.
 
 package enum KeyPlacement: String, CaseIterable {
-    /// Java's clients, and librdkafka with partitioner=murmur2.
+    /// The Java client's default, and librdkafka's `partitioner=murmur2`.
     case murmur2
-    /// librdkafka's own default, and so that of most clients in other languages.
+    /// librdkafka's default, and therefore that of most clients in other languages.
     case crc32
 
     package func partition(of key: UnsafeRawBufferPointer, among partitions: Int32) -> Int32 {
@@ -13,7 +13,7 @@ package enum KeyPlacement: String, CaseIterable {
         }
     }
 
-    /// MurmurHash2 by Austin Appleby, with the seed that Kafka gives it.
+    /// MurmurHash2 by Austin Appleby, with Kafka's seed.
     private static func murmur2(_ key: UnsafeRawBufferPointer) -> UInt32 {
         let factor: UInt32 = 0x5BD1_E995
         var hash: UInt32 = 0x9747_B28C ^ UInt32(truncatingIfNeeded: key.count)
@@ -33,7 +33,7 @@ package enum KeyPlacement: String, CaseIterable {
         return hash ^ (hash >> 15)
     }
 
-    /// CRC-32 of ISO 3309, as in zlib.
+    /// CRC-32 as defined by ISO 3309 and used by zlib.
     private static func crc32(_ key: UnsafeRawBufferPointer) -> UInt32 {
         var crc: UInt32 = .max
         for byte in key { crc = table[Int(UInt8(truncatingIfNeeded: crc) ^ byte)] ^ (crc >> 8) }

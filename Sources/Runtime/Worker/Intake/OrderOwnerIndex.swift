@@ -1,23 +1,25 @@
-// Who placed which order, for refunds that name their order alone.
+// Maps orders to the customers who placed them, for refunds that contain only an order id.
 import Codec
 import Intake
 import Model
 
-/// Orders by a hash of their source and id, customers once each: 30 to 40 bytes an order.
+/// Keys each order by a hash of its source and id, and stores each customer id only once. This takes 30 to 40 bytes per
+/// order.
 final class OrderOwnerIndex: OrderOwners {
-    /// As long as orders are known (docs/development/decisions/0027), ms.
+    /// How long an owner is kept, in ms. It matches the retention of orders (docs/development/decisions/0027).
     private static let knownMilliseconds = Int64(Limits.ordersKnown) * CivilTime.millisecondsPerDay
 
-    /// Numbers of customers.
+    /// Maps an order's hash to an index into `customers`.
     private var owners: [UInt64: UInt32] = [:]
     private var numbers: [[UInt8]: UInt32] = [:]
     private var customers: [[UInt8]] = []
-    /// What is to be written down: learned or forgotten since it was last taken.
+    /// The new owners and tombstones that have not been written to the state topic yet.
     private var notes: [IntakeNote] = []
 
     var count: Int { owners.count }
 
-    /// Those that were noted first. A takeover may find a year's orders to forget, more than one transaction can hold.
+    /// Removes and returns the oldest pending records, up to `limit`. After a takeover, a year of orders may expire at
+    /// once, which is more than one transaction can hold.
     func takeNotes(most: Int = 50_000) -> [IntakeNote] {
         let taken = notes.prefix(most)
         notes.removeFirst(taken.count)
@@ -30,7 +32,8 @@ final class OrderOwnerIndex: OrderOwners {
 
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {
         let hash = OrderOwnerIndex.hash(order, source)
-        // The first one stays: a guest who registers later would otherwise have the order twice. Nobody gives way to somebody.
+        // The first owner wins. Otherwise a guest who registers later would have the order twice. Only a placeholder id
+        // is replaced, by a real one.
         let known = owners[hash].map { customers[Int($0)] }
         if let known, owner.isNobody || !known.withUnsafeBytes(\.isNobody) { return }
         let customer = Array(owner)
@@ -38,7 +41,8 @@ final class OrderOwnerIndex: OrderOwners {
         notes.append(.owner(source: source, order: Array(order), customer: customer))
     }
 
-    /// Takes over what was written down at the instant `at`; an order that is no longer known is noted to be forgotten.
+    /// Loads an owner record that was written at the time `at`. If the order has expired, it queues a tombstone
+    /// instead.
     func learn(_ customer: [UInt8]?, of order: [UInt8], source: String, at: Int64, now: Int64) {
         let hash = order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }
         guard let customer else {

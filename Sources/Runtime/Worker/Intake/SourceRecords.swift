@@ -1,24 +1,24 @@
-// The records of all partitions of all sources, read ahead a little and taken in the order of their times.
+// Buffers records from all source partitions, and merges them in timestamp order.
 import Model
 
 struct SourceRecords {
-    /// Records of one partition that wait: sources may have hundreds of them.
+    /// The buffer limits for one partition. They are low because the sources may have hundreds of partitions.
     private static let mostWaiting = 2_000
     private static let mostBytesWaiting = 1 << 20
 
     private(set) var inputs: [InputBuffer]
 
-    /// `positions`: the next offset to read of each partition.
+    /// `positions` contains the next offset to read in each partition.
     init(_ positions: [(TopicPartition, Int64)]) {
         inputs = positions.map { InputBuffer($0.0, from: $0.1) }
     }
 
     var hasWaiting: Bool { inputs.contains { $0.waiting > 0 } }
 
-    /// The timestamp of the oldest record in hand, ms.
+    /// The timestamp of the oldest buffered record, in ms.
     var waitsSince: Int64? { inputs.compactMap(\.waitsSince).min() }
 
-    /// Takes what has arrived, as far as there is room; false if that is nothing.
+    /// Moves fetched records into the buffers that have space. Returns false if no partition advanced.
     mutating func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
         var didRead = false
         for index in inputs.indices {
@@ -32,8 +32,9 @@ struct SourceRecords {
         return didRead
     }
 
-    /// The input whose record comes next, by the records' times, ties in the order of the inputs. nil as long as another one may still have an
-    /// earlier record: it has none in hand and is not known to be at its end.
+    /// Returns the input whose next record has the earliest timestamp. Ties go to the first input. Returns nil if
+    /// nothing is buffered, or if an input with an empty buffer is not known to be at its end and so may still deliver
+    /// an earlier record.
     func next(reading: Int64, _ source: any RecordSource) -> Int? {
         var first: Int?
         var earliest = Int64.max
@@ -50,7 +51,7 @@ struct SourceRecords {
         return first
     }
 
-    /// How many records of this input may be taken at once before another input's has its turn.
+    /// Returns up to `limit` records of this input that are no later than the next record of any other input.
     func run(of index: Int, reading: Int64, most: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
         for other in inputs.indices where other != index && inputs[other].waiting > 0 {
@@ -62,7 +63,7 @@ struct SourceRecords {
         return waiting.prefix(count)
     }
 
-    /// The next `count` records of an input are dealt with, and their memory is free.
+    /// Marks the next `count` records of an input as processed, and releases them.
     mutating func finish(_ count: Int, of index: Int, release: (ArraySlice<RawRecord>) -> Void) {
         let head = inputs[index].head
         release(inputs[index].records[head..<head + count])
@@ -78,8 +79,9 @@ struct SourceRecords {
         }
     }
 
-    /// Positions pass what follows the last record, as the markers of transactions do: one before a marker that was deleted would look as if a
-    /// record had been lost. Which inputs have moved.
+    /// Advances each drained input past the transaction markers that follow its last record, and returns the inputs
+    /// that moved. If an offset stayed before a marker that retention later deleted, it would look as if a record had
+    /// been lost.
     mutating func passMarkers() -> Set<Int> {
         var moved: Set<Int> = []
         for index in inputs.indices where inputs[index].waiting == 0 && inputs[index].position < inputs[index].readUpTo
@@ -94,7 +96,8 @@ struct SourceRecords {
         for index in inputs.indices { inputs[index].forgetRecords(release) }
     }
 
-    /// The instant at which every source was read to its end, if all were and what they held is dealt with; ms.
+    /// Returns a time, in ms, at which every source had been read to its end. Returns nil unless every input has been
+    /// processed up to its last known end offset.
     func endedAt(_ source: any RecordSource) -> Int64? {
         var earliest = Int64.max
         for input in inputs {
