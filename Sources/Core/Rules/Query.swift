@@ -87,7 +87,7 @@ package final class Query: Sendable {
     /// Creates a query that selects all customers.
     package convenience init(to rules: Ruleset) {
         do throws(Problem) { try self.init(Source(), to: rules) } catch {
-            preconditionFailure("nothing is refused where nothing is asked")
+            preconditionFailure("an empty query cannot be invalid")
         }
     }
 

@@ -175,14 +175,15 @@ package final class Ruleset: Sendable {
             guard let last = ladder.rungs.last, last.rule == nil, ladder.rungs.dropLast().allSatisfy({ $0.rule != nil })
             else {
                 throw .shape(
-                    "the ladder '\(ladder.name)' needs rungs, each with a rule ('when') but the last, which has none")
+                    "the ladder '\(ladder.name)' needs at least one rung; every rung but the last must have a rule ('when'), and the last must not"
+                )
             }
             if Set(ladder.rungs.map(\.name)).count != ladder.rungs.count {
-                throw .shape("the ladder '\(ladder.name)' has two rungs of one name")
+                throw .shape("the ladder '\(ladder.name)' has two rungs with the same name")
             }
         }
-        if Set(ladders.map(\.name)).count != ladders.count { throw .shape("two ladders have one name") }
-        if Set(warnings.map(\.name)).count != warnings.count { throw .shape("two warnings have one name") }
+        if Set(ladders.map(\.name)).count != ladders.count { throw .shape("two ladders have the same name") }
+        if Set(warnings.map(\.name)).count != warnings.count { throw .shape("two warnings have the same name") }
     }
 
     /// Returns the names of the rungs and warnings whose rules read a window longer than `days`. Messages about orders

@@ -142,7 +142,7 @@ struct EventText {
     }
 
     private func append(_ places: Range<Int>, _ values: EffectConditions) {
-        precondition(places.count == values.count, "an effect is told with the rules that decided it")
+        precondition(places.count == values.count, "an effect must be encoded with the rules version that produced it")
         for place in 0..<places.count {
             let condition = encoder.texts.conditions[places.lowerBound + place]
             let measured = values[place]
@@ -161,7 +161,7 @@ struct EventText {
         case .money: out.appendMoney(value, exponent: encoder.exponent)
         case .duration: out.appendDecimal(value)
         case .text: append(encoder.texts.compared[Int(value)])
-        case .boolean: preconditionFailure("conditions are not compared")
+        case .boolean: preconditionFailure("a comparison cannot have conditions as its sides")
         }
     }
 

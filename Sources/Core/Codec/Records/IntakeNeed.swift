@@ -5,7 +5,7 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
     /// A schema registry serializer has prefixed the value with a zero byte and a schema id.
     case schema = "a schema registry's serializer wrote them"
     /// The fields are in a JSON document that is embedded in a string.
-    case document = "they hold documents in texts"
+    case document = "they contain JSON documents inside strings"
 
     /// Diagnoses a rejected record. Returns nil if nothing suggests that the intake could read it.
     init?(_ rejection: Rejection, _ value: UnsafeRawBufferPointer) {
@@ -28,9 +28,9 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
     var expected: String {
         switch self {
         case .schema:
-            "JSON alone. A schema registry's serializer wrote this: it is read once the input has the line intake: true"
+            "plain JSON, but a schema registry's serializer wrote this record. To read it, set 'intake: true' on the input"
         case .document:
-            "a value. The record holds a document in a text, which is read once the input has the line intake: true"
+            "a value. The record contains a JSON document inside a string. To read it, set 'intake: true' on the input"
         }
     }
 

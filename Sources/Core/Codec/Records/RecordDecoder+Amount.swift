@@ -58,7 +58,7 @@ extension RecordDecoder {
         guard var sum = products.list.sum(of: array) else {
             throw Rejection(
                 .wrongField, field: Field.amount.name,
-                expected: "a refund's amount, or a price for each product that it lists")
+                expected: "a refund amount, or a price for each listed product")
         }
         sum.coefficient = abs(sum.coefficient)
         return sum

@@ -6,16 +6,16 @@ extension RecordDecoder {
     static let noKind = Rejection(
         .missingField, field: "type",
         expected:
-            "a word that says what the record is. Records of other systems need their format ('rfmd formats' lists "
-            + "them), a table of orders needs 'intake: true'")
+            "the kind of the event. For records from another system, set the input's format ('rfmd formats' lists "
+            + "them). For a table of orders, set 'intake: true'")
 
     func wrong(_ field: Field) -> Rejection {
         let expected =
             switch field {
-            case .eventID, .customerID, .orderID: "a text, or a whole number by its digits"
+            case .eventID, .customerID, .orderID: "a string, or an integer without a fraction or exponent"
             case .amount, .returned: "a decimal such as \"12.50\""
             case .status: "counts, gone or pending"
-            case .currency: "a currency's code as a text"
+            case .currency: "a currency code as a string"
             case .occurredAt, .updatedAt:
                 switch mapping.timeUnit {
                 case .rfc3339: "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""

@@ -70,7 +70,7 @@ package final class RecordDecoder {
             if case .pointers(let pointers)? = source {
                 for pointer in pointers {
                     let slot = Int(csj_plan_add(plan, pointer, pointer.utf8.count))
-                    precondition(slot >= 0, "'\(pointer)' is no JSON pointer")
+                    precondition(slot >= 0, "'\(pointer)' is not a JSON pointer")
                     numbers.append(slot)
                 }
             }
@@ -174,7 +174,7 @@ package final class RecordDecoder {
     /// took. `value` returns the value of record n. The caller must decode exactly those records next, in order.
     @inline(__always)
     package func readAhead(_ count: Int, _ value: (Int) -> UnsafeRawBufferPointer?) -> Int {
-        precondition(added == 0, "what was read ahead before is decoded first")
+        precondition(added == 0, "records that were read ahead must be decoded before more are read")
         var (read, bytes) = (0, 0)
         while read < min(count, RecordDecoder.mostAhead), bytes < RecordDecoder.mostBytesAhead {
             if let value = value(read), value.count > 0 {
@@ -250,7 +250,9 @@ package final class RecordDecoder {
         if let header, kindIsAttribute { return header.withUnsafeBytes { kind(named: $0) } }
         if kindIsConstant { return constantKind }
         guard let value = first(kindSlots) else { throw RecordDecoder.noKind }
-        guard value.type == CSJ_STRING.rawValue else { throw Rejection(.wrongField, field: "type", expected: "a text") }
+        guard value.type == CSJ_STRING.rawValue else {
+            throw Rejection(.wrongField, field: "type", expected: "a string")
+        }
         return kind(named: RecordDecoder.text(value))
     }
 
@@ -281,7 +283,7 @@ package final class RecordDecoder {
         if !hasNumber && (kind == .refund || kind == .order) {
             throw Rejection(
                 .missingField, field: Field.orderID.name,
-                expected: "an order's number, and this is what programs write where they have none")
+                expected: "an order id, but found a placeholder such as 0 or undefined")
         }
         writableEvent.pointee.order = hasNumber ? order : id
         guard let occurredAt = try time(.occurredAt) else {
@@ -395,7 +397,7 @@ package final class RecordDecoder {
         if nobody.isEmpty { return nobody }
         throw Rejection(
             .missingField, field: Field.customerID.name,
-            expected: "a customer's id, and this is what programs write where they know none")
+            expected: "a customer id, but found a placeholder such as 0 or undefined")
     }
 
     private func eventIdentifier(_ field: Field, required: Bool) throws(Rejection) -> UnsafeRawBufferPointer {
@@ -427,7 +429,7 @@ package final class RecordDecoder {
             throw Rejection(
                 .wrongField, field: field.name,
                 expected:
-                    "a time in '\(mapping.timeUnit.rawValue)', and this would be in January 1970: is its unit right?")
+                    "a time in '\(mapping.timeUnit.rawValue)', but this would be in January 1970: check the time unit")
         }
         guard instant >= Limits.earliestTime, instant < Limits.latestTime else {
             throw Rejection(.timeOutOfRange, field: field.name)
@@ -436,7 +438,7 @@ package final class RecordDecoder {
             if field == .updatedAt { return nil }
             throw Rejection(
                 .missingField, field: field.name,
-                expected: "a time, and this is the zero that systems write where they have none")
+                expected: "a time, but found a placeholder for a missing date (1970-01-01 or 1900-01-01)")
         }
         return instant
     }

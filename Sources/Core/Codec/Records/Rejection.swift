@@ -51,26 +51,27 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     /// A one-sentence explanation for users.
     package var message: String {
         switch self {
-        case .notJSON: "the value is not one JSON object of valid UTF-8"
+        case .notJSON: "the value is not a single JSON object in valid UTF-8"
         case .missingField: "a required field is absent or null"
-        case .wrongField: "a field is not of its kind"
+        case .wrongField: "a field has the wrong type or format"
         case .timeOutOfRange: "the time is before 1900 or after 2199"
         case .tooFarInFuture:
-            "occurred_at is further ahead of the record's timestamp than time.max_future, or a day more ahead of the machine's clock"
-        case .negativeAmount: "the amount is negative; money that goes back is a refund, whose amount is positive"
-        case .tooManyDigits: "the amount has more digits after the point than its currency, or any where it is in cents"
-        case .amountOutOfRange: "the amount is larger than rfmd counts"
-        case .unknownCurrency: "the currency is neither money.currency nor in money.rates: one of them has to name it"
-        case .customerIDLength: "the customer id is empty or over 255 bytes"
-        case .eventIDLength: "an event or order id is empty or over 1024 bytes"
+            "occurred_at is more than time.max_future ahead of the record's timestamp, or more than that plus a day ahead of the system clock"
+        case .negativeAmount: "the amount is negative; send returned money as a refund with a positive amount"
+        case .tooManyDigits:
+            "the amount has more decimal places than its currency allows, or has a fraction although it is in cents"
+        case .amountOutOfRange: "the amount is larger than rfmd supports"
+        case .unknownCurrency: "the currency is neither money.currency nor in money.rates: add it to one of them"
+        case .customerIDLength: "the customer id is empty or longer than 255 bytes"
+        case .eventIDLength: "an event or order id is empty or longer than 1024 bytes"
         case .keyMismatch:
-            "the Kafka key is not the customer id; records with any key are read once their input has the line intake: true"
-        case .limitCustomers: "the shard holds as many customers as it may (limits.customers_per_shard)"
-        case .limitEntries: "the customer has as many orders and refunds as one may have"
-        case .limitSpend: "the customer's total is larger than rfmd counts"
-        case .limitBytes: "the state of the shard is as large as it may be (limits.bytes_per_shard)"
+            "the Kafka key is not the customer id; to read records with any key, set 'intake: true' on the input"
+        case .limitCustomers: "the shard has reached its maximum number of customers (limits.customers_per_shard)"
+        case .limitEntries: "the customer has reached the maximum number of orders and refunds"
+        case .limitSpend: "the customer's total spend would be larger than rfmd supports"
+        case .limitBytes: "the shard's state has reached its maximum size (limits.bytes_per_shard)"
         case .unknownSchema: "the schema registry does not know the schema of the record"
-        case .notOfSchema: "the value was not written by its schema"
+        case .notOfSchema: "the value does not match its schema"
         }
     }
 }
@@ -93,7 +94,7 @@ package struct Rejection: Error, Equatable, Sendable {
         self.init(
             .unknownCurrency, field: Field.currency.name,
             expected:
-                "\(money.currency) (money.currency) or a currency in money.rates, and this is \(code): write it down as one of them"
+                "\(money.currency) (money.currency) or a currency in money.rates, but found \(code): add it to one of them"
         )
     }
 

@@ -91,7 +91,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
             return equal == (node.pointee.comparison == .equal)
         case .warned: return features.openWarnings & 1 << UInt32(node.pointee.index) != 0
         default:
-            preconditionFailure("a value is no condition")
+            preconditionFailure("expected a condition node, found a value")
         }
     }
 
@@ -140,7 +140,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         case .subtract: return left() - right()
         case .multiply: return left() * right()
         case .divide: return left() / right()
-        default: preconditionFailure("a condition is no value")
+        default: preconditionFailure("expected a numeric node")
         }
     }
 
@@ -198,7 +198,7 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         case .lessOrEqual: return left <= right
         case .greater: return left > right
         case .greaterOrEqual: return left >= right
-        case .equal, .notEqual: preconditionFailure("refused by the checker")
+        case .equal, .notEqual: preconditionFailure("the checker rejects equality tests on decaying values")
         }
     }
 

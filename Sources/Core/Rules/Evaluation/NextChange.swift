@@ -63,7 +63,7 @@ extension Code {
         case .compareExact, .compareInexact:
             return node.pointee.isWhole
                 ? wholeOutlook(node, features, constants) : comparisonOutlook(node, features, constants)
-        default: preconditionFailure("a value is no condition")
+        default: preconditionFailure("expected a condition node of a rule")
         }
     }
 
@@ -186,7 +186,7 @@ extension Code {
                 if other.numerator == 0 { return .max }
                 target = at.pointee.kind == .multiply ? target / other : target * other
                 if other.numerator < 0 { operation = operation.mirrored }
-            default: preconditionFailure("no arithmetic")
+            default: preconditionFailure("expected an arithmetic node")
             }
             at = pointer(Int(inLeft ? at.pointee.left : at.pointee.right))
         }
@@ -298,7 +298,7 @@ extension Code {
             case .subtract: target = inLeft ? target + other : other - target
             case .multiply: target /= other
             case .divide: target *= other
-            default: preconditionFailure("no arithmetic")
+            default: preconditionFailure("expected an arithmetic node")
             }
             at = pointer(Int(inLeft ? at.pointee.left : at.pointee.right))
         }

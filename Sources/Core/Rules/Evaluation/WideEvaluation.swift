@@ -55,7 +55,7 @@ extension Code {
         case .subtract: return .sum(left, -right, &arena)
         case .multiply: return .product(left, right, &arena)
         case .divide: return .quotient(left, right, &arena)
-        default: preconditionFailure("no arithmetic")
+        default: preconditionFailure("expected an arithmetic node")
         }
     }
 
@@ -89,7 +89,7 @@ extension Code {
                     if other.numerator.isZero { return .max }
                     target = at.kind == .multiply ? .quotient(target, other, &arena) : .product(target, other, &arena)
                     if other.numerator.isNegative { operation = operation.mirrored }
-                default: preconditionFailure("no arithmetic")
+                default: preconditionFailure("expected an arithmetic node")
                 }
                 at = nodes[Int(inLeft ? at.left : at.right)]
             }

@@ -10,7 +10,7 @@ struct WideArena {
     init(_ limbs: UnsafeMutableBufferPointer<UInt64>) { self.limbs = limbs }
 
     mutating func take(_ count: Int) -> UnsafeMutableBufferPointer<UInt64> {
-        precondition(used + count <= limbs.count, "a rule needs more room than the checker found")
+        precondition(used + count <= limbs.count, "the rule needs more arena memory than the checker computed")
         defer { used += count }
         return UnsafeMutableBufferPointer(rebasing: limbs[used..<used + count])
     }

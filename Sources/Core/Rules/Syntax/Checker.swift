@@ -17,13 +17,13 @@ extension Parser {
     mutating func literal(_ digits: String, offset: Int) throws(RuleProblem) -> Int32 {
         let most = Limits.literalDigits
         guard let decimal = try? Decimal(digits), decimal.scale <= most, decimal.scale >= -most else {
-            throw RuleProblem(offset: offset, message: "the number has too many digits: at most \(most) count")
+            throw RuleProblem(offset: offset, message: "the number has too many digits: at most \(most) are allowed")
         }
         var numerator = Int128(decimal.coefficient)
         var denominator: Int128 = 1
         for _ in 0..<abs(decimal.scale) { if decimal.scale > 0 { denominator *= 10 } else { numerator *= 10 } }
         guard numerator < 1 << 62 else {
-            throw RuleProblem(offset: offset, message: "the number is too large: at most \(most) digits")
+            throw RuleProblem(offset: offset, message: "the number is too large: at most \(most) digits are allowed")
         }
         var node = Node(.constant, .number, offset: offset)
         node.constant = Exact(numerator: numerator, denominator: denominator)
@@ -64,7 +64,8 @@ extension Parser {
         guard let index = scope.halfLives.firstIndex(of: milliseconds) else {
             let kept = scope.halfLives.map { "\(name)(\($0 / 86_400_000)d)" }.joined(separator: " and ")
             throw RuleProblem(
-                offset: offset, message: "activity is kept for the half-lives of activity.half_lives only: \(kept)")
+                offset: offset, message: "activity is only available for the half-lives in activity.half_lives: \(kept)"
+            )
         }
         return Int32(index)
     }
@@ -72,13 +73,14 @@ extension Parser {
     private mutating func windowNumber(_ milliseconds: Int64, offset: Int) throws(RuleProblem) -> Int32 {
         let day = CivilTime.millisecondsPerDay
         guard milliseconds > 0, milliseconds % day == 0, milliseconds / day <= Int64(Limits.windowDays) else {
-            throw RuleProblem(offset: offset, message: "a window is whole days, 1d to \(Limits.windowDays)d")
+            throw RuleProblem(
+                offset: offset, message: "a window must be a whole number of days, from 1d to \(Limits.windowDays)d")
         }
         let days = Int(milliseconds / day)
         if let known = scope.windows.firstIndex(of: days) { return Int32(known) }
         if let history = scope.question?.history, days > history {
             throw RuleProblem(
-                offset: offset, message: "orders are kept for \(history) days: ask for a window of at most \(history)d")
+                offset: offset, message: "orders are kept for \(history) days: use a window of at most \(history)d")
         }
         let most = scope.question == nil ? Limits.windows : Limits.questionWindows
         guard scope.windows.count < most else {
@@ -109,7 +111,7 @@ extension Parser {
         let node = nodes[Int(operand)]
         if node.type != type {
             throw RuleProblem(
-                offset: Int(node.offset), message: "\(user) wants \(type.article), and this is \(node.type.article)")
+                offset: Int(node.offset), message: "\(user) needs \(type.article), but this is \(node.type.article)")
         }
     }
 
@@ -117,7 +119,7 @@ extension Parser {
         let inner = nodes[Int(operand)]
         guard inner.type != .boolean && inner.type != .text else {
             throw RuleProblem(
-                offset: Int(inner.offset), message: "'-' wants a number, and this is \(inner.type.article)")
+                offset: Int(inner.offset), message: "'-' needs a number, but this is \(inner.type.article)")
         }
         if inner.kind == .constant {
             nodes[Int(operand)].constant = -inner.constant
@@ -160,7 +162,8 @@ extension Parser {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "'\(kind == .add ? "+" : "-")' joins like with like, and these are \(operands(left, right))")
+                        "'\(kind == .add ? "+" : "-")' needs two values of the same type, but these are \(operands(left, right))"
+                )
             }
             type = a.type
         case .multiply:
@@ -170,7 +173,8 @@ extension Parser {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "'*' wants a number and a number, money or duration, and these are \(operands(left, right))")
+                        "'*' multiplies a number, an amount or a duration by a number, but these are \(operands(left, right))"
+                )
             }
             type = a.type == .number ? b.type : a.type
         default:
@@ -178,10 +182,12 @@ extension Parser {
             guard countable, b.type == .number || a.type == b.type else {
                 throw RuleProblem(
                     offset: offset,
-                    message: "'/' divides by a number, or like by like, and these are \(operands(left, right))")
+                    message:
+                        "'/' divides a number, an amount or a duration by a number or by a value of the same type, but these are \(operands(left, right))"
+                )
             }
             type = b.type == .number ? a.type : .number
-            if b.mover >= 0 { throw unpredictable(b.mover, "it stands below a division", offset: offset) }
+            if b.mover >= 0 { throw unpredictable(b.mover, "is used as a divisor", offset: offset) }
         }
         if a.mover >= 0 && b.mover >= 0 { throw twoMovers(a.mover, b.mover) }
         var node = Node(kind, type, offset: offset)
@@ -239,7 +245,7 @@ extension Parser {
         RuleProblem(
             offset: offset,
             message:
-                "the instant at which this changes cannot be computed: '\(name(of: mover))' changes with time and \(reason)"
+                "cannot compute when this condition changes: '\(name(of: mover))' changes with time and \(reason)"
         )
     }
 
@@ -247,7 +253,7 @@ extension Parser {
         RuleProblem(
             offset: Int(nodes[Int(max(a, b))].offset),
             message:
-                "the instant at which this changes cannot be computed: '\(name(of: min(a, b)))' and '\(name(of: max(a, b)))' both change with time; compare each with something that does not"
+                "cannot compute when this condition changes: '\(name(of: min(a, b)))' and '\(name(of: max(a, b)))' both change with time; compare each with something that does not"
         )
     }
 
@@ -258,11 +264,12 @@ extension Parser {
         let (a, b) = (nodes[Int(left)], nodes[Int(right)])
         guard a.type == b.type else {
             throw RuleProblem(
-                offset: offset, message: "'\(symbol)' compares like with like, and these are \(operands(left, right))")
+                offset: offset,
+                message: "'\(symbol)' needs two values of the same type, but these are \(operands(left, right))")
         }
         guard a.type != .boolean else {
             throw RuleProblem(
-                offset: offset, message: "conditions are joined with '&&' and '||', not compared with '\(symbol)'")
+                offset: offset, message: "conditions cannot be compared with '\(symbol)': join them with '&&' or '||'")
         }
         if a.type == .text { return try compareText(comparison, left, right, symbol: symbol, offset: offset) }
         if a.mover >= 0 && b.mover >= 0 { throw twoMovers(a.mover, b.mover) }
@@ -275,9 +282,10 @@ extension Parser {
         if node.kind == .compareInexact {
             if comparison == .equal || comparison == .notEqual {
                 if node.mover < 0 {
-                    throw RuleProblem(offset: offset, message: "what fades is never equal to anything: use '<' or '>='")
+                    throw RuleProblem(
+                        offset: offset, message: "a decaying value cannot be tested for equality: use '<' or '>='")
                 }
-                throw unpredictable(node.mover, "never stays equal to anything: use '<' or '>='", offset: offset)
+                throw unpredictable(node.mover, "cannot be tested for equality: use '<' or '>='", offset: offset)
             }
         } else if a.wideLimbs > 0 || b.wideLimbs > 0 || !solvesNarrow(node) {
             node.wideLimbs = wideLimbs(for: node)
@@ -289,7 +297,7 @@ extension Parser {
         _ comparison: Comparison, _ left: Int32, _ right: Int32, symbol: String, offset: Int
     ) throws(RuleProblem) -> Int32 {
         guard comparison == .equal || comparison == .notEqual else {
-            throw RuleProblem(offset: offset, message: "texts are compared with '==' and '!=' only")
+            throw RuleProblem(offset: offset, message: "strings can only be compared with '==' and '!='")
         }
         for (side, other) in [(left, right), (right, left)] {
             let (constant, ladder) = (nodes[Int(side)], nodes[Int(other)])
@@ -297,9 +305,10 @@ extension Parser {
             let (name, rungs) = scope.ladders[Int(ladder.index)]
             let rung = scope.texts[Int(constant.index)]
             guard rungs.contains(rung) else {
+                let hint = Parser.suggestion(for: rung, among: rungs).map { "; \($0)" } ?? "."
                 throw RuleProblem(
                     offset: Int(constant.offset),
-                    message: "the ladder '\(name)' has no rung \"\(rung)\"; it has \(rungs.joined(separator: ", "))")
+                    message: "unknown rung '\(rung)' in the ladder '\(name)'\(hint) Known rungs: \(Parser.list(rungs))")
             }
         }
         var node = Node(.compareText, .boolean, offset: offset)

@@ -58,8 +58,10 @@ struct Lexer {
         let shown = String(decoding: bytes[start...].prefix(while: { $0 >= 0x80 }), as: UTF8.self)
         let what = shown.isEmpty ? String(UnicodeScalar(byte)) : String(shown.prefix(1))
         if what == "=" { throw RuleProblem(offset: start, message: "'=' is not an operator: write '=='") }
-        if what == "&" || what == "|" { throw RuleProblem(offset: start, message: "write '\(what)\(what)'") }
-        throw RuleProblem(offset: start, message: "'\(what)' does not belong in a rule")
+        if what == "&" || what == "|" {
+            throw RuleProblem(offset: start, message: "'\(what)' is not an operator: write '\(what)\(what)'")
+        }
+        throw RuleProblem(offset: start, message: "unexpected character '\(what)'")
     }
 
     /// Skips whitespace, including the non-breaking spaces that appear in rules copied from a web page.
@@ -101,14 +103,14 @@ struct Lexer {
         guard let scale = Lexer.units.first(where: { $0.0 == unit })?.1 else {
             throw RuleProblem(
                 offset: unitOffset,
-                message: "'\(unit)' is no unit of time: write one of ms, s, m, h, d, w after the number")
+                message: "unknown time unit '\(unit)': write one of ms, s, m, h, d, w after the number")
         }
         guard whole == unitOffset, let count = Int64(digits) else {
-            throw RuleProblem(offset: start, message: "a duration is a whole number and a unit, such as 36h")
+            throw RuleProblem(offset: start, message: "a duration must be a whole number and a unit, such as 36h")
         }
         let (value, overflow) = count.multipliedReportingOverflow(by: scale)
         guard !overflow, value <= Limits.literalDays * CivilTime.millisecondsPerDay else {
-            throw RuleProblem(offset: start, message: "the duration is too long: at most \(Limits.literalDays)d")
+            throw RuleProblem(offset: start, message: "the duration is too long: the maximum is \(Limits.literalDays)d")
         }
         return .duration(value)
     }
@@ -117,11 +119,13 @@ struct Lexer {
         let start = at
         at += 1
         while at < bytes.count, bytes[at] != quote {
-            if bytes[at] == 0x5C { throw RuleProblem(offset: at, message: "a text in a rule has no escapes") }
+            if bytes[at] == 0x5C {
+                throw RuleProblem(offset: at, message: "a string in a rule cannot contain backslash escapes")
+            }
             at += 1
         }
         guard at < bytes.count else {
-            throw RuleProblem(offset: start, message: "the text that begins here has no end")
+            throw RuleProblem(offset: start, message: "the string that starts here has no closing quote")
         }
         defer { at += 1 }
         return String(decoding: bytes[start + 1..<at], as: UTF8.self)

@@ -11,7 +11,7 @@ package enum ValueType: UInt8, BitwiseCopyable, Sendable {
         case .number: "a number"
         case .money: "an amount of money"
         case .duration: "a duration"
-        case .text: "a text"
+        case .text: "a string"
         }
     }
 

@@ -66,7 +66,7 @@ struct Parser {
 
     init(_ text: String, scope: RuleScope) throws(RuleProblem) {
         guard text.utf8.count <= Limits.expressionBytes else {
-            throw RuleProblem(offset: 0, message: "a rule has at most \(Limits.expressionBytes) bytes")
+            throw RuleProblem(offset: 0, message: "the rule is longer than \(Limits.expressionBytes) bytes")
         }
         self.scope = scope
         lexer = Lexer(text)
@@ -100,7 +100,7 @@ struct Parser {
             if root.type != .boolean && (root.type != .text || orLadder && root.kind == .ladder) { return }
             throw RuleProblem(
                 offset: Int(root.offset),
-                message: "this is \(root.type.article), not a value such as spend(90d) or recency")
+                message: "expected a value such as spend(90d) or recency, found \(root.type.article)")
         }
     }
 
@@ -149,7 +149,7 @@ struct Parser {
         let right = try sum()
         let result = try compare(comparison, left, right, symbol: symbol, offset: offset)
         if case .symbol(let next) = token.kind, Parser.operators[next] != nil {
-            throw RuleProblem(offset: token.offset, message: "comparisons do not chain: join two of them with '&&'")
+            throw RuleProblem(offset: token.offset, message: "comparisons cannot be chained: join them with '&&'")
         }
         comparisons.append((result, start..<end))
         return result
@@ -184,7 +184,7 @@ struct Parser {
         defer { depth -= 1 }
         guard depth <= Limits.expressionDepth else {
             throw RuleProblem(
-                offset: token.offset, message: "the rule is nested more than \(Limits.expressionDepth) deep")
+                offset: token.offset, message: "the rule is nested more than \(Limits.expressionDepth) levels deep")
         }
         let offset = token.offset
         if try take("!") { return try invert(try unary(), offset: offset) }
@@ -216,7 +216,8 @@ struct Parser {
             return try named(name, offset: start.offset)
         default:
             throw RuleProblem(
-                offset: start.offset, message: "expected a feature, a number, a text or '(', found \(start.description)"
+                offset: start.offset,
+                message: "expected a feature, a number, a string or '(', found \(start.description)"
             )
         }
     }
@@ -239,15 +240,15 @@ struct Parser {
         if scope.laterLadders.contains(name) {
             throw RuleProblem(
                 offset: offset,
-                message: "the ladder '\(name)' is not decided yet here: a rule may only use ladders before its own")
+                message:
+                    "the ladder '\(name)' cannot be used here: a rule may only use ladders that come before its own")
         }
         if let question = scope.question, name == "warned" { return try warned(question.warnings, offset: offset) }
         guard let known = Feature.allCases.first(where: { $0.descriptor.name == name }) else {
             let names = Feature.names + scope.ladders.map(\.name) + (scope.question == nil ? [] : ["warned"])
+            let hint = Parser.suggestion(for: name, among: names) ?? "if you meant a string, put it in quotes."
             throw RuleProblem(
-                offset: offset,
-                message:
-                    "'\(name)' is no feature, and a text stands in quotes; there are \(names.joined(separator: ", "))")
+                offset: offset, message: "unknown feature '\(name)'; \(hint) Known names: \(Parser.list(names))")
         }
         let takesWindow = known.descriptor.takesWindow
         var window: Int64?
@@ -258,12 +259,12 @@ struct Parser {
                 throw RuleProblem(
                     offset: token.offset, message: "expected a duration such as 90d, found \(token.description)")
             }
-            guard takesWindow else { throw RuleProblem(offset: opening, message: "'\(name)' takes no window") }
+            guard takesWindow else { throw RuleProblem(offset: opening, message: "'\(name)' does not take a window") }
             window = milliseconds
             try advance()
             try expectClosing(of: opening)
         } else if takesWindow {
-            throw RuleProblem(offset: token.offset, message: "'\(name)' needs its window, such as \(name)(90d)")
+            throw RuleProblem(offset: token.offset, message: "'\(name)' needs a window, such as \(name)(90d)")
         }
         return try feature(known, window: window, offset: offset)
     }
@@ -276,11 +277,9 @@ struct Parser {
                 offset: opening, message: "'warned' needs the name of a warning, such as warned(\"overdue\")")
         }
         guard let place = names.firstIndex(of: name) else {
+            let hint = Parser.suggestion(for: name, among: names).map { "; \($0)" } ?? "."
             throw RuleProblem(
-                offset: token.offset,
-                message:
-                    "there is no warning \"\(name)\"; there are \(names.isEmpty ? "none" : names.joined(separator: ", "))"
-            )
+                offset: token.offset, message: "unknown warning '\(name)'\(hint) Known warnings: \(Parser.list(names))")
         }
         try advance()
         try expectClosing(of: opening)
@@ -288,4 +287,12 @@ struct Parser {
         node.index = Int32(place)
         return append(node)
     }
+
+    /// Returns "did you mean 'recency'?" for an unknown name, or nil if none of `names` is similar to it.
+    static func suggestion(for name: String, among names: [String]) -> String? {
+        Spelling.nearest(name, among: names).map { "did you mean '\($0)'?" }
+    }
+
+    /// Returns `names` as a list for an error message.
+    static func list(_ names: [String]) -> String { names.isEmpty ? "none" : names.joined(separator: ", ") }
 }
