@@ -74,11 +74,11 @@ package final class Cockpit: Sendable {
             }
             if question.path == "/v1/session" { return session(visitor, hasPeople: hasPeople) }
             if !visitor.mayWork && Cockpit.isWork(question) {
-                throw Problem(403, "you may look, and no more", "rfmd cockpit user gives people more")
+                throw Problem(403, "your account is read-only", "an operator can change that with 'rfmd cockpit user'")
             }
             if let name = question.parameters.keys.sorted().first(where: { !Cockpit.parameters.contains($0) }) {
                 throw Problem(
-                    400, "a parameter is not known", "there is no '\(name)'; whom a list holds is said by 'where'",
+                    400, "unknown parameter", "'\(name)' is not accepted here; to filter a list, use 'where'",
                     parameter: name)
             }
             return try route(question, visitor)
@@ -151,7 +151,7 @@ package final class Cockpit: Sendable {
         case let path where path.hasPrefix(Cockpit.onePrefix):
             return try customer(
                 String(path.dropFirst(Cockpit.onePrefix.count)), isText: question.parameters["as"] == "text")
-        default: throw Problem(404, "there is no \(question.path)", "the answers are described in /v1/openapi.json")
+        default: throw Problem(404, "unknown path \(question.path)", "the API is described in /v1/openapi.json")
         }
     }
 
@@ -189,7 +189,7 @@ package final class Cockpit: Sendable {
             let count = min(most, list.total)
             if count > Cockpit.mostRanked && count < list.total {
                 throw .unknown(
-                    "limit", "\(most)", "at most \(Cockpit.mostRanked); without it everybody comes, in no order")
+                    "limit", "\(most)", "the maximum is \(Cockpit.mostRanked); omit it to get all customers, unsorted")
             }
             note(question, visitor, rows: count)
             if count > list.rows.count && count <= Cockpit.mostRanked {
@@ -215,7 +215,7 @@ package final class Cockpit: Sendable {
 
     private func firstLoad(_ question: HTTPRequest, _ visitor: Principal) throws(Problem) -> HTTPResponse {
         if let other = question.parameters.keys.sorted().first(where: { !["offsets", "as"].contains($0) }) {
-            throw .unknown(other, question.parameters[other] ?? "", "with offsets everybody comes, in no order")
+            throw .unknown(other, question.parameters[other] ?? "", "'offsets' always returns all customers, unsorted")
         }
         note(question, visitor, rows: shards.status.flatMap(\.shards).reduce(0) { $0 + $1.customers })
         return try FirstLoad(shards: shards, ends: options.ends, isGone: question.isGone).answer()
@@ -315,7 +315,7 @@ package final class Cockpit: Sendable {
         }
         let wanted: VersionSuccession.Rulebook
         do throws(Options.Refusal) { wanted = try options.rules(question.body).get() } catch {
-            throw Problem(422, "the configuration is refused", error.text)
+            throw Problem(422, "invalid configuration", error.text)
         }
         let search = WhatIfSearch(
             wanted.rules, currency: wanted.version.money.currency, isGone: question.isGone)
@@ -343,7 +343,8 @@ package final class Cockpit: Sendable {
             let isPartial = standpoint.answering < standpoint.all
             throw Problem(
                 404, "there is no customer '\(id)'",
-                isPartial ? "\(standpoint.all - standpoint.answering) of \(standpoint.all) shards do not answer" : nil)
+                isPartial ? "\(standpoint.all - standpoint.answering) of \(standpoint.all) shards are unavailable" : nil
+            )
         }
         if isText { return HTTPResponse(200, .whole(bytes), type: RowFormat.table.type) }
         return json { json in
@@ -437,11 +438,13 @@ private struct Page {
 
     init(_ parameters: [String: String]) throws(Problem) {
         if let text = parameters["page"], !text.isEmpty {
-            guard let number = Int(text), number > 0 else { throw .unknown("page", text, "a number from 1 on") }
+            guard let number = Int(text), number > 0 else {
+                throw .unknown("page", text, "expected a positive integer")
+            }
             self.number = number
         }
         if let text = parameters["limit"], !text.isEmpty {
-            guard let limit = Int(text), limit > 0 else { throw .unknown("limit", text, "a number from 1 on") }
+            guard let limit = Int(text), limit > 0 else { throw .unknown("limit", text, "expected a positive integer") }
             self.limit = min(limit, Page.mostRows)
         }
     }

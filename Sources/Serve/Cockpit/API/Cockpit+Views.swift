@@ -9,7 +9,7 @@ import Worker
 
 extension Cockpit {
     static let noHistory = Problem(
-        503, "there is no history", "a running cockpit keeps one, in cockpit.folder")
+        503, "no history is available", "only a running cockpit keeps a history, in cockpit.folder")
 
     private func history<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(Problem) -> Result {
         do throws(DatabaseFailure) { return try body() } catch { throw .history(error) }
@@ -42,11 +42,11 @@ extension Cockpit {
     private func ladder(_ name: String?, _ census: CustomerAggregates) throws(Problem) -> Int {
         let names = census.rules.ladders.map(\.source.name)
         guard let name, !name.isEmpty else {
-            if names.isEmpty { throw Problem(404, "there is no ladder") }
+            if names.isEmpty { throw Problem(404, "no ladder is configured") }
             return 0
         }
         guard let place = names.firstIndex(of: name) else {
-            throw .unknown("ladder", name, "there are \(names.joined(separator: ", "))")
+            throw .unknown("ladder", name, "expected one of \(names.joined(separator: ", "))")
         }
         return place
     }
@@ -75,7 +75,7 @@ extension Cockpit {
         var length: Int64 = 182
         if let text = question.parameters["days"], !text.isEmpty {
             guard let days = Int64(text), days > 0, days <= Cockpit.mostDays else {
-                throw .unknown("days", text, "a number from 1 to \(Cockpit.mostDays)")
+                throw .unknown("days", text, "expected a number from 1 to \(Cockpit.mostDays)")
             }
             length = days
         }
@@ -119,7 +119,9 @@ extension Cockpit {
         func given(_ name: String) -> String? { question.parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
         var limit = 12
         if let text = given("limit") {
-            guard let number = Int(text), number > 0 else { throw .unknown("limit", text, "a number from 1 on") }
+            guard let number = Int(text), number > 0 else {
+                throw .unknown("limit", text, "expected a positive integer")
+            }
             limit = min(number, 1_000)
         }
         var filter = HistoryStore.Filter()
@@ -199,7 +201,11 @@ extension Cockpit {
     func operations() throws(Problem) -> HTTPResponse {
         let followers = shards.status
         var report = DaemonReport()
-        if let daemon = options.daemon { report = daemon() } else { report.problem = "nobody can say" }
+        if let daemon = options.daemon {
+            report = daemon()
+        } else {
+            report.problem = "the daemon's status is not available"
+        }
         let past = past
         let since = options.now() - CivilTime.millisecondsPerDay
         let (reasons, topics) = try history { () throws(DatabaseFailure) in

@@ -24,9 +24,12 @@ package struct CockpitServer: Sendable {
         guard let visitor = gate.visitor(question) else {
             let way =
                 people.isEmpty
-                ? "make a link on the server, and open it here: rfmd cockpit link" : "sign in with name and password"
-            return Problem(401, "who are you?", way) { [isKnown = !people.isEmpty] in $0.flag("people", isKnown) }
-                .answer
+                ? "run 'rfmd cockpit link' on the server and open the link in this browser"
+                : "sign in with your name and password"
+            return Problem(401, "authentication required", way) { [isKnown = !people.isEmpty] in
+                $0.flag("people", isKnown)
+            }
+            .answer
         }
         if question.path == "/v1/session/end" {
             gate.end(question)
@@ -37,12 +40,12 @@ package struct CockpitServer: Sendable {
 
     private func signIn(_ question: HTTPRequest) -> HTTPResponse {
         guard let (name, password) = CockpitServer.credentials(question), let password else {
-            return Problem(400, "name and password are wanted", "{\"name\": \"…\", \"password\": \"…\"}").answer
+            return Problem(400, "name and password are required", "{\"name\": \"…\", \"password\": \"…\"}").answer
         }
         switch people.signIn(name, password: password) {
         case .welcome(let visitor):
             return HTTPResponse(204, "", headers: [("Set-Cookie", gate.begin(visitor, question))])
-        case .wrong: return Problem(401, "name or password is wrong") { $0.flag("people", true) }.answer
+        case .wrong: return Problem(401, "wrong name or password") { $0.flag("people", true) }.answer
         case .wait(let seconds):
             return Problem(429, "too many wrong passwords", "try again in \(seconds) s") {
                 $0.number("wait_seconds", seconds)
@@ -76,7 +79,9 @@ package struct CockpitServer: Sendable {
             let lines = people.all.map { "\($0.name ?? "")\t\($0.mayWork ? "work" : "look")\n" }
             return HTTPResponse(200, lines.joined())
         }
-        guard let (name, password) = CockpitServer.credentials(question) else { return HTTPResponse(400, "who?\n") }
+        guard let (name, password) = CockpitServer.credentials(question) else {
+            return HTTPResponse(400, "a user name is required\n")
+        }
         do throws(UserStore.Failure) {
             if let password {
                 try people.set(name, password: password, mayWork: question.parameters["may"] != "look")

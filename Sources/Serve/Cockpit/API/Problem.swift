@@ -21,7 +21,7 @@ struct Problem: Error {
     }
 
     static func unknown(_ parameter: String, _ value: String, _ expected: String) -> Problem {
-        Problem(400, "a parameter is wrong", "'\(value)' is no \(parameter): \(expected)", parameter: parameter)
+        Problem(400, "invalid parameter", "'\(parameter)' cannot be '\(value)': \(expected)", parameter: parameter)
     }
 
     var answer: HTTPResponse {

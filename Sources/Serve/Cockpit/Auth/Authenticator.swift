@@ -56,7 +56,7 @@ package final class Authenticator: Sendable {
         }
         if !isGood {
             return HTTPResponse(
-                401, "This link is not good any more. Make a new one on the server: rfmd cockpit link\n")
+                401, "This link is invalid or has expired. Create a new one on the server: rfmd cockpit link\n")
         }
         return HTTPResponse(303, "", headers: [("Location", "/"), ("Set-Cookie", begin(.local, question))])
     }
@@ -98,12 +98,12 @@ package final class Authenticator: Sendable {
         let host = question.headers["host"]?.lowercased() ?? ""
         guard names.contains(Authenticator.name(ofHost: host)) else {
             return Problem(
-                421, "this server does not go by that name",
-                "to reach it as '\(Authenticator.name(ofHost: host))', add that to cockpit.names")
+                421, "unknown host name",
+                "to reach this server as '\(Authenticator.name(ofHost: host))', add that name to cockpit.names")
         }
         guard question.method == "POST" else { return nil }
         guard let origin = question.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
-            return Problem(403, "only pages of this server may ask this")
+            return Problem(403, "a POST must have this server's own address as its Origin")
         }
         return nil
     }

@@ -41,7 +41,7 @@ package final class UserStore: Sendable {
     /// Loads the users from the file at `path`, which need not exist. The file has one line per user, and only its
     /// owner can read it.
     package init(_ path: String) throws(Failure) {
-        guard sodium_init() >= 0 else { throw Failure(text: "libsodium cannot be used") }
+        guard sodium_init() >= 0 else { throw Failure(text: "cannot initialise libsodium") }
         self.path = path
         guard let file = fopen(path, "re") else {
             if errno == ENOENT { return }
@@ -54,7 +54,7 @@ package final class UserStore: Sendable {
         while getline(&line, &room, file) > 0, let line {
             let parts = String(cString: line).split(separator: "\t").map { $0.filter { !$0.isNewline } }
             guard parts.count == 3 else {
-                throw Failure(text: "\(path) is damaged: move it away, and make its people anew")
+                throw Failure(text: "\(path) is damaged: move it aside and create its users again")
             }
             state.withLock { $0.people[parts[0]] = Person(hash: parts[2], mayWork: parts[1] == "work") }
         }
@@ -75,11 +75,15 @@ package final class UserStore: Sendable {
     package func set(_ name: String, password: String, mayWork: Bool) throws(Failure) {
         guard !name.isEmpty, name.utf8.count <= UserStore.mostNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
-        else { throw Failure(text: "a name has 1 to \(UserStore.mostNameBytes) bytes, and no space at its ends") }
-        guard password.count >= UserStore.leastPassword else {
-            throw Failure(text: "a password has \(UserStore.leastPassword) characters at least")
+        else {
+            throw Failure(
+                text: "a name must be 1 to \(UserStore.mostNameBytes) bytes long and must not start or end with a space"
+            )
         }
-        guard let hash = hash(password) else { throw Failure(text: "there is no memory for a hash (64 MiB)") }
+        guard password.count >= UserStore.leastPassword else {
+            throw Failure(text: "a password must have at least \(UserStore.leastPassword) characters")
+        }
+        guard let hash = hash(password) else { throw Failure(text: "not enough memory to hash the password (64 MiB)") }
         try change { state in
             state.people[name] = Person(hash: hash, mayWork: mayWork)
             state.mistakes[name] = nil
@@ -88,7 +92,7 @@ package final class UserStore: Sendable {
 
     package func remove(_ name: String) throws(Failure) {
         guard state.withLock({ $0.people[name] != nil }) else {
-            throw Failure(text: "there is nobody called '\(name)'")
+            throw Failure(text: "there is no user called '\(name)'")
         }
         try change { $0.people[name] = nil }
     }

@@ -43,7 +43,7 @@ struct CustomerQuery: Sendable, Hashable {
             let parameter = ["condition": "where", "order": "sort"][error.part.rawValue] ?? error.part.rawValue
             let sign = parameter == "sort" && isDescending ? 1 : 0
             throw Problem(
-                422, "the question is refused", error.problem.message, parameter: parameter,
+                422, "invalid query", error.problem.message, parameter: parameter,
                 offset: error.problem.offset + sign)
         }
     }

@@ -14,7 +14,7 @@ extension CustomerAnswer {
             lines.append("\(String(decoding: customer.id, as: UTF8.self)): \(customer.rungs.joined(separator: ", "))")
             if let recency = customer.recency, let last = customer.lastOrder {
                 lines.append(
-                    "last order \(day(last)), \(recency) days ago; \(customer.ordersTotal) orders, \(money(customer.spendTotal)) in all"
+                    "last order \(day(last)), \(recency) days ago; \(customer.ordersTotal) orders, \(money(customer.spendTotal)) in total"
                 )
             } else {
                 lines.append("no order yet; last seen \(day(customer.lastEvent))")
@@ -22,7 +22,7 @@ extension CustomerAnswer {
         }
         if let gap = figures.typicalGap {
             lines.append(
-                "usually \(JSONWriter.decimal(Int128(gap * 10 / CivilTime.millisecondsPerDay), digits: 1)) days between orders; in 90 days that is \(money(figures.valueAtRisk ?? 0))"
+                "usually \(JSONWriter.decimal(Int128(gap * 10 / CivilTime.millisecondsPerDay), digits: 1)) days between orders; expected spend in 90 days: \(money(figures.valueAtRisk ?? 0))"
             )
         }
         for (place, ladder) in rules.ladders.enumerated() {
@@ -41,12 +41,12 @@ extension CustomerAnswer {
             )
             lines += conditions(warning.compiled, features)
         }
-        lines += ["", "if nothing comes of this customer"]
+        lines += ["", "if this customer stays inactive"]
         let ahead = changesAhead()
         if ahead.isEmpty { lines.append("  nothing changes") }
         lines += ahead.map { change in
             change.from.map { "  \(day(change.at))  \(change.name): \($0) -> \(change.to)" }
-                ?? "  \(day(change.at))  warning \(change.name) \(change.isResolved ? "is over" : "is raised")"
+                ?? "  \(day(change.at))  warning \(change.name) \(change.isResolved ? "is resolved" : "is raised")"
         }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -57,7 +57,7 @@ extension CustomerAnswer {
             let measured = condition.measure(rule.code, features, rules.constants)
             let own = word(measured.value, condition.unit)
             let wanted = condition.dependsOnCustomer ? " against \(word(measured.threshold, condition.unit))" : ""
-            return "    \(measured.holds ? "yes" : "no ")  \(text), here \(own)\(wanted)"
+            return "    \(measured.holds ? "yes" : "no ")  \(text), actual \(own)\(wanted)"
         }
     }
 

@@ -40,7 +40,7 @@ struct FirstLoad {
         guard let names = ladders.names else { throw .nobodyAnswers(shards) }
         let ends: TopicEnds
         do throws(Cockpit.Options.Refusal) { ends = try self.ends(names).get() } catch {
-            throw Problem(503, "it is not known where the events end", error.text)
+            throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: ends.journal)
         let standpoint = shards.ask { _ in }
@@ -68,7 +68,7 @@ struct FirstLoad {
             guard let late else { return }
             if isGone() || clock.elapsed() >= until {
                 throw Problem(
-                    503, "not everybody is there yet",
+                    503, "not all shards have caught up yet",
                     "shard \(late.index): \(late.problem ?? "it is behind the daemon")")
             }
             clock.sleep(FirstLoad.pause)

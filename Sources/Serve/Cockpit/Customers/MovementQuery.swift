@@ -27,13 +27,13 @@ struct MovementQuery: Hashable, Sendable {
         guard let text = given("moved") else {
             if let name = ["on", "from", "to"].first(where: { given($0) != nil }) {
                 throw Problem(
-                    400, "a parameter is missing", "'\(name)' wants 'moved' too: within how many days, such as 30d",
+                    400, "missing parameter", "'\(name)' requires 'moved', a number of days such as 30d",
                     parameter: name)
             }
             return nil
         }
         guard text.hasSuffix("d"), let days = Int64(text.dropLast()), days > 0, days <= MovementQuery.mostDays else {
-            throw .unknown("moved", text, "write a number of days up to \(MovementQuery.mostDays)d, such as 30d")
+            throw .unknown("moved", text, "expected a number of days up to \(MovementQuery.mostDays)d, such as 30d")
         }
         let from: HistoryStore.Origin =
             switch given("from") {
@@ -64,8 +64,8 @@ struct MovementQuery: Hashable, Sendable {
     /// Returns the sorted ids of the matching customers.
     func customers(_ past: HistoryQueries, _ census: CustomerAggregates) throws(Problem) -> [[UInt8]] {
         let names = census.rules.ladders.map(\.source.name)
-        guard let ladder = ladder ?? names.first else { throw Problem(404, "there is no ladder") }
-        if !names.contains(ladder) { throw .unknown("on", ladder, "there are \(names.joined(separator: ", "))") }
+        guard let ladder = ladder ?? names.first else { throw Problem(404, "no ladder is configured") }
+        if !names.contains(ladder) { throw .unknown("on", ladder, "expected one of \(names.joined(separator: ", "))") }
         let after = census.rules.zone.end(of: census.today - days)
         do throws(DatabaseFailure) {
             return try past.store.customers(on: ladder, after: after, from: from, to: to)

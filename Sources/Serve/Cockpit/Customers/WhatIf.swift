@@ -47,9 +47,10 @@ final class WhatIfSearch: @unchecked Sendable {
         let known = shard.version.money.currency
         let reason =
             currency.map { $0 == known } == false
-            ? "money.currency cannot change while sums are kept in \(known)" : reader.refusal.map(WhatIfSearch.text)
+            ? "money.currency cannot change while the stored totals are in \(known)"
+            : reader.refusal.map(WhatIfSearch.text)
         if let reason {
-            let problem = Problem(422, "these rules cannot come into force", reason)
+            let problem = Problem(422, "these rules cannot be applied", reason)
             return lock.withLock { self.refusal = problem }
         }
         let texts = question.rules.texts
@@ -85,8 +86,8 @@ final class WhatIfSearch: @unchecked Sendable {
     private static func text(_ refusal: Engine.VersionRefusal) -> String {
         switch refusal {
         case .longerWindow(let kept, let rules):
-            "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "wants" : "want") a window longer than the \(kept) days of history that are kept"
-        case .otherHalfLives: "activity.half_lives cannot change while clicks are counted by the old ones"
+            "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(kept) days of orders that are retained"
+        case .otherHalfLives: "activity.half_lives cannot change while the stored click counts use the old values"
         }
     }
 

@@ -20,12 +20,12 @@ struct FollowUpQuery: Sendable, Hashable {
         switch parameters["due"] ?? "" {
         case "": isDueThisWeek = false
         case "week": isDueThisWeek = true
-        case let other: throw .unknown("due", other, "leave it out, or write week")
+        case let other: throw .unknown("due", other, "expected week, or omit the parameter")
         }
         switch parameters["sort"] ?? "value" {
         case "", "value": isByDue = false
         case "due": isByDue = true
-        case let other: throw .unknown("sort", other, "write value or due")
+        case let other: throw .unknown("sort", other, "expected value or due")
         }
     }
 }
@@ -104,7 +104,7 @@ final class FollowUpSearch: @unchecked Sendable {
         let entries = FollowUpEntries(reader)
         let names = entries.reasons + [FollowUpList.done]
         if let reason = wanted.reason, !names.contains(reason) {
-            let problem = Problem.unknown("reason", reason, "there are \(names.joined(separator: ", "))")
+            let problem = Problem.unknown("reason", reason, "expected one of \(names.joined(separator: ", "))")
             return lock.withLock { refusal = problem }
         }
         var found = FollowUpList(standpoint: Standpoint(all: 0), exponent: rules.currencyExponent)

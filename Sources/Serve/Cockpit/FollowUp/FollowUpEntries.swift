@@ -41,7 +41,7 @@ struct FollowUpEntries {
         let source = Query.Source(
             condition: condition ?? usualCondition(rules), values: CustomerFigures.values)
         do throws(Query.Problem) { return try Query(source, to: rules) } catch {
-            throw Problem(422, "cockpit.follow_up is refused", error.problem.message, offset: error.problem.offset)
+            throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
         }
     }
 

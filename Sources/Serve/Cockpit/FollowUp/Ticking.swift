@@ -13,17 +13,23 @@ extension Cockpit {
     /// customer back on the list.
     func tick(_ id: String, _ question: HTTPRequest, _ visitor: Principal) throws(Problem) -> HTTPResponse {
         guard let ticks else {
-            throw Problem(404, "no ticks are taken here", "cockpit.ticks is false, or its folder cannot be written")
+            throw Problem(
+                404, "this cockpit does not store follow-up marks",
+                "cockpit.ticks is false, or the cockpit's folder is not writable")
         }
         let document = Document()
         let isDone: Bool? = question.body.withUnsafeBytes { bytes in
             guard let done = document.read(bytes)?.member("done") else { return nil }
             return done.bytes.elementsEqual("true".utf8) ? true : done.bytes.elementsEqual("false".utf8) ? false : nil
         }
-        guard let isDone else { throw Problem(400, "done is wanted", "{\"done\": true} or {\"done\": false}") }
+        guard let isDone else {
+            throw Problem(400, "the field 'done' is required", "{\"done\": true} or {\"done\": false}")
+        }
         let customer = Array(id.utf8)
         guard let (reason, episode) = try reason(of: customer) else {
-            throw Problem(404, "'\(id)' is not on the list", "he ordered, or the reason is over")
+            throw Problem(
+                404, "'\(id)' is not on the follow-up list", "the customer has ordered, or the reason no longer applies"
+            )
         }
         do throws(DatabaseFailure) {
             if isDone {
@@ -33,7 +39,7 @@ extension Cockpit {
             } else {
                 try ticks.remove(reason: reason, episode: episode, of: customer)
             }
-        } catch { throw Problem(500, "the tick cannot be kept", error.text) }
+        } catch { throw Problem(500, "cannot save the follow-up mark", error.text) }
         forgetFollowUps()
         return HTTPResponse(204, "")
     }

@@ -10,14 +10,14 @@ struct Period: Hashable, Sendable {
     init(_ parameters: [String: String]) throws(Problem) {
         if let text = parameters["period"], !text.isEmpty {
             guard let length = CustomerAggregates.periods.first(where: { "\($0)d" == text }) else {
-                throw .unknown("period", text, "write 7d, 30d or 90d")
+                throw .unknown("period", text, "expected 7d, 30d or 90d")
             }
             days = Int64(length)
         }
         switch parameters["compare"] ?? "previous" {
         case "", "previous": back = days
         case "year": back = 365
-        case let other: throw .unknown("compare", other, "write previous or year")
+        case let other: throw .unknown("compare", other, "expected previous or year")
         }
     }
 

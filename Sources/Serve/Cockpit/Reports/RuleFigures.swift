@@ -87,11 +87,12 @@ struct RuleDraft {
         self.version = version
         let document = Document()
         guard let root = body.withUnsafeBytes({ document.read($0) }), root.isObject else {
-            throw Problem(400, "the draft is no JSON object")
+            throw Problem(400, "the draft is not a JSON object")
         }
         func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
         for part in root.children where !part.isObject || !["ladders", "warnings"].contains(text(part.key)) {
-            throw Problem(400, "a draft is {\"ladders\": {LADDER: {RUNG: RULE}}, \"warnings\": {NAME: RULE}}")
+            throw Problem(
+                400, "a draft must have the form {\"ladders\": {LADDER: {RUNG: RULE}}, \"warnings\": {NAME: RULE}}")
         }
         for ladder in root.member("ladders")?.objects ?? [] {
             let name = text(ladder.key)
@@ -122,16 +123,16 @@ struct RuleDraft {
             switch error {
             case .rung(let ladder, let rung, let problem):
                 let source = version.ladders[ladder]
-                throw Problem(422, "the rule is refused", problem.message, offset: problem.offset) { json in
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { json in
                     json.text("ladder", source.name)
                     json.text("rung", source.rungs[rung].name)
                 }
             case .warning(let place, let problem):
                 let name = version.warnings[place].name
-                throw Problem(422, "the rule is refused", problem.message, offset: problem.offset) { json in
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { json in
                     json.text("warning", name)
                 }
-            case .shape(let text): throw Problem(422, "the rules are refused", text)
+            case .shape(let text): throw Problem(422, "invalid rules", text)
             }
         }
     }

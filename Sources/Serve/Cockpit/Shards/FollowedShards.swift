@@ -123,7 +123,7 @@ extension FollowedShards {
         let there = shards.filter { $0.problem == nil }
         let customers = there.reduce(0) { $0 + $1.customers }
         let behind = (there.compactMap(\.behind).max() ?? 0) / 1_000
-        let line = "follows \(there.count) of \(shards.count) shards, \(customers) customers, \(behind) s behind"
+        let line = "following \(there.count) of \(shards.count) shards, \(customers) customers, \(behind) s behind"
         return line + (problem.map { ": \($0)" } ?? "")
     }
 }
