@@ -155,9 +155,9 @@ package final class RecordDecoder {
     }
 
     static func memory<Element>(_ elements: [Element]) -> UnsafeMutablePointer<Element> {
-        let memory = UnsafeMutablePointer<Element>.allocate(capacity: elements.count)
-        memory.initialize(from: elements, count: elements.count)
-        return memory
+        let pointer = UnsafeMutablePointer<Element>.allocate(capacity: elements.count)
+        pointer.initialize(from: elements, count: elements.count)
+        return pointer
     }
 
     static func copy(_ text: String) -> UnsafeRawBufferPointer {
