@@ -20,7 +20,7 @@ extension Importer {
         for role in ImportChoices.Role.allCases {
             if let column = choices.column(role, in: table) { reasons[column] = "by --\(role.rawValue)" }
         }
-        if let column = columns.chosenStatus { reasons[column] = "--sales names its words" }
+        if let column = columns.chosenStatus { reasons[column] = "it has the statuses in --sales" }
         func add(_ role: String, _ column: Int?, _ said: String...) {
             guard let column else { return }
             let example = "such as \(table.looks[column].example.prefix(32))"
@@ -35,13 +35,15 @@ extension Importer {
         }
         take("order", columns.id ?? columns.key, columns.areNumbersReused ? "a number is used again on other days" : "")
         if columns.key == nil {
-            lines.append(("order", "none", "each row is one: --order names a column of their numbers"))
+            lines.append(("order", "none", "each row is an order: use --order to choose a column of order numbers"))
         }
         if columns.id != nil { add("  its rows", columns.key) }
         for (place, column) in columns.customers.enumerated() {
             let name = table.columns[column]
             let isName = table.looks[column].isWord && !name.hasAny([.login, .number, .email])
-            take(place == 0 ? "customer" : "  else", column, isName ? "two people of one name are one customer" : "")
+            take(
+                place == 0 ? "customer" : "  else", column,
+                isName ? "two people with the same name count as one customer" : "")
         }
         add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
         for (place, column) in columns.times.enumerated() {
@@ -50,7 +52,7 @@ extension Importer {
                 place == 0 ? "time" : "  else", column,
                 isWritten ? (read.dates == .dayFirst ? "the day first" : "the month first") : "")
         }
-        add("  its clock", columns.clock)
+        add("  its time", columns.clock)
         add("  its zone", columns.zone)
         switch columns.amount {
         case .column(let column):
@@ -58,7 +60,7 @@ extension Importer {
                 "amount", column,
                 read.isSummed && !read.isLedBySum ? "the rows of an order are added up" : "once for each order")
         case .product(let price, let quantity):
-            let rows = read.isSummed ? "the rows of an order are added up" : "a row that stands twice counts once"
+            let rows = read.isSummed ? "the rows of an order are added up" : "a duplicate row counts once"
             take("amount", price, "times '\(table.columns[quantity].text)', \(rows)")
         case .parts(let plus, let minus):
             for (place, column) in plus.enumerated() { take(place == 0 ? "amount" : "  plus", column) }
@@ -73,7 +75,7 @@ extension Importer {
         add("  left", columns.remaining)
         take("currency", columns.currency)
         for column in columns.statuses {
-            take("status", column, columns.parcels.contains(column) ? "only what is canceled or came back" : "")
+            take("status", column, columns.parcels.contains(column) ? "only for cancellations and returns" : "")
         }
         take("paid", columns.paidAt, "not paid where it is empty")
         take("paid", columns.isPaid, "yes or no")
@@ -85,9 +87,9 @@ extension Importer {
         for column in unread(table, columns).prefix(5) {
             let why =
                 isOtherSum(column, table, columns)
-                ? "another sum than the amount"
+                ? "a total that differs from the amount"
                 : table.columns[column].concepts.isEmpty
-                    ? "its name says nothing that is known" : "what it says of an order is not known"
+                    ? "its name is not recognised" : "its effect on an order is not known"
             add("not read", column, why)
         }
         let time =
@@ -97,8 +99,8 @@ extension Importer {
         if !read.isAgeKnown && read.tellsReturns {
             lines.append(
                 (
-                    "written", "when is not known",
-                    "what the live topic tells to be returned since then is taken off twice: say --exported TIME"
+                    "exported", "time unknown",
+                    "later refunds in the live topic may be deducted twice: add --exported TIME"
                 ))
         }
         let widths = (lines.map(\.role.count).max() ?? 0, lines.map { min($0.column.count, 32) }.max() ?? 0)
@@ -143,11 +145,11 @@ extension Importer {
                 let differs = table.sample.contains {
                     !$0[column].isEmpty && $0[column].prefix(10) != $0[columns.times[0]].prefix(10)
                 }
-                return differs ? (column, "another day than that of the order: --time takes it") : nil
+                return differs ? (column, "differs from the order date: choose it with --time") : nil
             }
             let tellsMore = look.values.count > table.looks[columns.customers[0]].values.count
             return name.has(.customer) && name.hasAny([.number, .name]) && tellsMore
-                ? (column, "it tells more customers apart: --buyer takes it") : nil
+                ? (column, "it tells more customers apart: choose it with --buyer") : nil
         }
     }
 
@@ -170,14 +172,14 @@ extension Importer {
         var text = ""
         for other in passedOver {
             if case .returns = other.what {
-                text += "\(other.table.name): no amounts. \(other.named) orders that it names went back whole\n"
+                text += "\(other.table.name): no amounts. \(other.named) orders that it lists were returned in full\n"
                 continue
             }
             let what = other.what == .customers ? "one row for each customer, and no orders" : "no orders"
             text += "\(other.table.name): \(what). It is left out\n"
             if other.named == 0 { continue }
             text +=
-                "  It has the numbers of \(other.named) customers whom the orders name otherwise: --customers \(other.path.shellQuoted) names them by number\n"
+                "  It has the numbers of \(other.named) customers whom the orders identify differently: --customers \(other.path.shellQuoted) identifies them by number\n"
         }
         return text.isEmpty ? "" : "\(text)\n"
     }
@@ -192,8 +194,8 @@ extension Importer {
         }
         let some = strangers.sorted().prefix(3).map { "'\($0)'" }.joined(separator: ", ")
         return
-            "  \(strangers.count) customers of \(orders) orders are not in \(known.file), and stand under their old names, such as \(some).\n"
-            + "    Who has a number would be two customers: export the customers anew, all of them. Who bought as a guest has none\n"
+            "  \(strangers.count) customers with \(orders) orders are not in \(known.file), and keep their original ids, such as \(some).\n"
+            + "    Anyone who has a customer number would become two customers: export all customers again. Guests have no number\n"
     }
 
     // MARK: Orders
@@ -215,7 +217,7 @@ extension Importer {
         var text = "\(settlement.orders.count) orders of \(customers.count) customers, from \(from) to \(until)\n"
         for (currency, sum) in zip(book.currencies, sums) where sum.count > 0 {
             text += "  \(currency.code) \(money(sum.paid, currency.exponent))"
-            text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) went back\n" : "\n"
+            text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) was refunded\n" : "\n"
         }
         return text
     }
@@ -243,7 +245,7 @@ extension Importer {
         let twins = book.orders.count { $0.isReplaced }
         if twins > 0 {
             text +=
-                "  \(twins) order\(twins > 1 ? "s stand" : " stands") in several tables, and count\(twins > 1 ? "" : "s") once\n"
+                "  \(twins) order\(twins > 1 ? "s appear" : " appears") in several tables, and count\(twins > 1 ? "" : "s") once\n"
         }
         if let (kept, other) = book.differing.first.map({ (book.orders[$0.kept], book.orders[$0.other]) }) {
             let currency = book.currencies[max(0, Int(kept.currency))].exponent
@@ -251,7 +253,7 @@ extension Importer {
                 "\(money(order.amount.sum, currency)) in \(tables[Int(order.table)].table.name)"
             }
             text +=
-                "    \(book.differing.count) of them with another sum: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(other))\n"
+                "    \(book.differing.count) of them with different amounts: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(other))\n"
         }
         return text.isEmpty ? "" : "Left out\n\(text)"
     }
@@ -271,7 +273,7 @@ extension Importer {
             let rows = orders.filter { Int($0.table) == number }.map { Int($0.row) }.sorted()
             if rows.isEmpty { continue }
             text +=
-                "  \(rows.count) refunded in part, and nothing says how much: counted in full: \(place(of: rows, read))\n"
+                "  \(rows.count) partly refunded by an unknown amount, and counted in full: \(place(of: rows, read))\n"
         }
         return text.isEmpty ? "" : "Not sure\n\(text)"
     }
@@ -284,7 +286,7 @@ extension Importer {
         let words = status.map { Array(read.table.looks[$0].values.keys) } ?? []
         let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
         return
-            "\(settlement.partlyReturned.count) orders were refunded in part, and nothing says how much, as in row \(order.row) of \(read.table.name). "
+            "\(settlement.partlyReturned.count) orders were partly refunded by an unknown amount, as in row \(order.row) of \(read.table.name). "
             + "Export them with a column of refunds, or let them count in full: --sales \(sales.joined(separator: ",").shellQuoted)"
     }
 

@@ -82,7 +82,7 @@ package final class Importer {
             zone = surroundings.zone
         }
         if let currency = choices.currency, Currencies.exponent(currency) == nil {
-            throw Refusal("--currency: '\(currency)' is no currency: use its code, such as EUR")
+            throw Refusal("--currency: '\(currency)' is not a currency: use its code, such as EUR")
         }
         if let customers { known = try KnownCustomers(named: customers) }
         for found in try open(files) { try read(found) }
@@ -142,11 +142,11 @@ package final class Importer {
                 .joined(separator: " and ")
         }
         if settlement.leftOut.joined().contains(where: { [.noAmount, .orphan].contains($0.reason) }) {
-            return ". The amount is taken from \(named { [$0.amounts[0]] }): --amount names another column"
+            return ". The amount is taken from \(named { [$0.amounts[0]] }): use --amount to choose another column"
         }
         let statuses = named(\.statuses)
         return statuses.isEmpty
-            ? "" : ". Whether orders count is taken from \(statuses): --sales names the words for those that do"
+            ? "" : ". Whether orders count is taken from \(statuses): use --sales to list the statuses that count"
     }
 
     func tellGone(where isMeant: (SettledOrder) -> Bool) { gone = settlement.gone.filter(isMeant) }
@@ -165,7 +165,7 @@ package final class Importer {
             let found = try TableFinder.tables(of: file)
             if found.isEmpty {
                 throw Refusal(
-                    "\(file.shortName): no row names columns of orders. Export the orders with a header, as CSV or XLSX: who, when, how much"
+                    "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header that names the customer, time and amount columns"
                 )
             }
             byFile.append(found)
@@ -292,8 +292,8 @@ package final class Importer {
                 read.table.columns[read.columns.amounts[0]], read.table.columns[read.columns.times[0]]
             )
             throw Refusal(
-                "\(read.table.name): \(rows.count) of \(read.rows) rows would be left out, as row \(first.row): \(first.reason.rawValue). "
-                    + "'\(amount.text)' was taken for the amount, and '\(time.text)' for the time: name the right ones, or these, with "
+                "\(read.table.name): \(rows.count) of \(read.rows) rows would be left out, such as row \(first.row): \(first.reason.rawValue). "
+                    + "'\(amount.text)' was taken for the amount, and '\(time.text)' for the time: choose the right columns, or confirm these, with "
                     + "--amount COLUMN and --time COLUMN")
         }
     }

@@ -47,7 +47,7 @@ final class DelimitedRows: RowSource {
             try readPlain()
             row.endCell()
             if row.count > Limits.importColumns {
-                throw Refusal("line \(row.number) has more than \(Limits.importColumns) cells: this is no table")
+                throw Refusal("line \(row.number) has more than \(Limits.importColumns) cells: this is not a table")
             }
             guard let end = try peek() else { return row }
             at += 1
@@ -85,7 +85,7 @@ final class DelimitedRows: RowSource {
             if at < piece.count { return }
             if row.openCount > Limits.importCellBytes {
                 throw Refusal(
-                    "line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is no table")
+                    "line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is not a table")
             }
         }
     }

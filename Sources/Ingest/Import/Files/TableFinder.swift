@@ -21,8 +21,11 @@ enum TableFinder {
         ([0x1F, 0x8B], "compressed: unpack it with gunzip"),
         ([0x28, 0xB5, 0x2F, 0xFD], "compressed: unpack it with unzstd"),
         ([0xFD, 0x37, 0x7A, 0x58], "compressed: unpack it with unxz"),
-        (Array("{".utf8), "JSON, and no table: rfmd replay and the intake read it by a mapping (docs/mapping.md)"),
-        (Array("[{".utf8), "JSON, and no table: rfmd replay and the intake read it by a mapping (docs/mapping.md)"),
+        (Array("{".utf8), "JSON, not a table: rfmd replay and the intake can read it with a mapping (docs/mapping.md)"),
+        (
+            Array("[{".utf8),
+            "JSON, not a table: rfmd replay and the intake can read it with a mapping (docs/mapping.md)"
+        ),
         (Array("<".utf8), "a web page, whatever its name says: open it in a spreadsheet and save it as XLSX"),
     ]
 

@@ -26,7 +26,7 @@ final class Workbook {
         if let part = try archive.entry("xl/sharedStrings.xml") { try XMLReader.read(part, texts) }
         if texts.isTooLong {
             throw Refusal(
-                "the workbook holds more than \(Limits.importSharedBytes) bytes of texts: save the sheet with the orders as CSV"
+                "the workbook holds more than \(Limits.importSharedBytes) bytes of text: save the sheet with the orders as CSV"
             )
         }
         styles = CellStyles()

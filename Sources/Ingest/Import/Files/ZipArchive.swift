@@ -67,7 +67,7 @@ final class ZipEntry: ImportFile {
         file = zip_fopen(archive.archive, name, zip_flags_t(ZIP_FL_NOCASE))
         if file == nil {
             throw Refusal(
-                "'\(name)' in it cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Save it without a password"
+                "'\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Save it without a password"
             )
         }
     }
@@ -85,7 +85,7 @@ final class ZipEntry: ImportFile {
 
     private func take(_ room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
         let count = zip_fread(file, room.baseAddress, zip_uint64_t(room.count))
-        guard count >= 0 else { throw Refusal("'\(name)' in it is damaged: download or save the file again") }
+        guard count >= 0 else { throw Refusal("'\(name)' in the archive is damaged: download or save the file again") }
         offset += Int(count)
         return Int(count)
     }

@@ -14,8 +14,8 @@ package enum CustomerNames {
         let common = imported.count - unknown.count
         let known =
             common == 0
-            ? "Of \(imported.count) customers of the files none is in the live records, and each would be two"
-            : "Of \(imported.count) customers of the files \(common) are in the live records, and each of the others would be two"
+            ? "None of the \(imported.count) customers in the files is in the live records, so each would become two customers"
+            : "Of the \(imported.count) customers in the files, \(common) are in the live records, and each of the others would become two customers"
         if let (here, there) = writtenOtherwise(live, imported, unknown) {
             return
                 "one customer is '\(here)' in the files and '\(there)' in the live records. \(known). Write them "
@@ -28,7 +28,7 @@ package enum CustomerNames {
     }
 
     private static let wayOut =
-        "or name them in the live input as the files do (customer_id, docs/mapping.md), and count anew (rfmd recount)"
+        "or name them in the live input as the files do (customer_id, docs/mapping.md), and rebuild the state (rfmd recount)"
 
     // MARK: The same id in a different spelling
 

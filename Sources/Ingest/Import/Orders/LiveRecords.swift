@@ -135,8 +135,8 @@ package final class LiveRecords {
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
         if let place = doubtful.first(where: { $1 > stood[$0] ?? .min })?.key {
             throw Refusal(
-                "something of the order '\(book.orders[Int(place)].id)' went back after the last day in the files, and they may have it already: say when they were "
-                    + "written, such as --exported 2026-11-23T09:00:00Z")
+                "the order '\(book.orders[Int(place)].id)' had a refund after the last day in the files, and they may already include it: say when they were "
+                    + "exported, such as --exported 2026-11-23T09:00:00Z")
         }
         var renamed: [Int32: Int32] = [:]
         var kept = 0
@@ -207,7 +207,7 @@ package final class LiveRecords {
                 "\(renamed.count) customers are named as in the live records, such as '\(book.customers[Int(own)])' as '\(book.customers[Int(name)])'\n"
         }
         if kept > 0 {
-            text += "\(kept) orders stand under another name since an earlier import, and stay there\n"
+            text += "\(kept) orders were assigned to another customer id by an earlier import, and keep it\n"
         }
         return text
     }

@@ -5,13 +5,13 @@ import Model
 package enum LeftOut: String, CaseIterable, Sendable {
     case open = "not paid yet"
     case gone = "canceled, failed or lost"
-    case returned = "given back, and sold by no other row"
-    case nobody = "nobody is named"
-    case total = "a sum or a remark, no order"
+    case returned = "refunded, and no other row has the sale"
+    case nobody = "no customer"
+    case total = "a total or a remark, not an order"
     case noNumber = "no order number"
     case noTime = "no time that can be read"
     case noAmount = "no amount that can be read"
-    case orphan = "gives back an order that is not in the files"
+    case orphan = "refunds an order that is not in the files"
     case future = "lies in the future"
     case test = "a test"
 }

@@ -10,7 +10,7 @@ extension Importer {
         let way =
             one.sheet.map { "name the one that counts, as in --sheet \($0.shellQuoted)" } ?? "import only one of them"
         throw Refusal(
-            "\(one.name) and \(other.name) seem to tell the same sales under other numbers: \(why). If so, \(way). If they are "
+            "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(why). If so, \(way). If they are "
                 + "different sales, import one after the other")
     }
 

@@ -71,7 +71,7 @@ final class MoneyReading {
         let text = row.text(column)
         if CurrencySigns.currencies(text) != nil || StatusWords.saysNothing(text) { return }
         throw Refusal(
-            "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is no currency that is known: "
+            "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known currency: "
                 + "write its code there, such as EUR")
     }
 

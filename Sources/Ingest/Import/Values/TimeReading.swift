@@ -98,7 +98,7 @@ final class TimeReading {
         let zone = zones(ZoneNames.known(text))
         if zone == nil && self.zone == nil {
             throw Refusal(
-                "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is no time zone that is known here: say which "
+                "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known time zone: say which "
                     + "one it is with --zone, such as --zone Europe/Berlin")
         }
         known[text] = zone
