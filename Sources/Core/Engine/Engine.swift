@@ -1,16 +1,22 @@
-// The engine of one shard: applying a slice is a pure function of its state and the slice.
+// The state machine of one shard. The result of applying a slice depends only on the state and the slice.
 import Model
 import Rules
 
-/// The host's duties, in this order for every slice:
-/// 1. `apply` each record, in the order that the slice fixes. Refused and rejected ones leave no trace here.
-/// 2. `finishSlice` once: it moves the clock to the instant by which the inputs were at their end, and fires what is due.
-/// 3. Read `effects`, and empty them, before the batch is handed over.
-/// A new version is a slice of its own without records: `install`, then `finishSlice(advancingTo: nil)`. Only while `isSettled`.
+/// Holds the customers of one shard and evaluates the rules for them. For every slice, the caller must:
 ///
-/// No clock, file, log or random number is used in this target, and no allocation is made for an event but when memory grows.
+/// 1. Call `apply` for each record, in the order that the slice defines. Refused and rejected records do not change the
+///    engine.
+/// 2. Call `finishSlice` once. It advances the clock to the time at which all inputs were read to their end offsets,
+///    and fires the timers that are due.
+/// 3. Read and clear `effects` before the batch is handed to the committer.
+///
+/// A new rules version is a slice of its own, without records: call `install`, then `finishSlice(advancingTo: nil)`.
+/// This is allowed only while `isSettled` is true.
+///
+/// This target uses no system clock, file, log or random number. Applying an event allocates only when the state grows.
 package final class Engine {
-    /// Raised by any change of the program that changes an effect or a rejection: it is part of every version's digest.
+    /// The engine's revision, which is part of the digest of every rules version. Increment it with any code change
+    /// that alters an effect or a rejection.
     package static let number: UInt32 = 8
 
     var table: CustomerTable
@@ -21,46 +27,47 @@ package final class Engine {
 
     package internal(set) var rules: Ruleset
     var names: RuleNames
-    /// Versions installed so far; the lower 8 bits stand in each row.
+    /// The number of rules versions installed so far. Each row stores the lower 8 bits.
     package internal(set) var versionNumber: UInt64 = 0
     var sweep: Sweep?
 
-    /// nil until the first accepted record.
+    /// The engine's logical time in ms. It is nil until the first record is accepted.
     package internal(set) var clock: Int64?
-    /// Where the next round of deadlines begins, so that no customer waits for ever in a flood.
+    /// The ordinal at which the next slice resumes firing timers, so that no customer starves when many are due.
     var fireCursor = 0
 
-    /// Currencies, at the rates in force when orders in them were read.
+    /// The foreign currencies of the orders, each with the exchange rate that applied when the order was read.
     var paidRates: [PaidRate] = []
-    /// Where the next customer is looked for whose orders can be forgotten, if there is too little room (StateSize).
+    /// The ordinal of the next customer to prune when the state is low on space (see StateSize).
     var forgetCursor = 0
 
-    /// Keys the hashes of order and event ids; from the genesis.
+    /// The key for hashing order and event ids. It comes from the genesis.
     package let key: UInt64
-    /// Deadlines before it emit nothing.
+    /// Timers that are due before this time emit no events.
     package let emitFrom: Int64
-    /// Deadlines at or before it were sent before a rebuild.
+    /// Timers that are due at or before this time already emitted their events before a rebuild.
     package let rebuiltUpTo: Int64
-    /// Of the version in force.
+    /// The state limits of the current rules version.
     package internal(set) var limits: StateLimits
-    /// What the state counts against `limits.bytes` (StateSize), carried on with every customer and entry.
+    /// The size of the state as counted against `limits.bytes` (see StateSize). It is updated incrementally for every
+    /// customer and entry.
     package internal(set) var size = 0
 
-    /// Decisions since they were last taken away (Effect.swift).
+    /// The effects written since the caller last cleared this buffer. Effect.swift describes the format.
     package let effects = ByteBuffer(capacity: 1 << 16)
     package var effectCount = 0
-    /// Deadlines fired so far, by this process.
+    /// The number of timers that this process has fired.
     package internal(set) var firedDeadlines: UInt64 = 0
 
-    /// Of the days that `day(at:)` last answered with: events are of one, deadlines often of another.
+    /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.
     private var today = Today.none
     private var otherDay = Today.none
-    /// Reused by every decision.
+    /// Scratch buffers that every decision reuses.
     let windowValues: UnsafeMutablePointer<WindowValues>
     let ladderTexts: UnsafeMutablePointer<Int32>
 
     var snapshot: SnapshotCursor?
-    /// Customers below it belong to the snapshot that is being written; 0 if none is.
+    /// Customers with a lower ordinal belong to the snapshot in progress. It is 0 if there is none.
     var snapshotEnd = 0
     var restoring: Restoring?
 
@@ -73,17 +80,17 @@ package final class Engine {
         static let none = Today(day: 0, from: 0, ends: 0, goesBack: false)
     }
 
-    /// A new version on its way through the customers.
+    /// The progress of re-evaluating all customers under a new rules version.
     struct Sweep {
         var cursor: Int
-        /// The clock when it was installed: the instant of its decisions.
+        /// The clock when the version was installed. All of the sweep's decisions are made as of this time.
         var clock: Int64
         var oldRules: Ruleset
         var oldNames: RuleNames
     }
 
-    /// `rules` and `limits` are those of a version. `key` and the two instants come from the shard's genesis. `emitFrom` Int64.min mutes
-    /// nothing.
+    /// Creates an empty engine. `rules` and `limits` come from a rules version. `key`, `emitFrom` and `rebuiltUpTo`
+    /// come from the shard's genesis. An `emitFrom` of Int64.min mutes nothing.
     package init(
         rules: Ruleset, limits: StateLimits = StateLimits(), key: UInt64, emitFrom: Int64 = .min,
         rebuiltUpTo: Int64 = .min
@@ -114,16 +121,16 @@ package final class Engine {
 
     package var customerCount: Int { table.count }
 
-    /// Bytes of state taken from the system.
+    /// The memory that the state actually occupies, in bytes.
     package var stateBytes: Int { table.bytes + store.bytes }
 
-    /// True if no deadline due at or before the clock and no customer of a new version is left to decide.
+    /// True if no timer is due at or before the clock, and no sweep for a new rules version is in progress.
     package var isSettled: Bool {
         guard let clock else { return true }
         return sweep == nil && !hasDue(at: clock)
     }
 
-    /// True if a slice that moves the clock to `instant` would fire something.
+    /// Returns true if a slice that advances the clock to `timestamp` would fire a timer or continue a sweep.
     package func hasDue(at instant: Int64) -> Bool {
         guard let clock else { return false }
         if sweep != nil { return true }
@@ -136,7 +143,8 @@ package final class Engine {
         return false
     }
 
-    /// Ends a slice: moves the clock to `instant` (never back) and works off a bounded number of what is due.
+    /// Ends a slice. It advances the clock to `timestamp`, but never moves it back, and handles a bounded number of due
+    /// timers and sweep steps.
     package func finishSlice(advancingTo instant: Int64?) {
         guard var clock else { return }
         if let instant { clock = max(clock, instant) }
@@ -151,7 +159,7 @@ package final class Engine {
 
     private func fire(upTo clock: Int64, _ budget: inout Int) {
         var at = fireCursor
-        // What those before it need was prefetched.
+        // Customers below this ordinal have been prefetched.
         var prefetchedTo = 0
         var wrapped = false
         while budget > 0 {
@@ -173,7 +181,8 @@ package final class Engine {
             wheel.update(ordinal, table.rows)
             if budget == 0 { fireCursor = row.pointee.due <= clock ? ordinal : ordinal + 1 }
         }
-        // A round that came to its end begins anew at the first customer: the cursor matters only inside a flood.
+        // After a complete pass, the next one starts at the first customer. The cursor only matters while more timers
+        // are due than one slice can fire.
         if budget > 0 { fireCursor = 0 }
     }
 
@@ -189,7 +198,7 @@ package final class Engine {
 
     func mute(ofDeadline due: Int64) -> Mute { due <= rebuiltUpTo ? .rebuild : due < emitFrom ? .backfill : .none }
 
-    /// Day(instant) with its end, from an answer before if that holds.
+    /// Returns the local day of `timestamp` and the time at which it ends, from the cache if possible.
     @inline(__always)
     func day(at instant: Int64) -> Today {
         if instant >= today.from && instant < today.ends { return today }

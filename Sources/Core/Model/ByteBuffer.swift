@@ -1,7 +1,8 @@
-// A growing run of bytes, kept and reused: what effects, journal records and snapshot chunks are written into.
+// A growable, reusable byte buffer for effects, journal records and snapshot chunks.
 
-/// Numbers are little-endian. Only its owner may touch it; it is handed over whole. What is appended one number or literal at a time is `public`:
-/// `package` is not inlined in other modules (docs/development/decisions/0003).
+/// A byte buffer that writes numbers in little-endian order. It is not thread-safe: it has one owner at a time and is
+/// handed over as a whole. The functions that append one number or literal are `public`, because `package` functions
+/// are not inlined into other modules (docs/development/decisions/0003).
 public final class ByteBuffer {
     @usableFromInline var start: UnsafeMutableRawPointer
     @usableFromInline var used = 0
@@ -24,7 +25,7 @@ public final class ByteBuffer {
 
     public func removeAll() { used = 0 }
 
-    /// Forgets what was written behind the first `count` bytes.
+    /// Discards everything after the first `count` bytes.
     public func cut(to count: Int) {
         precondition(count >= 0 && count <= used)
         used = count
@@ -71,7 +72,7 @@ public final class ByteBuffer {
         more.withUnsafeBytes { append(contentsOf: $0) }
     }
 
-    /// Literals are bytes of the binary: nothing is counted or checked.
+    /// Appends a literal. Its bytes are part of the binary, so they need no counting or validation.
     @inlinable @inline(__always)
     public func append(contentsOf text: StaticString) {
         append(contentsOf: UnsafeRawBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
@@ -82,7 +83,7 @@ public final class ByteBuffer {
         copy.withUTF8 { append(contentsOf: UnsafeRawBufferPointer($0)) }
     }
 
-    /// Repeats bytes that stand in this buffer already.
+    /// Appends a copy of a range of this buffer.
     @inlinable
     public func appendAgain(_ range: Range<Int>) {
         precondition(range.lowerBound >= 0 && range.upperBound <= count)
@@ -90,7 +91,7 @@ public final class ByteBuffer {
         to.copyMemory(from: start + range.lowerBound, byteCount: range.count)
     }
 
-    /// Room for `more` bytes at the end, which the caller fills.
+    /// Adds `more` bytes at the end and returns their address. The caller must fill them.
     @inlinable @inline(__always)
     public func extend(_ more: Int) -> UnsafeMutableRawPointer {
         precondition(more >= 0)
@@ -99,10 +100,10 @@ public final class ByteBuffer {
         return start + (used - more)
     }
 
-    /// A number in decimal digits, at least `digits` of them with zeros before.
+    /// Appends a number in decimal, padded with leading zeros to at least `digits` digits.
     @inlinable @inline(__always)
     public func appendDecimal(_ value: Int64, digits: Int = 1) {
-        // Most are small.
+        // Most numbers have a single digit.
         if value >= 0 && value < 10 && digits == 1 { return append(0x30 + UInt8(truncatingIfNeeded: value)) }
         appendLong(value, digits)
     }
@@ -113,7 +114,7 @@ public final class ByteBuffer {
         ByteBuffer.write(value.magnitude, digits: count, to: extend(count))
     }
 
-    /// `value` × 10^-`places` with exactly so many digits after the point: `123.45`, `-0.05`, `7`.
+    /// Appends `value` × 10^-`places` with exactly `places` decimal places, such as `123.45`, `-0.05` or `7`.
     public func appendDecimal(_ value: Int64, places: Int) {
         if places == 0 { return appendDecimal(value) }
         if value < 0 { append(UInt8(0x2D)) }
@@ -133,7 +134,7 @@ public final class ByteBuffer {
         return rest >= 1_000 ? count + 3 : rest >= 100 ? count + 2 : rest >= 10 ? count + 1 : count
     }
 
-    /// Writes a number's last `digits` digits, two at a time.
+    /// Writes the last `digits` digits of a number, two at a time.
     static func write(_ value: UInt64, digits: Int, to: UnsafeMutableRawPointer) {
         var (rest, at) = (value, digits)
         while at >= 2 {
@@ -145,19 +146,19 @@ public final class ByteBuffer {
         if at == 1 { to.storeBytes(of: 0x30 + UInt8(rest % 10), as: UInt8.self) }
     }
 
-    /// "00" to "99".
+    /// The digit pairs "00" to "99".
     private static let pairs: StaticString = """
         00010203040506070809101112131415161718192021222324252627282930313233343536373839\
         40414243444546474849505152535455565758596061626364656667686970717273747576777879\
         8081828384858687888990919293949596979899
         """
 
-    /// Two lower-case hexadecimal digits.
+    /// Appends a byte as two lower-case hexadecimal digits.
     public func appendHexadecimal(_ byte: UInt8) {
         for digit in [byte >> 4, byte & 15] { append(digit < 10 ? 0x30 + digit : 0x57 + digit) }
     }
 
-    /// Length (4 bytes), then the bytes.
+    /// Appends the length in 4 bytes, followed by the bytes.
     public func appendCounted(_ more: UnsafeRawBufferPointer) {
         append(UInt32(more.count))
         append(contentsOf: more)
@@ -168,7 +169,8 @@ public final class ByteBuffer {
         copy.withUTF8 { appendCounted(UnsafeRawBufferPointer($0)) }
     }
 
-    /// Lets `fill` write up to `limit` bytes at the end and say how many it wrote, which is returned. Negative: an error, and nothing is added.
+    /// Lets `fill` write up to `limit` bytes at the end. `fill` returns the number of bytes written, and so does this
+    /// function. A negative number signals an error, and nothing is appended.
     public func appendBytes(atMost limit: Int, fill: (UnsafeMutableRawPointer) -> Int) -> Int {
         reserve(limit)
         let filled = fill(base + count)
@@ -177,16 +179,16 @@ public final class ByteBuffer {
         return filled
     }
 
-    /// Overwrites a number written before.
+    /// Overwrites a number that was written earlier.
     public func replace<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int, with value: T) {
         precondition(offset >= 0 && offset + MemoryLayout<T>.size <= count)
         start.storeBytes(of: value.littleEndian, toByteOffset: offset, as: T.self)
     }
 }
 
-/// Reads what `ByteBuffer` wrote, from bytes that may be damaged: every read is checked.
+/// Reads what `ByteBuffer` wrote. The bytes may be corrupt, so every read is bounds-checked.
 public struct ByteReader {
-    /// The bytes end before the value does, or the value is out of its range.
+    /// The error for a value that is truncated or out of range.
     public struct Damaged: Error {
         public var offset: Int
 

@@ -1,17 +1,18 @@
-// Calendar arithmetic and RFC 3339: instants are Int64 milliseconds since 1970-01-01T00:00:00Z, days are numbers since 1970-01-01.
+// Calendar arithmetic and RFC 3339. Timestamps are Int64 milliseconds since 1970-01-01T00:00:00Z, and days are counted
+// from 1970-01-01.
 
 public enum CivilTime {
     public static let millisecondsPerDay: Int64 = 86_400_000
 
-    /// Quotient rounded towards minus infinity; `divisor` is positive.
+    /// Divides and rounds towards minus infinity. `divisor` must be positive.
     @inlinable @inline(__always)
     public static func floorDivide(_ value: Int64, _ divisor: Int64) -> Int64 {
         let quotient = value / divisor
         return value % divisor < 0 ? quotient - 1 : quotient
     }
 
-    /// Day number of a date of the proleptic Gregorian calendar. Source: Howard Hinnant,
-    /// "chrono-Compatible Low-Level Date Algorithms", days_from_civil.
+    /// Returns the day number of a date in the proleptic Gregorian calendar. Source: Howard Hinnant, "chrono-Compatible
+    /// Low-Level Date Algorithms", days_from_civil.
     public static func day(year: Int64, month: Int64, day: Int64) -> Int64 {
         let y = month <= 2 ? year - 1 : year
         let era = floorDivide(y, 400)
@@ -21,7 +22,7 @@ public enum CivilTime {
         return era * 146_097 + dayOfEra - 719_468
     }
 
-    /// Inverse of `day(year:month:day:)`; source as there, civil_from_days.
+    /// The inverse of `day(year:month:day:)`. It is civil_from_days from the same source.
     public static func date(ofDay number: Int64) -> (year: Int64, month: Int64, day: Int64) {
         let z = number + 719_468
         let era = floorDivide(z, 146_097)
@@ -41,18 +42,21 @@ public enum CivilTime {
         }
     }
 
-    /// Milliseconds of an RFC 3339 date-time (`2026-11-23T10:00:00.123Z`, `2026-11-23T18:00:00+08:00`), or nil. An offset may also be written as
-    /// ISO 8601 allows and many programs do: `+0800` (Java), `+08` (PostgreSQL).
-    /// Digits after the third of a fraction are cut off; second 60 is the first of the next minute.
+    /// Parses an RFC 3339 date-time, such as `2026-11-23T10:00:00.123Z` or `2026-11-23T18:00:00+08:00`, to
+    /// milliseconds. Returns nil if it is invalid.
+    ///
+    /// It also accepts the ISO 8601 offsets that many programs write: `+0800` (Java) and `+08` (PostgreSQL). Fractions
+    /// are truncated to three digits, and second 60 is the first second of the next minute.
     public static func parse(_ text: UnsafeRawBufferPointer, isUTC: Bool = false) -> Int64? {
         guard text.count != 24 else { return parseUsual(text) ?? parseAny(text, isUTC) }
         return parseAny(text, isUTC)
     }
 
-    /// As most programs write it, with three digits of fraction in UTC; nil for any other form, also a wrong one. `text` has 24 bytes.
+    /// The fast path for the most common form, which is UTC with three fractional digits. Returns nil for any other
+    /// form, valid or not. `text` must be 24 bytes long.
     @inline(__always)
     private static func parseUsual(_ text: UnsafeRawBufferPointer) -> Int64? {
-        // Eight bytes at a time, compared bit by bit with the form: a digit leaves 0 to 9, a sign that is the form's leaves 0.
+        // XOR eight bytes at a time with a template. A digit then leaves 0 to 9, and a matching separator leaves 0.
         func part(_ at: Int, _ form: UInt64, _ digits: UInt64) -> UInt64? {
             let bytes = UInt64(littleEndian: text.loadUnaligned(fromByteOffset: at, as: UInt64.self)) ^ form
             let aboveNine = (bytes | (bytes &+ 0x7676_7676_7676_7676)) & 0x8080_8080_8080_8080
@@ -144,7 +148,8 @@ public enum CivilTime {
         return copy.withUTF8 { parse(UnsafeRawBufferPointer($0)) }
     }
 
-    /// RFC 3339 in UTC with three digits of fraction, 24 bytes: `2026-11-23T10:00:00.123Z`.
+    /// Appends a timestamp as RFC 3339 in UTC with three fractional digits, 24 bytes in all:
+    /// `2026-11-23T10:00:00.123Z`.
     public static func append(_ instant: Int64, to buffer: ByteBuffer) {
         let days = floorDivide(instant, millisecondsPerDay)
         let date = date(ofDay: days)

@@ -1,7 +1,8 @@
-// Digits after the point of each currency. Sources: ISO 4217, list one with its amendments up to 179 (2025); for former ones Java 17's Currency.
+// The number of decimal places of each currency. Sources: ISO 4217, list one with amendments up to 179 (2025), and Java
+// 17's Currency for withdrawn currencies.
 
 package enum Currencies {
-    /// nil if there is no such currency.
+    /// Returns the number of decimal places of a currency, or nil if the code is unknown.
     package static func exponent(_ code: String) -> Int? {
         if none.contains(code) { return 0 }
         if three.contains(code) { return 3 }
@@ -26,7 +27,7 @@ package enum Currencies {
         PAB PEN PGK PHP PKR PLN QAR RON RSD RUB SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD SSP STN SVC SYP SZL THB TJS TMT TOP TRY TTD \
         TWD TZS UAH USD USN UYU UZS VED VES WST XAD XCD XCG YER ZAR ZMW ZWG
         """)
-    /// Old orders are in them.
+    /// Withdrawn currencies, which still occur in old orders.
     private static let formerTwo = set(
         """
         AFA ANG ATS AYM AZM BGL BGN CSD CUC CYP DEM EEK FIM FRF GHC GWP HRK IEP LTL LVL MRO MTL MZM NLG RUR SDD SIT SKK SLL SRG STD TMM \

@@ -1,21 +1,21 @@
-// What people see of a customer.
+// A customer's state as it is shown to users.
 
-/// One customer at one instant. The id is valid inside the call that gives it.
+/// One customer at one point in time. `id` is valid only during the call that provides the view.
 package struct CustomerView {
     package var id: UnsafeRawBufferPointer
-    /// Name of the rung per ladder.
+    /// The name of the customer's rung on each ladder.
     package var rungs: [String]
-    /// Days; nil without an order.
+    /// The days since the last order, or nil if there is none.
     package var recency: Int64?
     package var ordersTotal: Int64
-    /// Minor units.
+    /// The total spend in minor units.
     package var spendTotal: Int64
-    /// Per window of the ruleset.
+    /// The orders and spend in each window of the ruleset.
     package var windows: [(orders: Int64, spend: Int64)]
     package var firstSeen: Int64
     package var lastEvent: Int64
     package var lastOrder: Int64?
-    /// Open episodes, in the order of the configuration.
+    /// The names of the open warnings, in configuration order.
     package var warnings: [String]
 
     package init(

@@ -1,6 +1,6 @@
-// Exact decimals as they stand in records and configuration, and their conversion to minor units.
+// Exact decimal numbers from records and the configuration, and their conversion to minor units.
 
-/// `coefficient` × 10^-`scale`.
+/// The number `coefficient` × 10^-`scale`.
 package struct Decimal: Sendable, Equatable {
     package var coefficient: Int64
     package var scale: Int
@@ -10,21 +10,22 @@ package struct Decimal: Sendable, Equatable {
         self.scale = scale
     }
 
-    /// Why text is not a usable decimal.
+    /// The reason why a string is not a usable decimal.
     package enum Failure: Error, Equatable { case notANumber, tooLarge }
 
-    /// Reads JSON's number grammar (`-12.50`, `1e3`); trailing zeros of the fraction do not count as digits.
-    /// At most 18 significant digits.
+    /// Parses a JSON number, such as `-12.50` or `1e3`, with at most 18 significant digits. Trailing zeros in the
+    /// fraction do not count as digits.
     package init(_ text: UnsafeRawBufferPointer) throws(Failure) {
         if let plain = Decimal(plain: text) { self = plain } else { try self.init(anyForm: text) }
     }
 
-    /// As nearly all numbers are written: digits, at most 18 of them, and a point perhaps. nil for any other form, also a wrong one.
+    /// The fast path for nearly all numbers: at most 18 digits and an optional decimal point. Returns nil for any other
+    /// form, valid or not.
     @inline(__always)
     private init?(plain text: UnsafeRawBufferPointer) {
         var value: Int64 = 0
         var point: Int?
-        // Zeros at the end of the fraction: 1.50 is 1.5, and must not be refused for its third digit.
+        // Trailing zeros are dropped, so that 1.50 is read as 1.5 and is not rejected for having too many digits.
         var zeros = 0
         let most = 18
         guard text.count > 0, text.count <= most + 1 else { return nil }
@@ -49,7 +50,7 @@ package struct Decimal: Sendable, Equatable {
         self.init(coefficient: value, scale: places - zeros)
     }
 
-    /// A whole number of at most 18 digits without a sign; nil for any other form.
+    /// Parses an unsigned integer of at most 18 digits. Returns nil for any other form.
     @inline(__always)
     package static func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
         guard text.count > 0, text.count <= 18, text.count == 1 || text[0] != 0x30 else { return nil }
@@ -72,7 +73,8 @@ package struct Decimal: Sendable, Equatable {
         var coefficient: Int64 = 0
         var scale = 0
         var tooLarge = false
-        // Zeros are held back until a digit follows, so that 1000000000000000000000e-18 and 1.000 are exact and small.
+        // Zeros are deferred until another digit follows, so that 1000000000000000000000e-18 and 1.000 get a small,
+        // exact coefficient.
         var zeros = 0
         func push(_ digit: UInt8) {
             if digit == 0x30 {
@@ -111,7 +113,8 @@ package struct Decimal: Sendable, Equatable {
             }
             guard at > fraction else { throw .notANumber }
         }
-        // The zeros still held back end the number: they only scale it, and do not count against its 18 digits.
+        // The remaining deferred zeros are trailing zeros. They only change the scale and do not count towards the 18
+        // digits.
         scale -= zeros
         if at < text.count, text[at] == 0x65 || text[at] == 0x45 {
             at += 1
@@ -148,11 +151,11 @@ package struct Decimal: Sendable, Equatable {
         self = try result.get()
     }
 
-    /// Digits after the point that a currency has at most.
+    /// The largest number of decimal places that any currency has.
     package static let mostPlaces = 4
 
-    /// A number of any length, for callers that cut it off anyway: its first 17 significant digits, and one more that says whether anything but zeros
-    /// followed.
+    /// Parses a number of any length, for callers that truncate it anyway. It keeps the first 17 significant digits,
+    /// plus one digit that records whether any non-zero digit followed.
     package static func shortened(_ text: UnsafeRawBufferPointer) throws(Failure) -> Decimal {
         do throws(Failure) { return try Decimal(text) } catch { if error != .tooLarge { throw error } }
         var bytes = Array(text)
@@ -170,7 +173,8 @@ package struct Decimal: Sendable, Equatable {
         return try Decimal(bytes: bytes)
     }
 
-    /// Digits after the point as a number is written, zeros too: 3 of `1.230`, 2 of `12345e-2`, 0 of `1.5e3`. `text` is a number.
+    /// Returns the number of decimal places as written, including trailing zeros: 3 for `1.230`, 2 for `12345e-2` and 0
+    /// for `1.5e3`. `text` must be a valid number.
     package static func places(_ text: UnsafeRawBufferPointer) -> Int {
         var (fraction, at) = (0, 0)
         var hasPoint = false
@@ -183,7 +187,7 @@ package struct Decimal: Sendable, Equatable {
         at += 1
         let isDown = at < text.count && text[at] == 0x2D
         if at < text.count, text[at] == 0x2B || text[at] == 0x2D { at += 1 }
-        // A larger exponent makes no difference to the answer, and would overflow while it is read.
+        // A larger exponent makes no difference to callers, and could overflow while it is parsed.
         let far = 1_000_000
         var exponent = 0
         while at < text.count {
@@ -193,10 +197,10 @@ package struct Decimal: Sendable, Equatable {
         return max(0, isDown ? fraction + exponent : fraction - exponent)
     }
 
-    /// Why a decimal is no amount of money in a currency.
+    /// The reason why a decimal is not a valid amount in a currency.
     package enum MoneyFailure: Error, Equatable { case tooManyDigits, outOfRange }
 
-    /// Minor units of a currency with `exponent` digits after the point; never rounds.
+    /// Converts to minor units of a currency with `exponent` decimal places. It throws rather than rounds.
     package func minorUnits(exponent: Int) throws(MoneyFailure) -> Int64 {
         if coefficient == 0 { return 0 }
         var value = coefficient
@@ -207,19 +211,19 @@ package struct Decimal: Sendable, Equatable {
             value = product
             shift -= 1
         }
-        // Trailing zeros were dropped when it was read, so the digits that do not fit are not zeros, and must not be rounded away.
+        // Parsing dropped the trailing zeros, so the excess digits are significant and must not be rounded away.
         if shift < 0 { throw .tooManyDigits }
         return value
     }
 
-    /// With so many digits behind the point at most, rounded half to even.
+    /// Rounds half to even to at most `digits` decimal places.
     package func rounded(to digits: Int) -> Decimal {
         guard scale > digits, let divisor = Int128.power(ofTen: scale - digits) else { return self }
         let value = Int128(coefficient).dividedHalfToEven(by: divisor)
         return Decimal(coefficient: Int64(value), scale: digits)
     }
 
-    /// The amount in minor units of the base currency after conversion: coefficient × rate, rounded half to even.
+    /// Multiplies by `rate` and returns the result in minor units of the base currency, rounded half to even.
     package func converted(rate: Decimal, exponent: Int) throws(MoneyFailure) -> Int64 {
         var product = Int128(coefficient) * Int128(rate.coefficient)
         var shift = exponent - scale - rate.scale
@@ -237,7 +241,8 @@ package struct Decimal: Sendable, Equatable {
         return value
     }
 
-    /// As it was before binary floating point: what has 16 or 17 digits is rounded to 15, half to even. Fewer are always those that were meant.
+    /// The number without the noise of binary floating point. A number with 16 or 17 digits is rounded half to even to
+    /// 15. Shorter numbers are always as intended.
     package var withoutNoise: Decimal {
         let fifteen: UInt64 = 1_000_000_000_000_000
         guard coefficient.magnitude >= fifteen, coefficient.magnitude < fifteen * 100 else { return self }
@@ -246,13 +251,13 @@ package struct Decimal: Sendable, Equatable {
         return Decimal(coefficient: rounded, scale: scale - places).withoutZeros
     }
 
-    /// nil if it has more digits than 64 bits hold.
+    /// Returns the product, or nil if its coefficient does not fit in 64 bits.
     package func multiplied(by other: Decimal) -> Decimal? {
         let (product, overflow) = coefficient.multipliedReportingOverflow(by: other.coefficient)
         return overflow ? nil : Decimal(coefficient: product, scale: scale + other.scale).withoutZeros
     }
 
-    /// The same.
+    /// Returns the sum, or nil if its coefficient does not fit in 64 bits.
     package func adding(_ other: Decimal) -> Decimal? {
         let places = max(scale, other.scale)
         guard let here = Int128.power(ofTen: places - scale), let there = Int128.power(ofTen: places - other.scale),
@@ -262,7 +267,7 @@ package struct Decimal: Sendable, Equatable {
         return Decimal(coefficient: coefficient, scale: places).withoutZeros
     }
 
-    /// Zeros at the end are no digits of it.
+    /// The same number with no trailing zeros in its coefficient.
     package var withoutZeros: Decimal {
         if coefficient == 0 { return Decimal(coefficient: 0, scale: 0) }
         var short = self
@@ -272,7 +277,7 @@ package struct Decimal: Sendable, Equatable {
         return short
     }
 
-    /// Writes minor units with exactly `exponent` digits after the point: `123.45`, `-0.05`, `7`.
+    /// Appends minor units with exactly `exponent` decimal places, such as `123.45`, `-0.05` or `7`.
     package static func append(_ minorUnits: Int64, exponent: Int, to buffer: ByteBuffer) {
         buffer.appendDecimal(minorUnits, places: exponent)
     }

@@ -1,4 +1,4 @@
-// A 128-bit digest (XXH3) of bytes: names versions, proves effects and chains journal records.
+// A 128-bit XXH3 digest. Digests identify rules versions, verify effects and chain journal records.
 import CXXHash
 
 public struct Digest: Hashable, Sendable, CustomStringConvertible {
@@ -12,7 +12,7 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
         self.low = low
     }
 
-    /// The digest of `bytes`. `seed` separates uses that must not be mistaken for each other.
+    /// Computes the digest of `bytes`. Different uses pass different seeds, so that their digests cannot be confused.
     public init(of bytes: UnsafeRawBufferPointer, seed: UInt64 = 0) {
         let hash = rfmd_hash128(bytes.baseAddress, bytes.count, seed)
         self.init(high: hash.high, low: hash.low)
@@ -22,17 +22,17 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
         self = bytes.withUnsafeBytes { Digest(of: $0, seed: seed) }
     }
 
-    /// 32 lower-case hexadecimal digits.
+    /// The digest as 32 lower-case hexadecimal digits.
     public var description: String {
         let buffer = ByteBuffer(capacity: 32)
         append(to: buffer)
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 
-    /// The first 12 hexadecimal digits: how events name a version.
+    /// The first 12 hexadecimal digits. Events identify a rules version by them.
     public var short: String { String(description.prefix(12)) }
 
-    /// The same as `description`.
+    /// Appends the same digits as `description`.
     public func append(to buffer: ByteBuffer) {
         let to = buffer.extend(32)
         for place in 0..<4 {
@@ -42,18 +42,19 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Eight digits, the first in the highest byte: the nibbles are spread over the bytes, and made digits all at once.
+    /// Returns eight hexadecimal digits, the first in the highest byte. It spreads the nibbles over the bytes and
+    /// converts them all at once.
     private static func hexadecimal(_ value: UInt32) -> UInt64 {
         var nibbles = UInt64(value)
         nibbles = (nibbles | nibbles << 16) & 0x0000_FFFF_0000_FFFF
         nibbles = (nibbles | nibbles << 8) & 0x00FF_00FF_00FF_00FF
         nibbles = (nibbles | nibbles << 4) & 0x0F0F_0F0F_0F0F_0F0F
-        // 1 in each byte that is no decimal digit.
+        // This is 1 in each byte whose nibble is above 9.
         let letters = (nibbles &+ 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
         return nibbles &+ 0x3030_3030_3030_3030 &+ letters &* 0x27
     }
 
-    /// Reads what `description` writes; nil for anything else.
+    /// Parses the format of `description`. Returns nil for anything else.
     public init?(hex text: some StringProtocol) {
         guard text.utf8.count == 32, let high = UInt64(text.prefix(16), radix: 16),
             let low = UInt64(text.suffix(16), radix: 16)

@@ -1,35 +1,37 @@
-// What comes out of the engine: decisions as plain bytes, the same bytes whenever the same slice is applied to the same state.
+// Effects are the engine's output: its decisions, encoded as bytes. Applying the same slice to the same state always
+// produces the same bytes.
 
 public enum Cause: UInt8, Sendable { case event, deadline, version }
 
 public enum EffectKind: UInt8, Sendable { case rungChanged, warningRaised, warningResolved }
 
-/// One decision, as read back from an engine's effects. Texts are valid as long as the buffer is not changed.
+/// One decision, decoded from an engine's effects. Its strings are valid until the buffer changes.
 public struct Effect {
     public var kind: EffectKind
     public var cause: Cause
-    /// Names of the ladder or warning, and of the rungs (nil: none before) or the severity (in `to`).
+    /// The name of the ladder or warning. For a rung change, `from` and `to` are the rung names, and `from` is nil if
+    /// the customer had no rung. For a warning, `to` is the severity.
     public var name: UnsafeRawBufferPointer
     public var from: UnsafeRawBufferPointer?
     public var to: UnsafeRawBufferPointer
-    /// Index of the rung in the ladder's rules, for a change of rung.
+    /// For a rung change, the index of the new rung in the ladder.
     public var rung: UInt8
-    /// ms; for a deadline its due instant.
+    /// The time of the decision in ms. For a timer, this is the time at which it was due.
     public var decidedAt: Int64
-    /// ms; for warnings.
+    /// For a warning, the time at which it was raised, in ms.
     public var raisedAt: Int64
-    /// Days; nil without an order.
+    /// The days since the last order, or nil if there is none.
     public var recency: Int32?
     public var customer: UnsafeRawBufferPointer
-    /// The event's id, if an event is the cause.
+    /// The id of the event that caused the effect, if an event did.
     public var event: UnsafeRawBufferPointer
-    /// Per window of the ruleset: orders and spend in minor units.
+    /// The orders and the spend in minor units for each window of the ruleset.
     public var windows: EffectWindows
-    /// Of a change of rung; else empty.
+    /// For a rung change, the distance to the neighbouring rungs. It is empty for other kinds.
     public var distance: EffectDistance
 }
 
-/// Orders and spend of each window, where they lie in the effect.
+/// The orders and spend of each window, read directly from the encoded effect.
 public struct EffectWindows: RandomAccessCollection {
     fileprivate let bytes: UnsafeRawBufferPointer
 
@@ -44,11 +46,14 @@ public struct EffectWindows: RandomAccessCollection {
     }
 }
 
-// Layout, little-endian: kind, cause, rung, windows (1 byte each), decidedAt, raisedAt (8), recency (4, -1 absent),
-// windows x (orders 8, spend 8), then name, from (length 0: none), to, customer, event, each length (2) and bytes. A change of rung
-// goes on with its distance (EffectDistance.swift).
+// The layout of an effect, little-endian, with sizes in bytes:
+// - kind, cause, rung and the number of windows (1 each)
+// - decidedAt and raisedAt (8 each), and recency (4, or -1 if absent)
+// - for each window, orders and spend (8 each)
+// - name, from, to, customer and event, each as a length (2) and the bytes; an empty from means no rung
+// - for a rung change, the distance (see EffectDistance.swift)
 
-/// Where the numbers of an effect lie.
+/// The byte offsets of the fields of an encoded effect.
 private enum EffectPlaces {
     static let decidedAt = 4
     static let raisedAt = 12
@@ -87,7 +92,7 @@ extension ByteBuffer {
         precondition(at == base + count)
     }
 
-    /// Returns the place behind it.
+    /// Writes a length-prefixed string and returns the address after it.
     @inline(__always)
     private static func write(_ text: UnsafeRawBufferPointer, to place: UnsafeMutableRawPointer)
         -> UnsafeMutableRawPointer
@@ -99,7 +104,7 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    /// Reads the effect that begins here.
+    /// Reads the effect at the current offset.
     public mutating func readEffect() throws(Damaged) -> Effect {
         let start = offset
         guard let kind = EffectKind(rawValue: try read()), let cause = Cause(rawValue: try read()) else {

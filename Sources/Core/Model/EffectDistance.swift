@@ -1,10 +1,11 @@
-// What an effect says about the rungs above and below: the sides of each comparison as numbers, without a text.
+// The distance from a customer to the rungs above and below, as stored in an effect. It holds both sides of each
+// comparison as numbers, without the rule's text.
 
-/// One comparison of a rule at the instant of a decision.
+/// One comparison in a rule, evaluated at the time of a decision.
 public struct EffectCondition: Equatable, Sendable {
     public var holds: Bool
-    /// The two sides, in the condition's unit: millionths of a number, minor units, ms, or the number of a text. nil: absent, or out of
-    /// range.
+    /// The two sides of the comparison, in the condition's unit: millionths, minor units, ms, or the id of a string. A
+    /// side is nil if it is absent or out of range.
     public var value: Int64?
     public var threshold: Int64?
 
@@ -15,7 +16,7 @@ public struct EffectCondition: Equatable, Sendable {
     }
 }
 
-/// The comparisons of one rule, where they lie in the effect.
+/// The comparisons of one rule, read directly from the encoded effect.
 public struct EffectConditions: RandomAccessCollection {
     fileprivate static let stride = 17
     fileprivate let bytes: UnsafeRawBufferPointer
@@ -42,7 +43,8 @@ public struct EffectConditions: RandomAccessCollection {
     }
 }
 
-/// Of a change of rung: the comparisons of the rule of the rung above, and of the rung's own rule. Empty where there is no such rule.
+/// The comparisons for a rung change. `next` is for the rule of the rung above, and `previous` for the rule of the
+/// customer's own rung. Either is empty if there is no such rule.
 public struct EffectDistance {
     public var next: EffectConditions
     public var previous: EffectConditions
@@ -53,8 +55,9 @@ public struct EffectDistance {
     }
 }
 
-// Layout, little-endian: for the rung above, then for the own rung, the number of conditions (2), and for each flags (1), value (8) and
-// threshold (8; both 0 if absent).
+// The layout is little-endian, with sizes in bytes. The rung above comes first, then the customer's own rung. Each has
+// the number of conditions (2), and for each condition the flags (1), the value (8) and the threshold (8). An absent
+// value or threshold is written as 0.
 
 extension ByteBuffer {
     public func appendConditionCount(_ count: Int) { append(UInt16(count)) }

@@ -1,68 +1,73 @@
-// What rfmd takes in at most, with its unit, in one place; docs/limits.md says what happens when a bound is reached. How long and how
-// often one part waits for another stands with the part that waits.
+// All of rfmd's limits, with their units. docs/limits.md describes what happens when one is reached. Intervals and
+// waits between components are defined in the component that waits.
 
 package enum Limits {
     // Records.
 
-    /// Largest customer id, in bytes of UTF-8.
+    /// The longest customer id, in bytes of UTF-8.
     package static let customerIDBytes = 255
-    /// Largest event or order id, in bytes of UTF-8.
+    /// The longest event or order id, in bytes of UTF-8.
     package static let eventIDBytes = 1_024
-    /// Deepest nesting of a JSON record.
+    /// The deepest nesting of a JSON record.
     package static let jsonDepth = 64
-    /// JSON that is made of one Avro record, in bytes, beside 32 for each of its own.
+    /// The most JSON that one Avro record may decode to, in bytes, in addition to 32 bytes for each byte of the record.
     package static let avroTextBytes = 1 << 20
-    /// One answer of a schema registry, in bytes.
+    /// The largest response from a schema registry, in bytes.
     package static let schemaBytes = 4 << 20
-    /// Texts of one record that the intake looks into, for they may hold documents.
+    /// The most strings in one record that the intake parses as embedded documents.
     package static let documentsPerRecord = 512
-    /// Earliest and latest instant that a record may name, in ms since 1970 (1900-01-01 and 2200-01-01, UTC).
+    /// The earliest and the latest time that a record may contain, in ms since 1970 (1900-01-01 and 2200-01-01, UTC).
     package static let earliestTime: Int64 = -2_208_988_800_000
     package static let latestTime: Int64 = 7_258_118_400_000
-    /// Largest amount of one record, in minor units: sums of `entriesPerCustomer` of them stay far inside Int64.
+    /// The largest amount in one record, in minor units. The sum of `entriesPerCustomer` such amounts fits easily in
+    /// Int64.
     package static let amountMinorUnits: Int64 = 1_000_000_000_000_00
 
-    /// Longest line of a file that `rfmd replay` reads, in bytes: more than a broker is likely to take as one record.
+    /// The longest line in a file that `rfmd replay` reads, in bytes. It is more than a broker is likely to accept as
+    /// one record.
     package static let replayLineBytes = 16 << 20
-    /// Longest cell of a table that `rfmd import` reads, in bytes: a quote that is never closed would take in the rest of the file.
+    /// The longest cell in a table that `rfmd import` reads, in bytes. Without it, an unclosed quote would swallow the
+    /// rest of the file.
     package static let importCellBytes = 1 << 20
-    /// Columns of such a table: as many as a spreadsheet has.
+    /// The most columns in an imported table, which is as many as a spreadsheet can have.
     package static let importColumns = 16_384
-    /// Texts that the cells of one workbook share, in bytes.
+    /// The total size of a workbook's shared strings, in bytes.
     package static let importSharedBytes = 1 << 30
 
     // State.
 
-    /// Customers of one shard.
+    /// The most customers in one shard.
     package static let customersPerShard = 100_000_000
-    /// What is kept for one customer, his warnings aside: orders inside the longest window, refunds and lines that were seen or wait, and clicks
-    /// that may come again.
+    /// The most entries for one customer, not counting warnings. Entries are retained orders, seen lines and refunds,
+    /// pending refunds, and clicks that are kept for deduplication.
     package static let entriesPerCustomer = 8_192
-    /// Orders of one customer that left the longest window; far inside the 32 bits that count them.
+    /// The most rolled-up orders for one customer. It is far below the range of their 32-bit counter.
     package static let agedOrders: UInt32 = 2_000_000_000
-    /// Largest sum of the lines of one order in minor units; a line that would pass it is rejected.
+    /// The largest sum of one order's lines, in minor units. A line that would exceed it is rejected.
     package static let orderMinorUnits: Int64 = 1 << 55 - 1
-    /// For how long an order is known, in days of 24 h since it was placed and since it was read last.
+    /// How long an order is retained after it was placed and after it was last read, in days of 24 h.
     package static let ordersKnown = 400
-    /// Currencies at their rates in which orders of one shard are kept; a further one's orders are kept in the base currency.
+    /// The most combinations of currency and exchange rate in one shard. Orders with a further combination are stored
+    /// in the base currency.
     package static let paidRates = 8_000
-    /// Largest sum of one customer in minor units; a record that would pass it is rejected.
+    /// The largest rolled-up spend of one customer, in minor units. Once it is exceeded, the customer's records are
+    /// rejected.
     package static let spendMinorUnits: Int64 = 4_000_000_000_000_000_000
 
     // Configuration.
 
-    /// Size of the configuration file, in bytes; its values and keys; and how deep they are nested.
+    /// The size of the configuration file in bytes, its number of keys and values, and their nesting depth.
     package static let configurationBytes = 1 << 20
     package static let configurationNodes = 20_000
     package static let configurationDepth = 32
-    /// Size of a file that holds a secret, in bytes.
+    /// The size of a file that holds a secret, in bytes.
     package static let secretBytes = 64 << 10
-    /// Longest window, in days.
+    /// The longest window, in days.
     package static let windowDays = 1_100
-    /// The longest window is never shorter than this, in days.
+    /// The engine treats the longest window as at least this many days, even if the rules only use shorter ones.
     package static let leastLongestWindow = 90
     package static let windows = 8
-    /// Windows of the rules in force and of a question to them, together.
+    /// The most windows that the current rules and a query may use together.
     package static let questionWindows = 24
     package static let ladders = 4
     package static let rungsPerLadder = 64
@@ -70,87 +75,99 @@ package enum Limits {
     package static let inputs = 16
     package static let expressionBytes = 2_048
     package static let expressionDepth = 64
-    /// Digits of a literal number in a rule, before and after the point together.
+    /// The most digits in a number literal in a rule, before and after the decimal point together.
     package static let literalDigits = 18
-    /// Longest literal duration in a rule, in days of 24 h.
+    /// The longest duration literal in a rule, in days of 24 h.
     package static let literalDays: Int64 = 365_000
 
     // Slices and batches (docs/ARCHITECTURE.md).
 
-    /// Deadlines that one slice fires at most, after its records.
+    /// The most timers that one slice fires after its records.
     package static let deadlinesPerSlice = 2_000
-    /// Records that one slice holds at most, over all inputs of its shard.
+    /// The most records in one slice, over all inputs of its shard.
     package static let recordsPerSlice = 20_000
-    /// The same while deadlines are due: a flood of them and the records that come meanwhile take turns.
+    /// The most records in one slice while timers are due, so that a backlog of timers alternates with incoming
+    /// records.
     package static let recordsPerSliceWhileDue = 2_000
-    /// Records of one partition that wait for another input of their shard; a partition that is ahead is read no further. Never fewer than
-    /// `recordsPerSlice` of any program that wrote a journal, or a slice of it could not be applied again.
+    /// The most records of one partition that are buffered while their shard waits for another input. A partition that
+    /// is this far ahead is not read further. It must be at least the `recordsPerSlice` of every release that wrote a
+    /// journal, or that journal's slices could not be replayed.
     package static let recordsWaiting = 20_000
-    /// Keys and values of the records of one slice, in bytes; nothing more is added to a slice that has as much.
+    /// The size of the keys and values in one slice, in bytes. No record is added to a slice that has reached it.
     package static let recordBytesPerSlice = 8 << 20
-    /// The same of the records of one partition that wait: nothing more is read of it, unless that was applied before and is to be again.
+    /// The size of the buffered keys and values of one partition, in bytes. A partition that has reached it is not read
+    /// further, except during journal replay.
     package static let recordBytesWaiting = 8 << 20
-    /// How old an answer may be that says where an input ends, in ms, so that records of other inputs do not wait for it: they are asked for a
-    /// few times a second, and a leader that does not answer stops the shard.
+    /// The greatest age, in ms, at which an input's end offset still lets the records of other inputs proceed without
+    /// waiting for that input. End offsets are requested a few times a second, and a leader that does not respond
+    /// stalls the shard.
     package static let endAnswerMilliseconds: Int64 = 3_000
-    /// Slices of one shard in one batch.
+    /// The most slices of one shard in one batch.
     package static let slicesPerBatch = 256
-    /// Records in one batch, over all its shards.
+    /// The most records in one batch, over all of its shards.
     package static let recordsPerBatch = 400_000
-    /// Bytes of effects in one batch; letters count too. Nothing more is applied to a batch that has reached one of these bounds.
+    /// The size of the effects and dead letters in one batch, in bytes. Nothing more is applied to a batch that has
+    /// reached any of the batch limits.
     package static let effectBytesPerBatch = 4 << 20
-    /// Time from a batch's first slice until nothing more is applied to it, in ms.
+    /// The time after a batch's first slice at which nothing more is applied to it, in ms.
     package static let batchMilliseconds: Int64 = 1_000
-    /// A worker that applies as many records in a round, over all its shards, is behind: at half its speed a round has a few hundred.
+    /// A worker that applies this many records in one loop iteration, over all of its shards, is lagging. At half its
+    /// maximum throughput, an iteration has a few hundred.
     package static let recordsOfFullRound = 4_000
-    /// Time from a batch's first slice for which a worker that is behind goes on with it, in ms, though the committer is free.
+    /// How long after a batch's first slice a lagging worker keeps adding to it even though the committer is idle, in
+    /// ms.
     package static let batchGrowMilliseconds: Int64 = 100
-    /// Time in which a batch must be committed, in ms; twice `transaction.timeout.ms` if that is more. Brokers abort a transaction sooner, and the
-    /// few that a batch with too large letters takes are over sooner, but a client may wait for ever (docs/development/decisions/0002).
+    /// The time within which a batch must be committed, in ms. Twice `transaction.timeout.ms` applies if that is
+    /// longer. Brokers abort a transaction sooner than this, even counting the few retries for oversized dead letters,
+    /// but a client may block for ever (docs/development/decisions/0002).
     package static let commitMilliseconds: Int64 = 90_000
 
-    // Memory and messages beside the state.
+    // Memory and messages outside the state.
 
-    /// Records that the client of one worker fetches ahead, over all the partitions that it may have: where it has them all, enough for the
-    /// 150 ms that librdkafka 2.0.2 sleeps when no partition wants more (docs/development/performance.md).
+    /// The records that one worker's consumer prefetches, over all partitions that it may be assigned. If it has all of
+    /// them, this lasts for the 150 ms that librdkafka 2.0.2 sleeps when no partition needs fetching
+    /// (docs/development/performance.md).
     package static let waitingRecords = 160_000
-    /// Records that wait in the client of one worker, in kilobytes (1,024 bytes), over all its partitions.
+    /// The size of the records that are queued in one worker's consumer, over all of its partitions, in kilobytes
+    /// (1,024 bytes).
     package static let waitingKilobytes = 262_144
-    /// Freed bytes that the allocator keeps at the end of each of its arenas (one a thread, mostly), for later use.
+    /// The freed bytes that the allocator keeps for reuse at the top of each arena. There is usually one arena per
+    /// thread.
     package static let freedBytesKept = 64 << 20
-    /// Applied records of one worker that wait for librdkafka to free them: about what one answer brings of four partitions whose records
-    /// are compressed to a quarter.
+    /// The applied records of one worker that wait for librdkafka to free them. This is about one fetch response for
+    /// four partitions with 4:1 compression.
     package static let returnedRecords = 80_000
-    /// Keys and values of applied records of one worker that wait for librdkafka to free them, in kilobytes (1,024 bytes).
+    /// The size of the keys and values of those records, in kilobytes (1,024 bytes).
     package static let returnedKilobytes = 32_768
-    /// Messages in the producer of one worker that brokers have not yet confirmed, in kilobytes: little enough that their memory is used again
-    /// and again within a transaction, enough that no broker waits.
+    /// The size of the unacknowledged messages in one worker's producer, in kilobytes. It is small enough that their
+    /// memory is reused many times within a transaction, and large enough to keep the brokers busy.
     package static let unconfirmedKilobytes = 16_384
-    /// What a dead letter may be larger than its record, in bytes: headers and the reason.
+    /// How much larger than its record a dead letter may be, in bytes. The margin is for the headers and the reason.
     package static let letterMarginBytes = 64 << 10
 
-    // Stopping.
+    // Shutdown.
 
-    /// Time in which what is in hand must be committed when shards are taken away or the worker stops, in ms.
+    /// The time allowed for committing pending work when shards are revoked or the worker stops, in ms.
     package static let drainMilliseconds: Int64 = 30_000
-    /// Time for the last snapshots, in ms; what is missing is applied again from the journal.
+    /// The time allowed for the final snapshots, in ms. Whatever they miss is replayed from the journal.
     package static let lastSnapshotMilliseconds: Int64 = 60_000
 
     // Snapshots.
 
-    /// What a snapshot may hold back in memory while its writer catches up, in bytes.
+    /// The most bytes that a snapshot may buffer in memory while its writer catches up.
     package static let snapshotBufferBytes = 64 << 20
-    /// One chunk of a snapshot before it is compressed, in bytes: what was held back, and the next customers.
+    /// The largest snapshot chunk before compression, in bytes. A chunk holds buffered copies and the next customers.
     package static let snapshotChunkBytes = 2 * snapshotBufferBytes
-    /// What a snapshot file says of itself before its chunks, in bytes: mostly the journal record.
+    /// The largest metadata section before a snapshot file's chunks, in bytes. It consists mostly of the journal
+    /// record.
     package static let snapshotIdentityBytes = 1 << 20
-    /// Age in seconds from which another instance's unfinished snapshot file is taken for abandoned.
+    /// The age in seconds at which another instance's unfinished snapshot file is considered abandoned.
     package static let snapshotAbandonedSeconds = 86_400
 
     // The process.
 
-    /// Files that it must be allowed to open: one worker and its brokers take about 70.
+    /// The lowest acceptable limit on open files. One worker and its broker connections use about 70.
     package static let leastOpenFiles = 256
-    /// Addresses that it must be allowed to use (`ulimit -v`), in bytes: threads reserve far more than they touch.
+    /// The lowest acceptable limit on address space (`ulimit -v`), in bytes. Threads reserve far more than they touch.
     package static let leastAddressBytes = 2 << 30
 }

@@ -1,11 +1,12 @@
-// What a record of kind `order` says besides the amount: how the order stands.
+// The state of an order, which a record of kind `order` carries in addition to the amount.
 
 public struct OrderState: BitwiseCopyable, Equatable, Sendable {
-    /// It no longer counts: cancelled, or taken back as a whole.
+    /// True if the order no longer counts because it was cancelled or fully refunded.
     public var isGone: Bool
-    /// ms UTC; nil: it is as old as its record.
+    /// The time of the update in ms UTC. If it is nil, the update is as new as its record.
     public var updatedAt: Int64?
-    /// What went back and is not yet taken off the amount, in minor units of the currency of the amount; nil: it is not told.
+    /// The refunded amount that still has to be deducted from the order's amount, in minor units of that amount's
+    /// currency. It is nil if the record does not state one.
     public var returned: Int64?
 
     @inlinable

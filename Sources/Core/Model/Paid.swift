@@ -1,12 +1,12 @@
-// Money in the currency in which it was paid, and what that is worth in the base currency.
+// Amounts in the currency in which they were paid, and their conversion to the base currency.
 
-/// A foreign currency, with the rate at which it was read.
+/// A foreign currency, with the exchange rate that applied when the record was read.
 public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
-    /// The letters of its code; 0: of no currency that is known yet.
+    /// The letters of the currency code, packed into an integer. It is 0 if the currency is not known yet.
     package var currency: UInt32
-    /// Its digits after the point.
+    /// The currency's number of decimal places.
     package var exponent: Int32
-    /// What one unit is worth: `coefficient` × 10^-`scale` of the base currency.
+    /// One unit of the currency is worth `coefficient` × 10^-`scale` of the base currency.
     package var coefficient: Int64
     package var scale: Int32
 
@@ -20,19 +20,20 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
             coefficient: rate.coefficient, scale: Int32(rate.scale))
     }
 
-    /// False for one that no configuration has: with it amounts would leave their bounds.
+    /// False for a rate that no configuration can contain. Such a rate could take amounts out of range.
     package var isPossible: Bool {
         currency != 0 && coefficient > 0 && (0...4).contains(exponent) && (-18...18).contains(scale)
     }
 
-    /// What so many of its minor units are worth, in those of a base currency with `places` digits; rounded half to even.
+    /// Converts minor units of this currency to minor units of a base currency with `places` decimal places, rounded
+    /// half to even.
     package func worth(_ units: Int64, places: Int) -> Int64 {
         let amount = Decimal(coefficient: units, scale: Int(exponent))
         let worth = try? amount.converted(rate: Decimal(coefficient: coefficient, scale: Int(scale)), exponent: places)
         return (worth ?? (units < 0 ? .min : .max)).asOrderSum
     }
 
-    /// How many of its minor units so much of the base currency is; rounded half to even.
+    /// Converts minor units of the base currency to minor units of this currency, rounded half to even.
     package func units(worth amount: Int64, places: Int) -> Int64 {
         let shift = Int(exponent) + Int(scale) - places
         let (above, below) = (Int128.power(ofTen: max(0, shift)), Int128.power(ofTen: max(0, -shift)))
@@ -44,11 +45,12 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
     }
 }
 
-/// What a record says of its money besides the amount in the base currency.
+/// A record's original amount and currency, which are kept in addition to the amount in the base currency.
 public struct Paid: BitwiseCopyable, Equatable, Sendable {
-    /// In minor units of its currency; if that is not named, by `digits`.
+    /// The amount in minor units of its currency. If the record names no currency, `digits` gives the scale.
     package var units: Int64
-    /// Of `units` after the point, if the currency is that of the order; `minor`: they are minor units.
+    /// The number of decimal places in `units` when the currency is that of the order. The value `minor` means that
+    /// they are already minor units.
     package var digits: Int32
     package var rate: PaidRate
 
@@ -58,7 +60,7 @@ public struct Paid: BitwiseCopyable, Equatable, Sendable {
         (self.units, self.digits, self.rate) = (units, digits, rate)
     }
 
-    /// The minor units that it is in a currency with `places` digits after the point; rounded half to even.
+    /// Returns the amount in minor units of a currency with `places` decimal places, rounded half to even.
     package func minorUnits(places: Int) -> Int64 {
         if digits == Paid.minor { return units }
         let shift = places - Int(digits)
@@ -69,19 +71,20 @@ public struct Paid: BitwiseCopyable, Equatable, Sendable {
 }
 
 extension PaidRate {
-    /// A refund that names no currency is in that of its order.
+    /// The placeholder for a refund that names no currency and is therefore in the currency of its order.
     package static let ofTheOrder = PaidRate(currency: 0, exponent: 0, coefficient: 0, scale: 0)
 
     @inline(__always) package var isOfTheOrder: Bool { currency == 0 }
 }
 
 extension Int64 {
-    /// No order comes to more, in any currency; so that sums stay inside 64 bits whatever is converted.
+    /// The value clamped to the largest sum of an order in any currency, so that sums fit in 64 bits after any
+    /// conversion.
     package var asOrderSum: Int64 { Swift.max(-Limits.orderMinorUnits, Swift.min(self, Limits.orderMinorUnits)) }
 }
 
 extension Int128 {
-    /// nil if it is too large.
+    /// Returns 10^`exponent`, or nil on overflow.
     static func power(ofTen exponent: Int) -> Int128? {
         if exponent > 38 { return nil }
         var power: Int128 = 1
@@ -89,13 +92,13 @@ extension Int128 {
         return power
     }
 
-    /// nil if it is too large.
+    /// Returns the product, or nil on overflow.
     func timesExactly(_ factor: Int128) -> Int128? {
         let (product, overflow) = multipliedReportingOverflow(by: factor)
         return overflow ? nil : product
     }
 
-    /// `divisor` is positive.
+    /// Divides and rounds half to even. `divisor` must be positive.
     func dividedHalfToEven(by divisor: Int128) -> Int128 {
         let (quotient, remainder) = quotientAndRemainder(dividingBy: divisor)
         let rest = divisor.magnitude - remainder.magnitude

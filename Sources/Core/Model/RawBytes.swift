@@ -1,7 +1,8 @@
-// Bytes that lie anywhere, compared.
+// Compares byte buffers of any alignment.
 
 extension UnsafeRawBufferPointer {
-    /// `public`, for it runs for every record: `package` is not inlined in other modules (docs/development/decisions/0003).
+    /// Returns true if both buffers hold the same bytes. It is `public` because it runs for every record, and `package`
+    /// functions are not inlined into other modules (docs/development/decisions/0003).
     @inlinable @inline(__always)
     public func isSame(as other: UnsafeRawBufferPointer) -> Bool {
         guard count == other.count else { return false }

@@ -1,20 +1,21 @@
-// Finds the name that somebody probably meant who wrote one that does not exist.
+// Suggests the intended name for a misspelt one.
 
 package enum Spelling {
-    /// The candidate that is at most two edits away, and one of short names, if there is one.
+    /// Returns the closest candidate that is at most two edits away, or fewer for a short name. Failing that, it
+    /// returns the shortest candidate that starts with `text`, or nil.
     package static func nearest(_ text: String, among candidates: [String]) -> String? {
         let near = candidates.map { ($0, distance(text, $0)) }.filter { $0.1 <= min(2, text.count / 2) }
         if let nearest = near.min(by: { $0.1 < $1.1 }) { return nearest.0 }
-        // `customer` for `customer_id`.
+        // For example, suggest `customer_id` for `customer`.
         return text.count < 4 ? nil : candidates.filter { $0.hasPrefix(text) }.min { $0.count < $1.count }
     }
 
-    /// ` (did you mean 'that'?)`, or nothing: for the end of a message.
+    /// Returns ` (did you mean 'that'?)` for the end of a message, or an empty string if no candidate is close.
     package static func hint(_ text: String, among candidates: [String]) -> String {
         nearest(text, among: candidates).map { " (did you mean '\($0)'?)" } ?? ""
     }
 
-    /// How many characters are to be added, removed, replaced, or exchanged with their neighbour.
+    /// Returns the edit distance, which counts insertions, deletions, substitutions and swaps of adjacent characters.
     private static func distance(_ a: String, _ b: String) -> Int {
         let (left, right) = (Array(a), Array(b))
         var before: [Int] = []

@@ -1,6 +1,6 @@
-// Numbers that look like chance and are the same for the same seed, on every machine: for invented workloads and for tests.
+// A seeded pseudorandom generator for synthetic workloads and tests. A seed gives the same numbers on every machine.
 
-/// Steele, Lea and Flood, "Fast splittable pseudorandom number generators" (2014).
+/// Source: Steele, Lea and Flood, "Fast splittable pseudorandom number generators" (2014).
 package struct SplitMix64: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

@@ -1,8 +1,9 @@
-// What the state of one shard may be at most: part of a version, for rejections depend on it.
+// The size limits for one shard's state. They are part of a rules version, because rejections depend on them.
 
 package struct StateLimits: Sendable, Equatable {
     package var customers: Int
-    /// By the formula of docs/limits.md (StateSize); nil: nothing but memory bounds it.
+    /// The memory budget according to the formula in docs/limits.md (see StateSize). If it is nil, only the available
+    /// memory limits the state.
     package var bytes: Int?
 
     package init(customers: Int = Limits.customersPerShard, bytes: Int? = nil) {

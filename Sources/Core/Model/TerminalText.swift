@@ -1,7 +1,8 @@
-// What text from outside may not bring to a terminal or into a line of the log.
+// Identifies the characters in untrusted text that must not reach a terminal or a log line.
 
 extension Unicode.Scalar {
-    /// It ends a line or steers a terminal (controls, formats such as a change of direction, separators of lines and paragraphs).
+    /// True if the character ends a line or controls a terminal. This covers control characters, format characters such
+    /// as direction overrides, and line and paragraph separators.
     package var steersTerminal: Bool {
         switch properties.generalCategory {
         case .control, .format, .lineSeparator, .paragraphSeparator: true

@@ -1,14 +1,15 @@
-// Text in UTF-16, as some editors and shells save it, made UTF-8 piece by piece: of configurations and records. Exported tables come in dozens of
-// encodings, and glibc's iconv reads them all (Import/TextStream); that has no place here, where nothing calls the system.
+// Converts UTF-16 to UTF-8 incrementally, because some editors and shells save configurations and records in UTF-16.
+// Exported tables come in dozens of encodings and are read with glibc's iconv (Import/TextStream). That cannot be used
+// here, because this target does not call the system.
 
 package struct UTF16Text {
     private let isBigEndian: Bool
-    /// The mark is no part of the text.
+    /// True until the byte order mark, which is not part of the text, has been skipped.
     private var isAtMark = true
-    /// Half a character, whose other half comes with the next piece.
+    /// The bytes of an incomplete character, which continues in the next chunk.
     private var rest: [UInt8] = []
 
-    /// nil for what does not begin with the mark of UTF-16.
+    /// Returns nil if `beginning` does not start with a UTF-16 byte order mark.
     package init?(_ beginning: UnsafeRawBufferPointer) {
         if beginning.starts(with: [0xFE, 0xFF]) {
             isBigEndian = true
@@ -19,7 +20,7 @@ package struct UTF16Text {
         }
     }
 
-    /// The whole text of a file, without its mark; nil if it is not in UTF-16.
+    /// Converts a whole file and drops its byte order mark. Returns nil if the file is not in UTF-16.
     package static func utf8(of file: [UInt8]) -> [UInt8]? {
         file.withUnsafeBytes { bytes in
             guard var text = UTF16Text(bytes) else { return nil }
@@ -48,7 +49,7 @@ package struct UTF16Text {
         return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 
-    /// What half a character at the end is shown as.
+    /// Ends the input. Returns a replacement character if the last character was incomplete.
     package mutating func end() -> [UInt8] {
         defer { rest = [] }
         return rest.isEmpty ? [] : Array("\u{FFFD}".utf8)

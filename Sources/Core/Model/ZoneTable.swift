@@ -1,13 +1,16 @@
-// A time zone as a table of offsets: what the engine knows of the calendar, the same on every machine.
+// A time zone as a table of UTC offsets. The engine uses only this table, so it computes the same days on every
+// machine.
 
-/// Calendar days of a zone. The table is part of the configuration's version, so a new tzdata is a new version.
+/// Maps timestamps to the calendar days of a time zone. The table is part of the rules version, so new tzdata results
+/// in a new rules version.
 package final class ZoneTable: Sendable, Equatable {
     package let name: String
-    /// Instants (ms UTC) from which the offset of the same index + 1 holds; ascending.
+    /// The times in ms UTC at which the offset changes, in ascending order. `offsets[i + 1]` applies from
+    /// `transitions[i]`.
     package let transitions: [Int64]
-    /// Offsets from UTC in ms; one more than `transitions`.
+    /// The offsets from UTC in ms. There is one more offset than there are transitions.
     package let offsets: [Int64]
-    /// The table as it is looked up; valid as long as this.
+    /// The table in the form used for lookups. It is valid for the lifetime of this object.
     package let calendar: ZoneCalendar
 
     package static let utc = ZoneTable(name: "UTC", transitions: [], offsets: [0])
@@ -29,17 +32,18 @@ package final class ZoneTable: Sendable, Equatable {
 
     package func day(of instant: Int64) -> Int64 { calendar.day(of: instant) }
 
-    /// What clocks of the zone show, ms since 1970 as if it were UTC.
+    /// Returns the local wall-clock time, in ms since 1970 as if it were UTC.
     package func local(_ instant: Int64) -> Int64 { instant + offsets[transitions.partitionPoint(after: instant)] }
 
     package func nextChange(reaching day: Int64, after instant: Int64) -> Int64? {
         calendar.nextChange(reaching: day, after: instant)
     }
 
-    /// When clocks of the zone show `local`, ms since 1970 as if it were UTC. If they do so twice it is the first time; if they skip it, it is as long
-    /// after their change as it would have been.
+    /// Returns the timestamp of a local wall-clock time, which is given in ms since 1970 as if it were UTC. A time that
+    /// occurs twice maps to its first occurrence. A time that is skipped is interpreted with the offset from before the
+    /// change.
     package func instant(ofLocal local: Int64) -> Int64 {
-        // Until clocks are past a change whichever way they were set, the offset before it holds.
+        // The earlier offset applies until the local time is past the transition under both offsets.
         var (low, high) = (0, transitions.count)
         while low < high {
             let middle = (low + high) / 2
@@ -54,7 +58,7 @@ package final class ZoneTable: Sendable, Equatable {
 }
 
 extension [Int64] {
-    /// Of ascending numbers, how many are at or before `limit`.
+    /// Returns how many elements are at most `limit`. The array must be sorted in ascending order.
     fileprivate func partitionPoint(after limit: Int64) -> Int {
         var (low, high) = (0, count)
         while low < high {
@@ -65,7 +69,7 @@ extension [Int64] {
     }
 }
 
-/// Transitions and offsets of a zone as plain memory, which no reference is counted for.
+/// The transitions and offsets of a zone in manually managed memory, which avoids reference counting.
 package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
     private let transitions: UnsafeMutableBufferPointer<Int64>
     private let offsets: UnsafeMutableBufferPointer<Int64>
@@ -82,7 +86,7 @@ package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
         offsets.deallocate()
     }
 
-    /// Number of transitions at or before `instant`: the index of the offset in force.
+    /// Returns the number of transitions at or before `timestamp`, which is the index of the offset that applies.
     private func segment(at instant: Int64) -> Int {
         var low = 0
         var high = transitions.count
@@ -93,26 +97,27 @@ package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
         return low
     }
 
-    /// Day(t): the calendar day of `instant`, as a number since 1970-01-01.
+    /// Returns Day(t), the calendar day of `timestamp`, counted from 1970-01-01.
     @inline(__always)
     package func day(of instant: Int64) -> Int64 {
         let offset = transitions.isEmpty ? offsets[0] : offsets[segment(at: instant)]
         return CivilTime.floorDivide(instant + offset, CivilTime.millisecondsPerDay)
     }
 
-    /// The first instant after `instant` at which `Day(t) >= day` is not what it is at `instant`; nil if there is none.
+    /// Returns the first time after `timestamp` at which the value of `Day(t) >= day` changes, or nil if it never does.
     ///
-    /// There is one such instant a day in most places. Where a clock is set back over midnight the day begins twice, and both count.
+    /// In most zones it changes once for each day. Where clocks are set back across midnight, the day begins twice, and
+    /// both beginnings count.
     package func nextChange(reaching day: Int64, after instant: Int64) -> Int64? {
         let local = day * CivilTime.millisecondsPerDay
         var segment = transitions.isEmpty ? 0 : self.segment(at: instant)
-        // Day(instant) >= day, without a division.
+        // This is Day(timestamp) >= day, without a division.
         let holds = instant >= local - offsets[segment]
         while segment < offsets.count {
             let begins = segment == 0 ? Int64.min : transitions[segment - 1]
             let ends = segment == transitions.count ? Int64.max : transitions[segment]
             let crossing = local - offsets[segment]
-            // Within one segment `Day(t) >= day` is false before `crossing` and true from it.
+            // Within one segment, `Day(t) >= day` is false before `crossing` and true from then on.
             if holds {
                 if begins > instant && begins < crossing { return begins }
             } else {

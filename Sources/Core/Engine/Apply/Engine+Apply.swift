@@ -1,10 +1,10 @@
-// One event and its customer: what it changes, before anything is decided.
+// Applies one event to its customer's row and entries, before the rules are evaluated.
 import CXXHash
 import Model
 import Rules
 
 extension Engine {
-    /// Applies one event at max(clock, `at`), after this customer's own deadlines up to then.
+    /// Applies one event at max(clock, `at`). The customer's own timers that are due by then fire first.
     package func apply(_ input: EngineInput, at: Int64) -> Outcome {
         let instant = max(clock ?? .min, at)
         let hash = table.hash(input.customer)
@@ -21,10 +21,10 @@ extension Engine {
             if input.kind == .click && input.clickDeduplication == 0 && row.pointee.ignoresClicks
                 && countClick(input.occurredAt, ordinal, row, at: instant)
             {
-                // The most frequent event by far: there is nothing to decide, and his entries are not looked at.
+                // This is by far the most frequent case. There is nothing to decide, so the entries are not read.
                 see(input.occurredAt, row)
-                // A new version or a deadline of his own may just have given him another `due`. Without this the wheel might wake him too late, or
-                // find him among the due in every slice though he is not.
+                // A new rules version or a fired timer may just have changed `due`. Without this update the wheel could
+                // fire too late, or report the customer as due in every slice although they are not.
                 wheel.update(ordinal, table.rows)
                 return .accepted
             }
@@ -61,7 +61,7 @@ extension Engine {
         return outcome
     }
 
-    /// Entries that one event adds to a customer: an order, what it was paid in, and its line or how it stands.
+    /// The most entries that one event adds: an order, its foreign-currency amount, and its line or its order state.
     private static let mostAdded = 3
 
     @inline(__always)
@@ -80,7 +80,8 @@ extension Engine {
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
     }
 
-    /// A refusal leaves no trace, not even a moved clock; so it is found before anything is touched.
+    /// Returns the reason to refuse the event, if any. A refused event must not change anything, not even the clock, so
+    /// this check runs first.
     @inline(__always)
     private func refusal(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
@@ -98,13 +99,14 @@ extension Engine {
         if row.pointee.contents.contains(.aged) {
             let aged = table.agedOrders(ordinal).pointee
             if aged.count >= Limits.agedOrders { return .entries }
-            // Only this sum can grow without end: that of the orders inside the longest window is bounded by their number and the largest amount.
+            // Only this sum can grow without bound. The sum of the retained orders is bounded by their number and by
+            // the largest allowed amount.
             if aged.net > Limits.spendMinorUnits { return .spend }
         }
         return exceedsBudget(input, ordinal, at: instant) ? .bytes : nil
     }
 
-    /// So many smaller lines as a customer can have do not pass the largest sum of an order.
+    /// Lines up to this amount cannot exceed the limit for one order, even if they fill all of a customer's entries.
     private static let largeAmount = Limits.orderMinorUnits / Int64(2 * Limits.entriesPerCustomer)
 
     private func wouldPassOrderSum(
@@ -118,15 +120,15 @@ extension Engine {
             }
     }
 
-    /// Entries that the windows need at `instant`, and clicks: what is only remembered is never a reason to refuse anything, and no more is
-    /// the currency of an order.
+    /// Counts the entries that the windows need at `now`, plus clicks. Orders that are retained beyond the windows
+    /// never cause a refusal, and neither does an order's foreign-currency entry.
     private func needed(_ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64) -> Int {
         var count = 0
         eachSurvivor(row, windowsOnly(at: instant)) { if $0.kind != .warning && $0.kind != .paid { count += 1 } }
         return count
     }
 
-    /// Every entry that `prune` would leave.
+    /// Calls `body` with every entry that `prune` would keep.
     func eachSurvivor(_ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon, _ body: (Entry) -> Void) {
         store.reading(row) {
             let entries = store.entries(of: row)
@@ -144,7 +146,7 @@ extension Engine {
         }
     }
 
-    /// Of orders, and of those that refunds wait for.
+    /// Returns the order tags of the matching orders and pending refunds.
     func orderTags(_ row: UnsafeMutablePointer<CustomerRow>, where isMeant: (Entry) -> Bool) -> Set<UInt64> {
         var tags: Set<UInt64> = []
         for entry in store.entries(of: row) where entry.isOfItself && isMeant(entry) { tags.insert(entry.orderTag) }
@@ -196,26 +198,28 @@ extension Engine {
         rfmd_hash64(input.order.baseAddress, input.order.count, key)
     }
 
-    /// The key under which the event itself is remembered, so that it is found when it comes again.
+    /// Returns the key under which the event is stored, so that a duplicate can be detected.
     func eventKey(_ input: EngineInput) -> UInt64 {
         switch input.kind {
         case .purchase: eventKey(input, orderKey: orderKey(input), space: 1)
         case .refund: eventKey(input, orderKey: orderKey(input), space: 2)
         case .click: rfmd_hash64(input.event.baseAddress, input.event.count, key &+ 3)
-        // The latest holds, whatever its id.
+        // Order updates are not deduplicated by event id: the newest one wins.
         case .order: 0
         }
     }
 
-    /// `space` keeps lines and refunds apart: a shop may give both events of an order one id. Both halves are spread before they meet:
-    /// of short texts, XXH3 with neighbouring seeds gives neighbouring texts one hash.
+    /// Combines the event id with the order key. `namespace` separates lines from refunds, because a shop may give both
+    /// events of an order the same id. The order key is mixed in rather than used as the seed: for short strings, XXH3
+    /// with adjacent seeds maps adjacent strings to the same hash.
     private func eventKey(_ input: EngineInput, orderKey: UInt64, space: UInt64) -> UInt64 {
         let event = rfmd_hash64(input.event.baseAddress, input.event.count, key)
         return Engine.spread(event ^ Engine.spread(orderKey &+ space &* 0x9E37_79B9_7F4A_7C15))
     }
 
-    /// A bijection in which every bit of the input changes about half of the output. Source: the finalizer of SplitMix64 (Steele, Lea and
-    /// Flood, "Fast splittable pseudorandom number generators", 2014).
+    /// Mixes the bits of `value`. It is a bijection in which every input bit flips about half of the output bits.
+    /// Source: the finalizer of SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators",
+    /// 2014).
     static func spread(_ value: UInt64) -> UInt64 {
         var mixed = value
         mixed = (mixed ^ mixed >> 30) &* 0xBF58_476D_1CE4_E5B9
@@ -223,12 +227,12 @@ extension Engine {
         return mixed ^ mixed >> 31
     }
 
-    /// True if this line of the order was applied before. It is known as long as its order is.
+    /// Returns true if this order line was already applied. A line is retained for as long as its order.
     private func wasSeen(_ eventKey: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         find(.seen, eventKey, row) != nil
     }
 
-    // MARK: Kinds
+    // MARK: Event kinds
 
     private func purchase(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
@@ -239,7 +243,7 @@ extension Engine {
         let isSeen = input.addsToOrder && wasSeen(eventKey, row)
         if let order = find(.order, orderKey, row) {
             order.pointee.readAgain(at: instant)
-            // Who tells how an order stands tells all of it.
+            // An order update describes the whole order, so a purchase cannot add to an order that has one.
             if isSeen || find(.latest, of: orderKey, row) != nil { return .duplicate }
             if isOpenedAgain(order.pointee, by: input, row) {
                 openAgain(order, input, row, at: instant)
@@ -260,21 +264,21 @@ extension Engine {
         return .accepted
     }
 
-    /// Of an order that is not known: true if it is most likely one of those that were forgotten, and is told once more. So is one that lies
-    /// between the first and the last of them.
+    /// Returns true if an unknown order is most likely a duplicate of one that was rolled up. This is assumed when its
+    /// time lies between the first and the last rolled-up order.
     func isForgotten(_ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         if input.isHistory || !row.pointee.contents.contains(.aged) { return false }
         let aged = table.agedOrders(ordinal).pointee
         return lies(input, between: aged.first, and: aged.last)
     }
 
-    /// An export may tell the day of an order alone.
+    /// Allows a day of slack for re-imported orders, because an export may contain only the date of an order.
     private func lies(_ input: EngineInput, between first: Int64, and last: Int64) -> Bool {
         let slack = input.isToldAgain ? CivilTime.millisecondsPerDay : 0
         return input.occurredAt + slack >= first && input.occurredAt - slack <= last
     }
 
-    /// The same once what is behind `horizon` is forgotten too.
+    /// Like the overload above, but also treats the orders that have expired under `horizon` as rolled up.
     func isForgotten(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
     ) -> Bool {
@@ -293,7 +297,8 @@ extension Engine {
         return first <= last && lies(input, between: first, and: last)
     }
 
-    /// False if there is only room for what it comes to.
+    /// Adds a new order and applies its pending refunds. Returns false if the order has already expired under
+    /// `horizon`. It is then rolled up instead of stored.
     private func addOrder(
         _ input: EngineInput, _ key: UInt64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
         _ horizon: Horizon
@@ -323,7 +328,8 @@ extension Engine {
         if let paid = find(.paid, order.pointee.key, row) {
             let line = units(input, at: paidRates[paid.pointee.ratePlace])
             paid.pointee.value = (paid.pointee.value + line).asOrderSum
-            // Lines are converted one by one as long as nothing went back.
+            // Lines are converted one by one until the order has a refund. After that, the remainder is converted as a
+            // whole.
             if order.pointee.flags.contains(.refunded) {
                 convert(&order.pointee, paid.pointee)
             } else {
@@ -337,9 +343,13 @@ extension Engine {
         }
     }
 
-    /// An order of which nothing is left was paid once more: by another event, which happened after all that went back. Where lines add up they do so
-    /// here too, unless everything was taken back for good. Where they do not, event ids are not kept; but the order's own is the same event again, and
-    /// so is one from the order's own time: a refund may be dated before it, by its day alone or by another clock.
+    /// Returns true if the event pays a fully refunded order again. It must be a different event that occurred after
+    /// all of the order's refunds.
+    ///
+    /// If the input adds up lines, the event is just another line, unless the order was voided. Otherwise event ids are
+    /// not stored, so an event counts as the original purchase if it has the order's id or is no later than the order.
+    /// The time check is needed because a refund may be dated before its order, if it has only a date or comes from
+    /// another clock.
     private func isOpenedAgain(
         _ order: Entry, by input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> Bool {
@@ -361,7 +371,7 @@ extension Engine {
         order.pointee = entry(.order, key: key, time: input.occurredAt, value: 0)
         order.pointee.sum = input.amount ?? 0
         order.pointee.readAgain(at: instant)
-        // They were taken off what it was before.
+        // The earlier refunds applied to the previous payment, not to this one.
         eachRefund(of: key, row) { $0.pointee.flags.insert(.idle) }
         if let paid = find(.paid, key, row) { remove(paid - store.first(of: row), row) }
         if let place = ratePlace(input.paid) {
@@ -375,7 +385,7 @@ extension Engine {
         let orderKey = orderKey(input)
         let eventKey = eventKey(input)
         var seen = entry(.seen, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
-        // The same event again is a duplicate even if it names another time now: it would be taken off twice.
+        // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
         if wasRefunded(eventKey, of: orderKey, row) { return .duplicate }
         let amount = input.amount == nil ? WaitingAmount(0, .base) : waitingAmount(input)
         let order = find(.order, orderKey, row)
@@ -385,7 +395,7 @@ extension Engine {
             var paid = beside?.pointee
             seen.took = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.ratePlace] })
             if let telling = find(.telling, of: orderKey, row), input.occurredAt <= telling.pointee.time {
-                // What went back until then is told with the order.
+                // The order update's `returned` amount already includes the refunds up to that time.
                 order.pointee.flags.insert(.refunded)
             } else {
                 take(seen.took, off: &order.pointee, &paid)
@@ -421,12 +431,15 @@ extension Engine {
         return .accepted
     }
 
-    /// Counts a click without a decision, of a customer whose decisions no click can change that comes in its turn (`ignoresClicks`). Returns false,
-    /// and does nothing, if this one might change them: if a rule reads activity_trend, and the click is older than the latest one, or so little
-    /// younger that rounding may keep it from raising the trend.
+    /// Counts a click without evaluating the rules. This is the fast path for a customer whose decisions an in-order
+    /// click cannot change (`ignoresClicks`).
     ///
-    /// Decayed to now the sums are s0 and s1, so the trend is raised by (s1 - s0) / (s0 (s1 + 1)); what is rounded away is less than one part in
-    /// 10^12 (docs/development/decisions/0020).
+    /// Returns false and does nothing if this click might change them. That is the case if a rule reads activity_trend
+    /// and the click is older than the latest one, or so close after it that rounding may keep it from raising the
+    /// trend.
+    ///
+    /// If the sums decayed to now are s0 and s1, the click raises the trend by (s1 - s0) / (s0 (s1 + 1)). The rounding
+    /// error is less than one part in 10^12 (docs/development/decisions/0020).
     @inline(__always)
     private func countClick(
         _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
@@ -444,7 +457,7 @@ extension Engine {
         return true
     }
 
-    /// As of `instant`, which is not before the latest click.
+    /// Returns the activity decayed to `now`, which must not be before the latest click.
     @inline(__always)
     private func decayed(_ activity: Activity, to instant: Int64) -> Activity {
         let constants = rules.constants
@@ -454,7 +467,7 @@ extension Engine {
             sum1: activity.sum1 * Exponential.exp2(-age / constants.halfLife1), at: instant)
     }
 
-    /// activity(h), carried on from click to click: both sums are kept as of the latest click.
+    /// Adds a click to activity(h). The update is incremental: both sums are stored as of the latest click.
     @inline(__always)
     private func addClick(
         _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64

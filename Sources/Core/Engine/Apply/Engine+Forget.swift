@@ -1,17 +1,17 @@
-// For how long orders are known, and what is left of them after that.
+// Order retention: how long orders are kept individually, and how they are rolled up afterwards.
 import Model
 import Rules
 
 extension Engine {
-    /// What is kept of a customer, as of an instant.
+    /// The retention boundary that decides which of a customer's entries are kept at a given time.
     struct Horizon {
         var instant: Int64
-        /// Orders and waiting refunds that were placed and read last before it leave, as `Entry.knownSince`.
+        /// Orders and pending refunds expire if their `Entry.retentionStart` is less than this.
         var since: Int64
-        /// Those of later days in the zone stay, whatever `since` says.
+        /// Entries from later days in the configured time zone are kept regardless of `cutoff`.
         var left: Int64
 
-        /// True for an order, a waiting refund or a click that leaves.
+        /// Returns true for an order, a pending refund or a click that is due for removal.
         @inline(__always)
         func isBehind(_ entry: Entry) -> Bool {
             switch entry.kind {
@@ -21,33 +21,36 @@ extension Engine {
             }
         }
 
-        /// False if there is only room for what windows need, and a refund of that time is behind them.
+        /// Returns whether a refund from `time` may wait for its order. It may not if only the entries that the windows
+        /// need are kept and the refund is older than the windows.
         func letsWait(_ time: Int64, _ zone: ZoneCalendar) -> Bool { !isOfWindowsOnly || zone.day(of: time) > left }
 
         @inline(__always) var isOfWindowsOnly: Bool { since == .max }
     }
 
-    /// Of a customer who is looked at now.
+    /// Returns the horizon to apply now, which depends on how much of the memory budget is left.
     @inline(__always)
     func horizon(at instant: Int64) -> Horizon { hasLittleRoom ? windowsOnly(at: instant) : known(at: instant) }
 
-    /// Orders are known for 400 days, and longer if a window needs them.
+    /// Returns the normal horizon, which retains orders for 400 days, or longer if a window needs them.
     @inline(__always)
     func known(at instant: Int64) -> Horizon {
         let today = CivilTime.floorDivide(instant, CivilTime.millisecondsPerDay)
-        // A day in a zone is at most one away from that in UTC, and where a clock is set back over midnight, what leaves a window comes back.
+        // The margin covers two cases. A local date differs from the UTC date by at most one day, and an order can
+        // re-enter a window when clocks are set back across midnight.
         let days = max(Limits.ordersKnown, rules.longestWindow + 3)
         return Horizon(instant: instant, since: Entry.firstOf(utcDay: today - Int64(days) + 1), left: .max)
     }
 
-    /// What no window needs goes, known or not.
+    /// Returns the horizon that keeps only the orders that a window needs, regardless of the retention period.
     func windowsOnly(at instant: Int64) -> Horizon {
         let today = day(at: instant)
         let left = today.day - Int64(rules.longestWindow) - (today.goesBack ? 1 : 0)
         return Horizon(instant: instant, since: .max, left: left)
     }
 
-    /// An order that is forgotten: only its number, net, first and last time are kept.
+    /// Adds an order to the customer's rolled-up orders, which keep only a count, a net sum, and the first and last
+    /// time.
     func age(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, time: Int64, net: Int64) {
         let aged = table.agedOrders(ordinal)
         if !row.pointee.contents.contains(.aged) {
@@ -60,7 +63,7 @@ extension Engine {
         aged.pointee.net += net
     }
 
-    /// Drops what is behind `horizon`, and what is of no use any more.
+    /// Removes the entries that have expired under `horizon`, and the entries attached to them.
     func prune(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon) {
         if row.pointee.entryCount == 0 { return }
         let summary = store.summary(of: row)
@@ -72,7 +75,8 @@ extension Engine {
         var entries = store.first(of: row)
         while index < Int(row.pointee.entryCount) {
             let entry = entries[index]
-            // An order that was placed lately is known, whenever it was read. Most are, and `earliest` alone asks for more.
+            // Most orders were placed recently, and those are retained no matter when they were last read. The full
+            // check is only needed for them when a summary's `earliest` must be computed.
             if !hasSummary && entry.timeAndFlags >= horizon.since && entry.kind != .click {
                 index += 1
                 continue
@@ -94,7 +98,7 @@ extension Engine {
         if row.pointee.entryCount > 0 { store.summary(of: row)?.earliest = earliest }
     }
 
-    /// What is kept beside an order leaves with it.
+    /// Removes the entries that are attached to an order that no longer exists.
     private func pruneRest(_ row: UnsafeMutablePointer<CustomerRow>) {
         let orders = orderTags(row) { _ in true }
         var index = 0
@@ -108,7 +112,8 @@ extension Engine {
         }
     }
 
-    /// Forgets the oldest orders that no window needs, an eighth of what a customer may have at a time: that does not come with each event.
+    /// Rolls up the oldest orders that no window needs. It frees an eighth of the entry limit at a time, so that it
+    /// does not have to run for every event.
     func makeRoom(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64) {
         var horizon = windowsOnly(at: instant)
         let outside = store.entries(of: row).filter { $0.isOfItself && horizon.isBehind($0) }.map(\.knownSince).sorted()
@@ -118,7 +123,8 @@ extension Engine {
         prune(ordinal, row, horizon)
     }
 
-    /// Some further customers of a state with little room forget what no window needs.
+    /// Prunes the next few customers in turn. It is called when the state is low on space, to drop the orders that no
+    /// window needs.
     func forgetOthers(_ horizon: Horizon) {
         for _ in 0..<min(Engine.forgetAtOnce, table.count) {
             if forgetCursor >= table.count { forgetCursor = 0 }
@@ -133,6 +139,6 @@ extension Engine {
         }
     }
 
-    /// So many that all have had their turn before what is left of a budget is full.
+    /// Large enough that every customer is pruned before the rest of the budget is used up.
     private static let forgetAtOnce = 16
 }

@@ -1,18 +1,19 @@
-// Orders in another currency: refunds are taken off in it, and what is left is converted.
+// Orders in a foreign currency. Refunds are deducted in that currency, and the remainder is converted.
 import Model
 import Rules
 
-/// What a refund that waits for its order will take off it, in 64 bits. In the base currency it is the plain number of minor units.
+/// The amount of a pending refund, packed into 64 bits. In the base currency, the packed value is simply the number of
+/// minor units.
 struct WaitingAmount {
     private static let unitBits: Int64 = 47
     private static let digitBits: Int64 = 3
 
-    /// Whose minor units they are.
+    /// The currency that `units` is in.
     enum Currency: Equatable {
         case base
-        /// With so many digits after the point (`Paid.digits`).
+        /// The currency of the order, with this many decimal places (`Paid.digits`).
         case order(digits: Int32)
-        /// A place in `Engine.paidRates`.
+        /// A foreign currency, given as an index into `Engine.paidRates`.
         case rate(Int)
     }
 
@@ -21,7 +22,7 @@ struct WaitingAmount {
 
     init(_ units: Int64, _ currency: Currency) { (self.units, self.currency) = (units, currency) }
 
-    /// nil for a number that stands for none.
+    /// Unpacks an amount. Returns nil if `value` is not a valid encoding.
     init?(value: Int64, rates: Int) {
         units = value & (1 << WaitingAmount.unitBits - 1)
         let digits = Int32((value >> WaitingAmount.unitBits) & (1 << WaitingAmount.digitBits - 1))
@@ -47,19 +48,20 @@ struct WaitingAmount {
 }
 
 extension Entry {
-    /// Beside an order.
+    /// Creates the entry that holds an order's amount in its foreign currency.
     init(paid units: Int64, place: Int, order: UInt64) {
         self.init(.paid, key: order, time: Int64(place), value: units)
     }
 
-    /// Of such an entry: the place of its rate.
+    /// For a `paid` entry, the index of its rate in `Engine.paidRates`.
     var ratePlace: Int { Int(time) }
 }
 
 extension Engine {
     private var places: Int { rules.currencyExponent }
 
-    /// nil for what is in the base currency, or is kept in it because there are very many rates.
+    /// Returns the index of the amount's rate, and adds the rate if it is new. Returns nil if the amount is in the base
+    /// currency, or has to be stored in it because the rate table is full.
     func ratePlace(_ paid: UnsafePointer<Paid>?) -> Int? {
         guard let rate = paid?.pointee.rate, !rate.isOfTheOrder else { return nil }
         if let known = paidRates.lastIndex(of: rate) { return known }
@@ -68,7 +70,7 @@ extension Engine {
         return paidRates.count - 1
     }
 
-    /// Of a refund with an amount.
+    /// Returns the amount of a refund in the form in which it can be stored. The refund must have an amount.
     func waitingAmount(_ input: EngineInput) -> WaitingAmount {
         if let paid = input.paid?.pointee {
             if paid.rate.isOfTheOrder { return WaitingAmount(paid.units, .order(digits: paid.digits)) }
@@ -77,14 +79,14 @@ extension Engine {
         return WaitingAmount(input.amount ?? 0, .base)
     }
 
-    /// What this line adds to an order that was paid at `rate`.
+    /// Returns the amount that this line adds to an order that was paid at `rate`, in minor units of that currency.
     func units(_ input: EngineInput, at rate: PaidRate) -> Int64 {
         if let paid = input.paid?.pointee, paid.rate.currency == rate.currency { return paid.units }
         return rate.units(worth: input.amount ?? 0, places: places)
     }
 
-    /// Takes off an order what a refund takes, in minor units of the order's currency; nil: all that is left. `paid` is the entry beside it if it was
-    /// paid in another one.
+    /// Deducts a refund from an order. `units` is in minor units of the order's currency, and nil means the whole
+    /// remainder. `paid` is the order's foreign-currency entry, if it has one.
     func take(_ units: Int64?, off order: inout Entry, _ paid: inout Entry?) {
         order.flags.insert(.refunded)
         guard let units else {
@@ -100,7 +102,7 @@ extension Engine {
         convert(&order, own)
     }
 
-    /// Of an order that a refund names, what is left is converted as a whole.
+    /// Converts the remainder of a refunded order to the base currency as a whole.
     func convert(_ order: inout Entry, _ paid: Entry) {
         order.sum = paidRates[paid.ratePlace].worth(max(0, paid.value), places: places)
     }
@@ -113,7 +115,8 @@ extension Engine {
         }
     }
 
-    /// In minor units of the currency of an order that was paid at `rate`; nil: in the base currency.
+    /// Returns the refund in minor units of the currency of an order that was paid at `rate`. A nil `rate` means the
+    /// base currency.
     func units(_ refund: WaitingAmount, at rate: PaidRate?) -> Int64 {
         guard let rate else { return inBase(refund) }
         return switch refund.currency {

@@ -1,16 +1,17 @@
-// Prefetching what an event will need while earlier events are applied: a customer's state is three cache misses away.
+// Prefetches the state that an event will need while earlier events are applied. Reaching a customer's state otherwise
+// takes three cache misses.
 import CMemory
 
-/// The last customers who were announced, in groups: lines that are prefetched one right after the other are looked for at once, and what
-/// each waits for (most of it to find its page) is waited for once.
+/// The most recently announced customers, in groups. Cache lines that are prefetched back to back are fetched in
+/// parallel, so a group pays the latency (mostly the page table walk) only once.
 struct Lookahead {
-    /// A power of two.
+    /// The number of customers in a group. Must be a power of two.
     static let group = 8
-    /// How many steps a group takes (`Engine.prefetchGroups`); a power of two.
+    /// The number of steps that a group goes through (`Engine.prefetchGroups`). Must be a power of two.
     static let steps = 4
-    /// Lines of one customer at most.
+    /// The most cache lines that are prefetched for one customer.
     static let mostLines = 9
-    /// Of a group for each step.
+    /// Ring buffers that hold one group for each step.
     private let hashes: UnsafeMutablePointer<UInt64>
     private let customers: UnsafeMutablePointer<HashIndex.Seeming>
     private let lines: UnsafeMutablePointer<UnsafeRawPointer>
@@ -32,7 +33,7 @@ struct Lookahead {
         lines.deallocate()
     }
 
-    /// True if a group is complete.
+    /// Adds a customer's hash. Returns true if that completes a group.
     @inline(__always)
     mutating func push(_ hash: UInt64) -> Bool {
         hashes[count & (Lookahead.steps * Lookahead.group - 1)] = hash
@@ -40,7 +41,8 @@ struct Lookahead {
         return count & (Lookahead.group - 1) == 0
     }
 
-    /// The group that comes to its step (1 is that of the group which was completed last): hashes of its customers, and who they are.
+    /// Returns the hashes and the probe results of the group that has reached `step`. The most recently completed group
+    /// is at step 1.
     @inline(__always)
     func atStep(_ step: Int)
         -> (hashes: UnsafeMutablePointer<UInt64>, customers: UnsafeMutablePointer<HashIndex.Seeming>)
@@ -63,17 +65,19 @@ struct Lookahead {
 }
 
 extension Engine {
-    /// How many events before its own an event's customer is best announced: a group a step, and some events for the last lines to come.
+    /// How many events in advance a customer should be announced: one group for each step, plus a few events to give
+    /// the last cache lines time to arrive.
     package static var lookahead: Int { Lookahead.steps * Lookahead.group + 4 }
 
-    /// Tells that an event of this customer comes soon. Changes nothing, and need not be true.
+    /// Hints that an event for this customer will be applied soon. It does not change the state, and a wrong hint is
+    /// harmless.
     @inline(__always)
     package func announce(_ customer: UnsafeRawBufferPointer) {
         if ahead.push(table.hash(customer)) { prefetchGroups() }
     }
 
-    /// Each group takes its step: to its slots of the index, to its rows, to the rows of those who stand where a bucket of the index goes on,
-    /// to what rows name.
+    /// Advances every group by one step. The steps prefetch, in this order, the index buckets, the rows, the rows of
+    /// customers in overflow lines, and the data that the rows point to.
     @inline(never)
     private func prefetchGroups() {
         let fourth = ahead.atStep(4).customers
@@ -81,7 +85,7 @@ extension Engine {
             if case .ordinal(let ordinal) = fourth[place] { addLines(ordinal, mayClick: self.table.hasActivities) }
         }
         ahead.prefetchLines()
-        // One copy for a group, or there would be one for each of them.
+        // Copy the table once. Otherwise it would be copied for every customer.
         let table = table
         let third = ahead.atStep(3)
         for place in 0..<Lookahead.group {
@@ -99,7 +103,8 @@ extension Engine {
         for place in 0..<Lookahead.group { table.prefetchSlot(first[place]) }
     }
 
-    /// Prefetches what the next group of those who are due needs, from `start` on; returns where that group ends.
+    /// Prefetches the state of the next group of due customers, beginning at ordinal `start`. Returns the ordinal at
+    /// which that group ends.
     func prefetchDue(from start: Int) -> Int {
         let end = nextDue(from: start) { rfmd_prefetch(table.row($0)) }
         _ = nextDue(from: start) { addLines($0, mayClick: false) }
@@ -118,12 +123,13 @@ extension Engine {
         return at
     }
 
-    /// What an event or a deadline may read of a customer besides his row, and what a first click would write.
+    /// Queues the cache lines besides the row that an event or a timer may read, and those that a first click would
+    /// write.
     @inline(__always)
     private func addLines(_ ordinal: Int, mayClick: Bool) {
         let row = table.row(ordinal)
         if mayClick || row.pointee.contents.contains(.activity) {
-            // A quarter of them lie in two lines.
+            // A quarter of the `Activity` values straddle two cache lines.
             let activity = UnsafeRawPointer(table.activity(ordinal))
             ahead.add(activity)
             ahead.add(activity + MemoryLayout<Activity>.size - 1)
@@ -131,7 +137,7 @@ extension Engine {
         if row.pointee.entryCount == 0 { return }
         if let next = store.nextOfMany(row) { ahead.add(next) }
         let bytes = store.bytes(of: row)
-        // Three of a customer's lines may be taken already: two by his clicks, one by his next entry.
+        // Up to three lines are already used: two for the activity and one for the next entry.
         for line in 0..<min(Lookahead.mostLines - 3, (bytes.count + 63) >> 6) {
             ahead.add(bytes.baseAddress! + line << 6)
         }

@@ -1,4 +1,5 @@
-// Orders as they now stand: of an order's standings the latest holds, and refunds that it does not tell of are taken off it.
+// Applies order updates, which carry the current state of an order. The newest update wins, and refunds that it does
+// not already include are deducted from it.
 import Model
 import Rules
 
@@ -9,7 +10,7 @@ extension Engine {
         guard let told = input.standing?.pointee else { preconditionFailure("an order says how it stands") }
         let key = orderKey(input)
         let latest = find(.latest, of: key, row)?.pointee.time
-        // One without a time is as old as its record, and that is the last that was read.
+        // An update without a timestamp is as new as its record, which is the most recent one read.
         let updatedAt = told.updatedAt ?? max(horizon.instant, latest ?? .min)
         var order = entry(.order, key: key, time: input.occurredAt, value: 0)
         let known = find(.order, key, row)
@@ -29,19 +30,19 @@ extension Engine {
             from: known == nil ? rate?.rate : before.map { paidRates[$0.ratePlace] }, to: rate?.rate,
             places: rules.currencyExponent)
         let returned = told.returned.map { returned in
-            // There may be no room for its currency.
+            // The order is stored in the base currency, possibly because the rate table is full.
             rate == nil ? input.paid?.pointee.rate.worth(returned, places: exchange.places) ?? returned : returned
         }
         var back = Back(returned.map { (updatedAt, $0) } ?? toldBefore(key, row, exchange))
         if known == nil {
-            // When these happened is not known any more: they are contained in whatever is told.
+            // The times of these refunds are no longer known, so any `returned` amount is assumed to include them.
             let unsized = settle(takeWaiting(for: key, at: rate?.rate, row), key, row)
             for refund in unsized { back.add(refund.took, at: back.until == .min ? .max : back.until) }
         }
         eachRefund(of: key, row) { refund in
             if refund.pointee.flags.contains(.idle) { return }
             guard refund.pointee.flags.contains(.sized) else {
-                // Those that waited are taken off already.
+                // If the order is new, this was a pending refund and has been counted above.
                 if known != nil { back.addUnsized(at: refund.pointee.time) }
                 return
             }
@@ -51,7 +52,7 @@ extension Engine {
 
         var left = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - back.units
         if back.isUnsure {
-            // Not more than was left when it was last told, by an rfmd that did not remember what each refund took.
+            // An older rfmd did not store the amount of each refund. Cap the remainder at its previous value.
             let net = latest == nil && order.flags.contains(.wiped) ? 0 : max(0, before?.value ?? order.sum)
             left = min(left, exchange.units(net))
         }
@@ -70,21 +71,22 @@ extension Engine {
         }
         keep(paid, of: key, row)
         keep(updatedAt, returned, of: key, row)
-        // Where there is little room, what no window needs is not kept.
+        // When the state is low on space, an order that no window needs is not kept.
         if horizon.isBehind(order) { prune(ordinal, row, horizon) }
         return .accepted
     }
 
-    /// What went back of an order, in minor units of its currency.
+    /// The total refunded amount of an order, in minor units of the order's currency.
     private struct Back {
-        /// The order itself tells what went back until then; .min: it does not.
+        /// The `returned` amount of an order update includes all refunds up to this time. It is .min if no update had
+        /// such an amount.
         let until: Int64
         var units: Int64
-        /// Something went back, whoever told it.
+        /// True if there was any refund, whether from a refund event or from an order update.
         var isNamed: Bool
-        /// All that was left went back.
+        /// True if a refund took the whole remainder.
         var isWhole = false
-        /// It is not known how much.
+        /// True if the amount of at least one refund is unknown.
         var isUnsure = false
 
         init(_ told: (until: Int64, units: Int64)?) {
@@ -104,11 +106,11 @@ extension Engine {
         }
     }
 
-    /// From the currency in which an order was to that in which it is; nil is the base currency.
+    /// Converts from an order's previous currency to its current one. A nil rate means the base currency.
     private struct Exchange {
         var from: PaidRate?
         var to: PaidRate?
-        /// Of the base currency, after the point.
+        /// The number of decimal places of the base currency.
         var places: Int
 
         func units(_ units: Int64) -> Int64 {
@@ -118,7 +120,8 @@ extension Engine {
         }
     }
 
-    /// What an earlier standing told of what went back, and until when; from here on in the new currency.
+    /// Returns the `returned` amount of an earlier order update, and that update's time. Also converts the stored
+    /// amount to the order's new currency.
     private func toldBefore(
         _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ exchange: Exchange
     ) -> (until: Int64, units: Int64)? {
@@ -127,7 +130,7 @@ extension Engine {
         return (telling.pointee.time, telling.pointee.value)
     }
 
-    /// The latest standing of an order, or the latest that told what went back.
+    /// Finds the newest update of an order (`.latest`), or the newest one with a `returned` amount (`.hasReturned`).
     func find(
         _ which: Entry.Flags, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> UnsafeMutablePointer<Entry>? {
@@ -151,7 +154,7 @@ extension Engine {
         }
     }
 
-    /// The latest standing, and the latest that told what went back if that is another one.
+    /// Stores the newest order update. If it has no `returned` amount, the newest update that had one is kept as well.
     private func keep(
         _ updatedAt: Int64, _ returned: Int64?, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
     ) {

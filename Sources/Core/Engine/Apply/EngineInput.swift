@@ -1,32 +1,36 @@
-// What goes into the engine: one event, decoded and checked, whose texts stay where the record lies.
+// The engine's input: one decoded and validated event. Its strings point into the record and are not copied.
 import Model
 
 public struct EngineInput {
     public enum Kind: UInt8, Sendable { case purchase, refund, click, order }
 
     public var kind: Kind
-    /// 1 ... Limits.customerIDBytes bytes of UTF-8.
+    /// The customer id, 1 to `Limits.customerIDBytes` bytes of UTF-8.
     public var customer: UnsafeRawBufferPointer
     public var event: UnsafeRawBufferPointer
-    /// Of all but clicks; the event's id if the record names none.
+    /// The order id, or the event id if the record has none. Unused for clicks.
     public var order: UnsafeRawBufferPointer
-    /// ms UTC, inside Limits.earliestTime ..< latestTime.
+    /// The event time in ms UTC, within `Limits.earliestTime ..< Limits.latestTime`.
     public var occurredAt: Int64
-    /// Minor units of the base currency, 0 ... Limits.amountMinorUnits; nil for a refund of all that is left.
+    /// The amount in minor units of the base currency, from 0 to `Limits.amountMinorUnits`. It is nil for a refund of
+    /// the whole remainder.
     public var amount: Int64?
-    /// Of purchases: another event of a known order is a further line of it, and not a duplicate.
+    /// If true, a further purchase event for a known order adds a line to it instead of being a duplicate.
     public var addsToOrder: Bool
-    /// Of clicks: ms during which the same event id is a duplicate; 0 for none.
+    /// For clicks, the time in ms during which a repeated event id is a duplicate. 0 disables deduplication.
     public var clickDeduplication: Int64
-    /// Its effects are not sent.
+    /// Whether the event's effects are suppressed, and why.
     public var mute: Mute
-    /// What `amount` was in another currency, or of a refund perhaps was: in that of its order. nil: it is in the base currency.
+    /// The original amount if it was in a foreign currency. A refund that names no currency may also have one, in the
+    /// currency of its order. It is nil if the amount is in the base currency.
     public var paid: UnsafePointer<Paid>?
-    /// Of orders as they now stand.
+    /// The state of the order. Set only for events of kind `order`.
     public var standing: UnsafePointer<OrderState>?
-    /// It is told to be history (header `rfm-backfill`): an order that is not known is new, however old it is.
+    /// True if the record is marked as backfill (header `rfm-backfill`). An unknown order then counts as new, however
+    /// old it is.
     public var isHistory: Bool
-    /// An import found it told before, or may have: one that is not known lies among those that were forgotten, though perhaps on their day alone.
+    /// True if an import found that the order was, or may have been, sent before. If the order is unknown, it is
+    /// compared with the rolled-up orders with a day of slack, because only its date may be accurate.
     public var isToldAgain: Bool
 
     @inlinable
@@ -53,25 +57,26 @@ public struct EngineInput {
 }
 
 extension EngineInput {
-    /// Its amount was in another currency, which it names.
+    /// True if the record names a foreign currency for its amount.
     var isForeign: Bool { paid.map { !$0.pointee.rate.isOfTheOrder } ?? false }
 }
 
-/// Why an effect is not sent.
+/// The reason why an effect is not emitted.
 public enum Mute: UInt8, Sendable {
     case none
-    /// It is history (docs/events.md, what is not written): the resolve of a raise that was so muted is muted too.
+    /// The effect was caused by backfill (docs/events.md). If a warning is raised this way, its resolution is muted
+    /// too.
     case backfill
-    /// It was sent before a rebuild: the resolve of such a raise is sent.
+    /// The effect was already emitted before a rebuild. If a warning is raised this way, its resolution is emitted.
     case rebuild
 }
 
 package enum Outcome: Equatable, Sendable {
     case accepted
-    /// Accepted; the refund waits for its order.
+    /// The refund was accepted, but its order is not known. It waits for the order.
     case unmatchedRefund
     case duplicate
-    /// Nothing was changed.
+    /// The event was refused, and the state is unchanged.
     case refused(Refusal)
 
     package enum Refusal: UInt8, Sendable { case customers, entries, spend, bytes }

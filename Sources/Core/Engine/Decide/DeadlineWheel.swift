@@ -1,35 +1,38 @@
-// Every customer's next deadline, in a hierarchical timing wheel: O(1) to set and to fire.
+// A hierarchical timing wheel that holds each customer's next deadline. Setting and firing a timer are both O(1).
 import CMemory
 
-/// Eight levels, of which each has slots of 64 times as many ms as the one below; the first has slots of one. A customer is filed in the
-/// lowest level in which his slot is less than a turn of 128 slots away, under `row.queued`, which is never later than his `row.due`: a
-/// deadline that moves away leaves him where he is, and he is filed anew when that slot comes up. So an event seldom touches the wheel.
+/// A timing wheel with eight levels of 128 slots. A slot spans 1 ms in the lowest level, and 64 times as long in each
+/// level above.
 ///
-/// A customer is at least two slots away when he is filed above the first level, or the level below would do. The slot that comes up next
-/// in a level ends at most 127 slots of the level below from now: so it can be dealt out over that one, bit by bit while the slot before
-/// it passes, and seldom is a pile of customers moved at once. What is left when it comes up is moved then, and so are all who are due at
-/// one instant.
+/// A customer is scheduled in the lowest level in which their slot is less than 128 slots away. They are scheduled for
+/// `row.queued`, which is never later than `row.due`. If the deadline moves further away, the customer stays in the
+/// slot and is rescheduled when it expires. An event therefore rarely touches the wheel.
 ///
-/// The customers of a slot are linked through their rows. Which slot a customer is in, and the order inside it, never show: who is due is a
-/// question of `row.due` alone.
+/// Above the lowest level, a customer is always scheduled at least two slots ahead, because otherwise the level below
+/// would do. The next slot of a level ends at most 127 slots of the level below from now. Its customers can therefore
+/// cascade down gradually while the preceding slot passes, and large numbers rarely have to move at once. That happens
+/// only to those who are left when the slot expires, and to customers who are all due at the same time.
+///
+/// The customers in a slot are linked through their rows. Neither the slot nor the order within it affects the output,
+/// because only `row.due` determines who is due.
 struct DeadlineWheel {
     private static let levels = 8
     private static let slotsPerLevel = 128
     private static let slotCount = levels * slotsPerLevel
     private static let none = UInt32.max
-    /// Of `previous`: the lower bits are a slot, of which this customer is the first.
+    /// Set in `row.previous` for the first customer of a slot. The lower bits then hold the slot's index.
     private static let isFirst: UInt32 = 0x8000_0000
-    /// Customers whom one move of the clock deals out ahead at most.
+    /// The most customers that cascade ahead of time when the clock advances once.
     private static let mostAhead = 16_384
 
     private let heads: UnsafeMutablePointer<UInt32>
-    /// At least as many as there are customers in each slot: one who is taken out of its middle goes on counting until the slot comes up, because
-    /// which slot he is in is known of the first one only.
+    /// An upper bound on the number of customers in each slot. Only the first customer of a list knows its slot, so one
+    /// who is removed from the middle is still counted until the slot expires.
     private let counts: UnsafeMutablePointer<Int>
-    /// Everything up to this instant was collected; ms since `PackedInstant.origin`.
+    /// The time up to which all due customers have been collected, in ms since `PackedTimestamp.origin`.
     private var now: Int64 = 0
     private(set) var due = OrdinalSet()
-    /// Customers who were filed in a slot, by events or on their way down; for tests.
+    /// How many times a customer was put in a slot, by an event or by cascading. Used by tests.
     private(set) var filings = 0
 
     init() {
@@ -47,7 +50,7 @@ struct DeadlineWheel {
 
     mutating func grow(toHold customers: Int) { due.grow(toHold: customers) }
 
-    /// Files a customer who is not filed, by `row.due`.
+    /// Schedules a customer for `row.due`. The customer must not be in the wheel already.
     @inline(__always)
     mutating func file(_ ordinal: Int, _ rows: SegmentedArray<CustomerRow>) {
         let row = rows.pointer(ordinal)
@@ -73,10 +76,11 @@ struct DeadlineWheel {
         counts[slot] += 1
     }
 
-    /// Of an instant after now.
+    /// Returns the slot for a time after `now`.
     @inline(__always)
     private func slot(of at: Int64) -> Int {
-        // A first guess from the number of bits, never too high: the loop below goes up at most a level or two.
+        // Estimate the level from the number of bits. The estimate is never too high, and the loop below raises it by
+        // at most a level or two.
         var level = max(0, Int64.bitWidth - (at - now).leadingZeroBitCount - 7) / 6
         while DeadlineWheel.number(at, level) - DeadlineWheel.number(now, level) >= DeadlineWheel.slotsPerLevel {
             level += 1
@@ -84,7 +88,7 @@ struct DeadlineWheel {
         return DeadlineWheel.slot(level, DeadlineWheel.number(at, level))
     }
 
-    /// How many slots of a level lie before an instant.
+    /// Returns how many slots of `level` lie before `timestamp`.
     @inline(__always)
     private static func number(_ instant: Int64, _ level: Int) -> Int { Int(instant >> Int64(level * 6)) }
 
@@ -93,7 +97,7 @@ struct DeadlineWheel {
         level * slotsPerLevel + number & (slotsPerLevel - 1)
     }
 
-    /// Takes a customer out of the wheel and of the due.
+    /// Removes a customer from the wheel or from the `due` set.
     mutating func remove(_ ordinal: Int, _ rows: SegmentedArray<CustomerRow>) {
         let row = rows.pointer(ordinal)
         switch row.pointee.queued {
@@ -113,7 +117,8 @@ struct DeadlineWheel {
         row.pointee.queued = CustomerRow.never
     }
 
-    /// After `row.due` changed: files anew only if it must come up earlier than it is filed.
+    /// Updates the wheel after `row.due` has changed. A customer who is in a slot is rescheduled only if the deadline
+    /// is now earlier than `row.queued`.
     @inline(__always)
     mutating func update(_ ordinal: Int, _ rows: SegmentedArray<CustomerRow>) {
         let row = rows.pointer(ordinal)
@@ -122,7 +127,7 @@ struct DeadlineWheel {
         file(ordinal, rows)
     }
 
-    /// Moves every customer who is due at or before `instant` to `due`.
+    /// Moves every customer who is due at or before `timestamp` to `due`.
     mutating func collect(upTo instant: Int64, _ rows: SegmentedArray<CustomerRow>) {
         let (before, target) = (now, instant - PackedInstant.origin)
         if target <= before { return }
@@ -135,7 +140,7 @@ struct DeadlineWheel {
         dealOutAhead(passed: target - before, rows)
     }
 
-    /// Files everybody in a slot that has come up.
+    /// Reschedules all customers of an expired slot.
     private mutating func take(_ slot: Int, _ rows: SegmentedArray<CustomerRow>) {
         var next = heads[slot]
         heads[slot] = DeadlineWheel.none
@@ -148,7 +153,8 @@ struct DeadlineWheel {
         }
     }
 
-    /// Deals out a part of each slot that comes up next: if a tenth of the time until then has passed, a tenth of its customers.
+    /// Cascades a part of the next slot of each level. If a tenth of the time until that slot has elapsed, a tenth of
+    /// its customers move.
     private mutating func dealOutAhead(passed: Int64, _ rows: SegmentedArray<CustomerRow>) {
         var rest = DeadlineWheel.mostAhead
         for level in 1..<DeadlineWheel.levels where rest > 0 {
@@ -164,7 +170,7 @@ struct DeadlineWheel {
         }
     }
 
-    /// Files the first customer of a slot anew, if there is one.
+    /// Reschedules the first customer of a slot, if there is one.
     @inline(__always)
     private mutating func fileFirst(of slot: Int, _ rows: SegmentedArray<CustomerRow>) {
         if heads[slot] == DeadlineWheel.none { return }

@@ -1,9 +1,11 @@
-// A decision: what a customer's rungs and warnings are at an instant, what that changes, and when it next can change.
+// Evaluates the rules for one customer: their rungs and warnings, the resulting effects, and when these can next
+// change.
 import Model
 import Rules
 
 extension Engine {
-    /// Decides everything about one customer at `instant` and sets his next deadline. His deadlines before it have fired.
+    /// Evaluates all ladders and warnings for one customer at `now`, and sets the customer's next deadline. Their
+    /// earlier deadlines must already have fired.
     func decide(
         _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64, cause: Cause, mute: Mute,
         event: UnsafeRawBufferPointer?
@@ -15,7 +17,8 @@ extension Engine {
             recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
         var due = Int64.max
         var heedsClicks = false
-        // Plain memory of `rules`, for which no reference is counted. It is safe to use here, because the engine keeps `rules` alive.
+        // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
+        // `rules` alive.
         let (table, constants) = (rules.decisions, rules.constants)
         for ladder in 0..<table.ladders.count {
             let code = table.ladders[ladder]
@@ -56,12 +59,12 @@ extension Engine {
 
     private func rungName(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
         if rung == CustomerRow.noRung { return nil }
-        // A rung that the new version does not have goes by its old name.
+        // A rung that the new rules version no longer has is reported under its old name.
         if Int(rung) >= Engine.goneRung { return goneNames(ladder, rung) }
         return names.rung(Int(rung), of: ladder)
     }
 
-    /// Returns when this warning next needs a decision.
+    /// Raises or resolves one warning. Returns the time at which it must next be evaluated.
     private func decideWarning(
         _ index: Int, _ warning: WarningCode, _ row: UnsafeMutablePointer<CustomerRow>, _ outlook: Outlook,
         _ decision: Decision
@@ -74,7 +77,7 @@ extension Engine {
             let raiseMuted = entry.pointee.flags.contains(.muted)
             entry.pointee.flags.remove(.open)
             if raiseMuted {
-                // Nobody was told of it: it holds no other back.
+                // The raise was never emitted, so it starts no cooldown.
                 remove(entry - store.first(of: row), row)
                 cooled = .min
             } else if decision.mute == .none {
@@ -88,7 +91,8 @@ extension Engine {
             if decision.mute == .none { emitWarning(index, .warningRaised, decision, raisedAt: decision.instant) }
             return next
         }
-        // It does not hold. It can be raised when it holds again, but not before it has cooled down.
+        // The condition is false. The warning can be raised when it becomes true again, but not before the cooldown
+        // ends.
         return next == .max ? .max : max(next, cooled)
     }
 
@@ -116,7 +120,7 @@ extension Engine {
         effectCount += 1
     }
 
-    /// Everything that rules may ask about, at `instant`; valid until the next call.
+    /// Computes the customer's features at `now`. The result is valid until the next call.
     func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64) -> Features {
         let today = day(at: instant)
         var features = Features(
@@ -131,7 +135,7 @@ extension Engine {
         return features
     }
 
-    /// What does not depend on the windows.
+    /// Fills in the features that do not depend on a window.
     @inline(__always)
     func complete(
         _ features: inout Features, _ orders: OrderSums, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>
@@ -161,7 +165,8 @@ extension Engine {
         }
     }
 
-    /// Of the orders inside the longest window; `windowValues` get theirs. Their `lastDayOutside` are set.
+    /// Returns the sums over all retained orders, and stores each window's sums in `windowValues`. The caller must have
+    /// set each window's `lastDayOutside`.
     private func orderSums(_ row: UnsafeMutablePointer<CustomerRow>, _ today: Int64) -> OrderSums {
         var sums = OrderSums()
         if row.pointee.entryCount == 0 { return sums }

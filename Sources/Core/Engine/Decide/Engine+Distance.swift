@@ -1,9 +1,11 @@
-// What a change of rung says about the neighbouring rungs: the comparisons that lead there, measured (docs/development/decisions/0015).
+// Adds the distance to the neighbouring rungs to a rung change, by measuring the comparisons in their rules
+// (docs/development/decisions/0015).
 import Model
 import Rules
 
 extension Engine {
-    /// Goes on with the effect that was just emitted, of a customer who came to `rung`. Only such effects have a distance.
+    /// Appends the distance to the effect that was just emitted for a customer who moved to `rung`. Only rung changes
+    /// have a distance.
     func appendDistance(_ ladder: LadderCode, rung: Int, _ features: Features, _ constants: RuleConstants) {
         appendConditions(of: ladder.rule(above: rung), features, constants)
         appendConditions(of: ladder.rule(of: rung), features, constants)

@@ -1,24 +1,25 @@
-// A new version comes into force: every customer is decided anew, some each slice, as of the instant of the change.
+// Installs a new rules version. A sweep then re-evaluates every customer as of the time of the change, a limited number
+// in each slice.
 import Model
 import Rules
 
 extension Engine {
-    /// Rung numbers from here to 254 stand for rungs that the version in force does not have.
+    /// Rung numbers from this value up to 254 stand for rungs that the current rules version no longer has.
     static let goneRung = 128
 
-    /// Why a version cannot follow the one in force.
+    /// The reason why a rules version cannot replace the current one.
     package enum VersionRefusal: Error, Equatable, Sendable {
-        /// Orders are kept for `kept` days only, and these rules want more.
+        /// The state is only sure to hold `kept` days of orders, and the named rules need more.
         case longerWindow(kept: Int, rules: [String])
         case otherHalfLives
     }
 
-    /// Checks, without changing anything, that `rules` can follow.
+    /// Checks that `new` can replace the current rules. Changes nothing.
     package func check(_ new: Ruleset) throws(VersionRefusal) {
         if table.count > 0 { try Engine.check(new, after: rules) }
     }
 
-    /// The same of an engine that has customers, and in which `rules` are in force.
+    /// Checks that `new` can replace `rules` in an engine that has customers.
     package static func check(_ new: Ruleset, after rules: Ruleset) throws(VersionRefusal) {
         if new.longestWindow > rules.longestWindow {
             throw .longerWindow(kept: rules.longestWindow, rules: new.users(ofWindowsOver: rules.longestWindow))
@@ -27,8 +28,8 @@ extension Engine {
         if old.halfLife0 != changed.halfLife0 || old.halfLife1 != changed.halfLife1 { throw .otherHalfLives }
     }
 
-    /// Puts `new` in force. Only while `isSettled`, and with rules that `check` accepts. Limits that are lower than what is there
-    /// take nothing away.
+    /// Makes `new` the current rules. The engine must be settled (`isSettled`), and `check` must accept the rules.
+    /// Limits that are below the current size of the state do not remove anything.
     package func install(_ new: Ruleset, limits: StateLimits) {
         precondition(isSettled, "a version waits until no deadline is left")
         self.limits = limits
@@ -57,7 +58,7 @@ extension Engine {
         self.sweep = sweep.cursor < table.count ? sweep : nil
     }
 
-    /// Decides a customer by the version in force, if he was last decided by the one before.
+    /// Re-evaluates a customer under the current rules version if the sweep has not done so yet.
     @inline(__always)
     func catchUpVersion(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         if row.pointee.version != UInt8(truncatingIfNeeded: versionNumber) { changeVersion(ordinal, row) }
@@ -79,7 +80,7 @@ extension Engine {
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)
     }
 
-    /// Rungs keep their names, wherever they stand in the new ladders.
+    /// Maps the customer's rungs to the new ladders by name, because their indexes may have changed.
     private func translateRungs(_ row: UnsafeMutablePointer<CustomerRow>, _ sweep: Sweep) {
         let old = row.pointee.rungs
         let oldRungs = [old.0, old.1, old.2, old.3]

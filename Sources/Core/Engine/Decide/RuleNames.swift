@@ -1,12 +1,13 @@
-// Names of ladders, rungs and warnings as bytes with a fixed place, for effects.
+// The names of ladders, rungs and warnings, stored as bytes at fixed addresses for writing effects.
 import Rules
 
-/// In plain memory, which no reference is counted for; valid as long as this.
+/// Owns the names in manually managed memory, which avoids reference counting. The buffers are valid for the lifetime
+/// of this object.
 final class RuleNames {
     typealias Names = UnsafeBufferPointer<UnsafeRawBufferPointer>
 
     let ladders: Names
-    /// Of each ladder.
+    /// The rung names of each ladder.
     private let rungs: UnsafeMutableBufferPointer<Names>
     let warnings: Names
     let severities: Names

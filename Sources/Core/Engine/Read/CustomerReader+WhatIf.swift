@@ -1,17 +1,18 @@
-// What other rules would change, if they came into force at this instant: worked out on each customer's memory, one after the other.
+// What-if analysis: computes, one customer at a time, what would change if different rules took effect now.
 import Model
 import Rules
 
 extension CustomerReader {
-    /// Of one customer, under the rules of the question.
+    /// How one customer would change under the query's rules.
     package struct Change {
-        /// Per ladder, numbers of the texts of his rung before and after; -1: a rung that is not in these rules, or none.
+        /// For each ladder, the string ids of the customer's rung before and after. -1 means no rung, or a rung that
+        /// the query's rules do not have.
         package var rungs: [(before: Int32, after: Int32)]
-        /// Warnings that would be raised or resolved.
+        /// The number of warnings that would be raised or resolved.
         package var warnings: Int
     }
 
-    /// Why these rules cannot come into force here; nil: they can.
+    /// The reason why this engine could not install the query's rules, or nil if it could.
     package var refusal: Engine.VersionRefusal? {
         do throws(Engine.VersionRefusal) {
             try engine.check(question.rules)
@@ -26,7 +27,7 @@ extension CustomerReader {
         for (place, ladder) in rules.ladders.enumerated() {
             let before = features.ladderTexts[place]
             let after = ladder.code.text(ofRung: ladder.code.decide(features, constants).rung)
-            // Ladders behind it may ask for it.
+            // Later ladders may refer to this rung.
             features.ladderTexts[place] = after
             change.rungs.append((before, after))
         }
@@ -37,7 +38,7 @@ extension CustomerReader {
             if let place = rules.warnings.firstIndex(where: { $0.key == entry.key }) {
                 raises[place] = entry
             } else if entry.flags.contains(.open), !entry.flags.contains(.muted) {
-                // It is over when its rule is gone.
+                // An open warning is resolved when its rule is removed.
                 openOfOthers += 1
             }
         }
@@ -45,7 +46,7 @@ extension CustomerReader {
         for (place, warning) in rules.warnings.enumerated() {
             let isOpen = features.openWarnings & 1 << UInt32(place) != 0
             let holds = warning.compiled.holds(features, constants)
-            // A raise that history muted has no resolve, and starts no cooldown.
+            // A warning that backfill raised emits no resolution and starts no cooldown.
             let told = raises[place].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let hasCooled = told.map { $0 + warning.source.cooldown <= instant } ?? true
             if isOpen != holds && (isOpen ? told != nil : hasCooled) { change.warnings += 1 }

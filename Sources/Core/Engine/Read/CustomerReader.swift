@@ -1,30 +1,31 @@
-// Reads customers for whoever asks about them: at an instant of his own, with windows and working memory of his own, so that asking changes no byte of the
+// Reads customers for queries. A reader has its own time, windows and scratch memory, so a query never changes the
 // engine.
 import Model
 import Rules
 
-/// Of one engine, and used between its slices by the thread that applies them.
+/// A read-only view of one engine. Use it only between slices, on the thread that applies them.
 package final class CustomerReader {
     let engine: Engine
     package let question: Query
-    /// At which he asks, ms.
+    /// The time at which customers are evaluated, in ms.
     package private(set) var instant: Int64 = 0
     private let constants: RuleConstants
     private var day: Int64 = 0
-    /// Other rules than the engine's are asked: orders are on the days of their zone.
+    /// True if the query's rules use a different time zone from the engine's, so that the days of orders must be
+    /// recomputed.
     private let hasOtherZone: Bool
     private let windowCount: Int
     private let windows: UnsafeMutablePointer<WindowValues>
     private let noOrders: UnsafeMutablePointer<WindowValues>
     private let ladderTexts: UnsafeMutablePointer<Int32>
     private let rungs: RungNames
-    /// Of the customers who were not yet decided by the version in force.
+    /// The mapping for customers who have not been re-evaluated under the current rules version yet.
     private let rungsBefore: RungNames?
 
-    /// At the shard's clock, about everybody.
+    /// Creates a reader for all customers at the shard's clock.
     package convenience init(_ engine: Engine) { self.init(engine, Query(to: engine.rules), at: engine.clock ?? 0) }
 
-    /// `question` may be to other rules than the engine's.
+    /// Creates a reader for `query`, which may use different rules from the engine's.
     package init(_ engine: Engine, _ question: Query, at instant: Int64) {
         (self.engine, self.question) = (engine, question)
         constants = question.constants
@@ -41,7 +42,7 @@ package final class CustomerReader {
         ask(at: instant)
     }
 
-    /// From here on everything is as it would be at this instant if nothing came until then.
+    /// Makes later reads evaluate customers at `timestamp`, assuming that no event arrives until then.
     func ask(at instant: Int64) {
         self.instant = instant
         day = constants.zone.day(of: instant)
@@ -56,7 +57,7 @@ package final class CustomerReader {
 
     package var customerCount: Int { engine.table.count }
 
-    /// nil if nobody goes by this id.
+    /// Returns the ordinal of the customer with this id, or nil if there is none.
     package func ordinal(of id: UnsafeRawBufferPointer) -> Int? {
         guard id.count > 0, id.count <= Limits.customerIDBytes else { return nil }
         return engine.table.find(id, hash: engine.table.hash(id))
@@ -66,7 +67,7 @@ package final class CustomerReader {
         engine.table.withID(ordinal, body)
     }
 
-    /// Everything that the question's rules may ask about one customer; valid until the next call.
+    /// Computes one customer's features for the query's rules. The result is valid until the next call.
     package func features(_ ordinal: Int) -> Features {
         let row = engine.table.row(ordinal)
         var features = Features(
@@ -99,7 +100,8 @@ package final class CustomerReader {
         return features
     }
 
-    /// The next instant before `end` at which silence alone moves a customer to another rung of a ladder, and that rung. The ladder names no other.
+    /// Returns the first time before `end` at which the customer would move to another rung without any new event, and
+    /// that rung. The ladder must not refer to another ladder.
     package func fall(of ordinal: Int, on ladder: Int, before end: Int64) -> (at: Int64, rung: Int)? {
         let now = instant
         defer { ask(at: now) }
@@ -114,7 +116,8 @@ package final class CustomerReader {
         return nil
     }
 
-    /// His orders that are kept, less what went back; ms and minor units. The oldest first.
+    /// Returns the customer's retained orders, oldest first. Times are in ms, and amounts are in minor units after
+    /// refunds.
     package func orders(of ordinal: Int) -> [(at: Int64, left: Int64, isRefunded: Bool)] {
         var orders: [(at: Int64, left: Int64, isRefunded: Bool)] = []
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -123,14 +126,15 @@ package final class CustomerReader {
         return orders.sorted { $0.at < $1.at }
     }
 
-    /// Each of his orders that is kept: its day, what is left of it in minor units, and whether it counts as one. In no order.
+    /// Calls `body` for each of the customer's retained orders, unsorted. It receives the order's day, its net amount
+    /// in minor units, and whether it counts as an order.
     package func forEachOrder(of ordinal: Int, _ body: (_ day: Int64, _ net: Int64, _ isCounted: Bool) -> Void) {
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             if entry.kind == .order { body(entry.day, entry.net, !entry.isWhollyRefunded) }
         }
     }
 
-    /// When the open episode of each warning was raised, ms; nil: none is open.
+    /// Returns the time in ms at which each warning was raised, or nil for a warning that is not open.
     package func episodes(of ordinal: Int) -> [Int64?] {
         var raised = [Int64?](repeating: nil, count: question.rules.warnings.count)
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -142,7 +146,8 @@ package final class CustomerReader {
         return raised
     }
 
-    /// Names of his open warnings that history raised: no event told of them, and none will tell of their end.
+    /// Returns the names of the customer's open warnings that backfill raised. No event was emitted for them, and none
+    /// will be when they are resolved.
     package func mutedWarnings(of ordinal: Int) -> [String] {
         var keys: [UInt64] = []
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -151,7 +156,7 @@ package final class CustomerReader {
         return question.rules.warnings.filter { keys.contains($0.key) }.map(\.source.name)
     }
 
-    /// When the open episode of one warning was raised, ms.
+    /// Returns the time in ms at which one warning was raised, or nil if it is not open.
     package func episode(of ordinal: Int, warning: Int) -> Int64? {
         let key = question.rules.warnings[warning].key
         var raised: Int64?
@@ -161,20 +166,22 @@ package final class CustomerReader {
         return raised
     }
 
-    /// Nothing changes by itself about him before it, ms; nil: never.
+    /// Returns the customer's next deadline in ms, or nil if there is none. Until then, only an event can change their
+    /// rungs or warnings.
     package func due(_ ordinal: Int) -> Int64? {
         let due = engine.table.row(ordinal).pointee.due
         return due == CustomerRow.never ? nil : due
     }
 
-    /// Customers sorted by the bytes of their ids.
+    /// Returns the ordinals of all customers, sorted by the bytes of their ids.
     package func sortedByID() -> [Int] {
         (0..<customerCount).sorted { a, b in
             withID(a) { left in withID(b) { right in left.lexicographicallyPrecedes(right) } }
         }
     }
 
-    /// The name of his rung on a ladder of the question's rules, as the rules in force have it; nil: they have no such ladder.
+    /// Returns the name of the customer's stored rung on the ladder that has this index in the query's rules. Returns
+    /// nil if the engine's rules have no ladder of that name.
     package func rung(of ordinal: Int, on ladder: Int) -> String? {
         let row = engine.table.row(ordinal)
         let isBehind = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
@@ -186,7 +193,7 @@ package final class CustomerReader {
         return rung < rungs.count ? rungs[rung].name : nil
     }
 
-    /// One customer as people want to see him.
+    /// Calls `body` with a view of one customer for display.
     package func withCustomer<Result>(_ ordinal: Int, _ body: (CustomerView) -> Result) -> Result {
         let features = features(ordinal)
         let (rules, row) = (question.rules, engine.table.row(ordinal))
@@ -208,9 +215,10 @@ package final class CustomerReader {
     }
 }
 
-/// Numbers of the texts by which a question's rules know the rungs that rows name.
+/// Maps the rung indexes stored in rows to the string ids that the query's rules use for those rungs.
 private struct RungNames {
-    /// By ladder of the question's rules: its place in the rows' rules, and a text for each rung there. -1: a rung that only those have.
+    /// For each ladder of the query's rules: its index in the rows' rules, and the string id of each of its rungs
+    /// there. The id is -1 for a rung that only the rows' rules have.
     private let ladders: [(place: Int, texts: [Int32])]
 
     init(_ asked: Ruleset, of rows: Ruleset) {

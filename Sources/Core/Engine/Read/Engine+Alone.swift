@@ -1,9 +1,10 @@
-// One customer's memory in an engine of its own, where he may be left to himself: what becomes of him if he stays silent.
+// Copies one customer into a separate engine, to predict what happens to them if no further event arrives.
 import Model
 import Rules
 
 extension Engine {
-    /// An engine with this customer alone, as he is at the clock. Nothing is muted in it, and nothing of this one is changed.
+    /// Returns an engine that holds only this customer, as of the current clock. The copy mutes no effects, and this
+    /// engine is not changed.
     package func alone(_ ordinal: Int) -> Engine {
         let one = Engine(rules: rules, limits: limits, key: key)
         let (header, customer) = (ByteBuffer(capacity: 256), ByteBuffer(capacity: 4_096))
@@ -17,8 +18,8 @@ extension Engine {
         return one
     }
 
-    /// Moves the clock to the next instant at which something may change by itself, if that is before `end`, and fires what is due then. False if there
-    /// is none. For an engine with one customer.
+    /// Advances the clock to the customer's next deadline and fires it. Returns false if there is no deadline before
+    /// `end`. The engine must hold exactly one customer.
     package func goToNextChange(before end: Int64) -> Bool {
         precondition(table.count == 1, "others may be due before")
         let due = table.row(0).pointee.due

@@ -1,7 +1,7 @@
-// One customer in a snapshot: docs/development/formats/snapshot.md.
+// The encoding of one customer in a snapshot. See docs/development/formats/snapshot.md.
 import Model
 
-/// What a snapshot holds of every customer, as it lies in the file: 38 bytes, little-endian, without gaps.
+/// The fixed-size part of a customer, exactly as it is laid out in the file: 38 bytes, little-endian, without padding.
 struct CustomerImage: BitwiseCopyable {
     static let bytes = MemoryLayout<CustomerImage>.size
 
@@ -14,24 +14,24 @@ struct CustomerImage: BitwiseCopyable {
     let idLength: UInt8
     let version: UInt8
     let parts: Parts
-    /// Of packed entries; 0 if they are whole.
+    /// The epoch of the packed entries, or 0 if the entries are unpacked.
     let epoch: UInt8
 
     struct Parts: OptionSet {
         var rawValue: UInt8
 
         static let ignoresClicks = Parts(rawValue: 1 << 0)
-        /// `RolledUpOrders` lie behind the id.
+        /// `RolledUpOrders` follows the id.
         static let aged = Parts(rawValue: 1 << 1)
-        /// `Activity` lies behind them.
+        /// `Activity` follows the id and any rolled-up orders.
         static let activity = Parts(rawValue: 1 << 2)
-        /// Entries are `PackedEntry`.
+        /// The entries are stored as `PackedEntry`.
         static let packed = Parts(rawValue: 1 << 3)
 
         static let all: Parts = [.ignoresClicks, .aged, .activity, .packed]
     }
 
-    /// `epoch` is that of his entries if they are packed.
+    /// Creates the image of a row. `epoch` is the epoch of the entries if they are packed.
     init(_ ordinal: Int, _ row: CustomerRow, epoch: UInt8?) {
         self.ordinal = UInt32(ordinal)
         rungs = row.rungs
@@ -49,7 +49,7 @@ struct CustomerImage: BitwiseCopyable {
         self.epoch = epoch ?? 0
     }
 
-    /// Into a row: all but its contents, id and entries.
+    /// Copies the image into a row, except for the row's contents, id and entries.
     func restore(_ row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.rungs = rungs
         row.pointee.due = due
@@ -66,16 +66,17 @@ struct CustomerImage: BitwiseCopyable {
             * (parts.contains(.packed) ? MemoryLayout<PackedEntry>.stride : MemoryLayout<Entry>.stride)
     }
 
-    /// Of everything that lies in the file of him.
+    /// The size of the whole encoded customer, including the variable parts.
     @inline(__always) var wholeBytes: Int {
         CustomerImage.bytes + Int(idLength) + agedBytes + activityBytes + entryBytes
     }
 }
 
-/// One customer as he lies in the bytes of a snapshot: image, id, aged orders and clicks if he has any, entries.
+/// One encoded customer in a snapshot: the image, the id, the rolled-up orders and the activity if present, and the
+/// entries.
 struct EncodedCustomer {
     let image: CustomerImage
-    /// As many as the image says.
+    /// The whole encoded customer, `image.totalBytes` long.
     let bytes: UnsafeRawBufferPointer
 
     private var agedAt: Int { CustomerImage.bytes + Int(image.idLength) }
@@ -84,7 +85,7 @@ struct EncodedCustomer {
     var ordinal: Int { Int(image.ordinal) }
     var id: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[CustomerImage.bytes..<agedAt]) }
     var entries: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[entriesAt...]) }
-    /// The epoch of his entries; nil if they are whole.
+    /// The epoch of the entries, or nil if they are unpacked.
     var epoch: UInt8? { image.parts.contains(.packed) ? image.epoch : nil }
 
     var aged: RolledUpOrders? {
@@ -97,13 +98,13 @@ struct EncodedCustomer {
     }
 }
 
-/// Goes from customer to customer through bytes that may be damaged.
+/// Iterates over encoded customers in bytes that may be corrupt.
 struct CustomerScan {
     private var rest: UnsafeRawBufferPointer
 
     init(_ bytes: UnsafeRawBufferPointer) { rest = bytes }
 
-    /// nil at the end.
+    /// Returns the next customer, or nil at the end.
     mutating func next() throws(Engine.DamagedState) -> EncodedCustomer? {
         if rest.isEmpty { return nil }
         guard rest.count >= CustomerImage.bytes else { throw CustomerScan.cutOff }

@@ -1,23 +1,23 @@
-// The state of a shard as bytes: in parts while it goes on changing, and back.
+// Writes a shard's state to a snapshot incrementally while the state keeps changing, and restores it.
 import CXXHash
 import Model
 import Rules
 
-/// A snapshot on its way out. Its point is the moment when it was begun.
+/// The progress of a snapshot that is being written. The snapshot captures the state at the moment when it began.
 struct SnapshotCursor {
-    /// Customers at that moment.
+    /// The number of customers when the snapshot began.
     var count: Int
-    /// Customers below it are written.
+    /// Customers below this ordinal have been written.
     var next = 0
-    /// Customers at or above `next` that were copied before they changed.
+    /// The customers at or above `next` that were copied before they changed.
     var copied = OrdinalSet()
-    /// Those copies, until they are taken, in buffers of about `heldBufferBytes`.
+    /// The copies that have not been written yet, in buffers of about `copyBufferBytes` each.
     var held: [ByteBuffer] = []
     var heldBytes = 0
 
     static let heldBufferBytes = 256 << 10
 
-    /// Where the next copy goes.
+    /// Returns the buffer to append the next copy to.
     mutating func heldBuffer() -> ByteBuffer {
         if let last = held.last, last.count < SnapshotCursor.heldBufferBytes { return last }
         let new = ByteBuffer(capacity: SnapshotCursor.heldBufferBytes + 4_096)
@@ -27,16 +27,16 @@ struct SnapshotCursor {
 }
 
 extension Engine {
-    /// A state that cannot be restored; `reason` says what is wrong.
+    /// The error for a state that cannot be restored. `reason` describes the problem.
     package struct DamagedState: Error {
         package var reason: String
 
         package init(reason: String) { self.reason = reason }
     }
 
-    // MARK: Out
+    // MARK: Writing
 
-    /// Begins a snapshot: everything that is not about one customer. Only between slices.
+    /// Begins a snapshot and writes its header. Call it only between slices.
     package func beginSnapshot(into buffer: ByteBuffer) {
         endSnapshot()
         var cursor = SnapshotCursor(count: table.count)
@@ -48,7 +48,7 @@ extension Engine {
             forgetsFrom: forgetCursor)
     }
 
-    /// Everything that is not about one customer.
+    /// Appends the header, which holds all state that does not belong to a single customer.
     func appendHeader(
         to buffer: ByteBuffer, customers: Int, firesFrom: Int = 0, sweepsFrom: Int = 0, forgetsFrom: Int = 0
     ) {
@@ -63,7 +63,7 @@ extension Engine {
         appendRemembering(to: buffer, forgetsFrom: forgetsFrom)
     }
 
-    /// Where forgetting goes on, and the rates at which orders were paid.
+    /// Appends the prune cursor and the exchange rates of the orders.
     private func appendRemembering(to buffer: ByteBuffer, forgetsFrom: Int) {
         buffer.append(UInt32(forgetsFrom))
         buffer.append(UInt32(paidRates.count))
@@ -87,10 +87,11 @@ extension Engine {
         return true
     }
 
-    /// Bytes held back for the writer: customers who changed before their turn.
+    /// The size in bytes of the copies that wait for the writer. They are of customers who changed before they were
+    /// written.
     package var snapshotHeld: Int { snapshot?.heldBytes ?? 0 }
 
-    /// Writes the next customers, about `limit` bytes of them; false when none is left.
+    /// Writes about `limit` bytes of the next customers. Returns false when no customer is left.
     package func continueSnapshot(into buffer: ByteBuffer, limit: Int) -> Bool {
         guard var cursor = snapshot else { return false }
         if let held = cursor.held.popLast() {
@@ -113,7 +114,7 @@ extension Engine {
         snapshotEnd = 0
     }
 
-    /// Copies a customer who is about to change and whose turn has not come.
+    /// Copies a customer who is about to change, if the snapshot in progress has not written them yet.
     @inline(__always)
     func preserve(_ ordinal: Int) {
         if ordinal < snapshotEnd { copyBeforeChange(ordinal) }
@@ -129,7 +130,8 @@ extension Engine {
         snapshot?.copied.insert(ordinal)
     }
 
-    /// As `EncodedCustomer` reads it; `number` is his ordinal there.
+    /// Encodes a customer in the format that `EncodedCustomer` reads. `encodedOrdinal` overrides the ordinal that is
+    /// written.
     func encode(_ ordinal: Int, as number: Int? = nil, into buffer: ByteBuffer) {
         let row = table.row(ordinal)
         store.withStoredEntries(of: row) { entries, epoch in
@@ -147,7 +149,7 @@ extension Engine {
         }
     }
 
-    /// A digest of the whole state: the same for the same state, whatever the way that led to it.
+    /// Returns a digest of the whole state. Equal states have equal digests, regardless of how they were reached.
     package func stateDigest() -> Digest {
         let buffer = ByteBuffer(capacity: 4_096)
         buffer.append(clock ?? .min)
@@ -165,10 +167,10 @@ extension Engine {
         return digest
     }
 
-    // MARK: In
+    // MARK: Restoring
 
-    /// Restores what `beginSnapshot` wrote, into an engine without customers. `oldRules` are those of the version before, for a
-    /// version that had not yet reached every customer.
+    /// Restores the header that `beginSnapshot` wrote, into an engine without customers. `oldRules` is the previous
+    /// rules version, which is needed if a sweep was in progress.
     package func restoreHeader(_ bytes: UnsafeRawBufferPointer, oldRules: Ruleset?) throws(DamagedState) {
         do {
             var reader = ByteReader(bytes)
@@ -180,21 +182,22 @@ extension Engine {
             let sweeps: UInt8 = try reader.read()
             let sweepCursor = Int(try reader.read(UInt32.self))
             let sweepClock: Int64 = try reader.read()
-            // Formats before 3 end here.
+            // The header ends here in format versions before 3.
             var isRemembered = true
             if reader.remaining > 0 { isRemembered = try readRemembering(&reader) }
-            // Unused fields must be 0: one state has one form, or equal states would have different digests.
+            // Unused fields must be 0. A state must have only one encoding, or equal states would have different
+            // digests.
             guard reader.remaining == 0, isRemembered, count <= UInt64(Limits.customersPerShard), hasClock <= 1,
                 sweeps <= 1, forgetCursor <= Int(count),
                 fireCursor <= Int(count), sweepCursor <= Int(count), Entry.holds(clock), Entry.holds(sweepClock),
-                // Without a clock there was never a customer, and so nothing that a new version could be working through.
+                // Without a clock there has never been a customer, so there can be no sweep either.
                 hasClock == 1 || clock == 0 && count == 0 && sweeps == 0, versionNumber < 1 << 32,
                 sweeps == 1 ? sweepClock <= clock : sweepCursor == 0 && sweepClock == 0
             else { throw DamagedState(reason: "the header of the state is out of range") }
             self.clock = hasClock == 1 ? clock : nil
-            // Before anybody is filed: a wheel that stands at the beginning of time would have to file everybody twice.
+            // Advance the wheel before any customer is scheduled. Otherwise each of them would be scheduled twice.
             if hasClock == 1 { wheel.collect(upTo: clock, table.rows) }
-            // Nothing is reserved for customers who have not come yet: a file may say any number.
+            // Reserve no memory for the customers yet, because a corrupt file may claim any number of them.
             restoring = Restoring(expected: Int(count))
             if sweeps == 1 {
                 guard let oldRules else { throw DamagedState(reason: "the version before is needed and not known") }
@@ -205,7 +208,7 @@ extension Engine {
         }
     }
 
-    /// Restores customers that `continueSnapshot` wrote, in any order.
+    /// Restores customers that `continueSnapshot` wrote. The chunks may arrive in any order.
     package func restoreCustomers(_ bytes: UnsafeRawBufferPointer) throws(DamagedState) {
         var scan = CustomerScan(bytes)
         while let customer = try scan.next() { try restore(customer) }
@@ -225,7 +228,7 @@ extension Engine {
         }
     }
 
-    /// Places the customers who were kept back because they came long before their turn, once all others are there.
+    /// Places the customers who were deferred because of their high ordinals, once all the others have been placed.
     private func placeEarly() throws(DamagedState) {
         guard let restoring, restoring.earlyCount > 0,
             restoring.placed.count + restoring.earlyCount == restoring.expected
@@ -254,7 +257,7 @@ extension Engine {
         if let activity = customer.activity { table.startActivity(ordinal, activity) }
         row.pointee.contents = contents
         store.place(customer.entries, epoch: customer.epoch, row)
-        // Anything else would be a second form of the same state, with another digest.
+        // A mismatch would be a second encoding of the same state, with a different digest.
         guard row.pointee.contents.contains(.packed) == (customer.epoch != nil) else { throw Engine.unlikely(ordinal) }
         size +=
             StateSize.customer(idLength: customer.id.count) + StateSize.place
@@ -269,7 +272,8 @@ extension Engine {
         DamagedState(reason: "customer \(ordinal) is not as an engine leaves one")
     }
 
-    /// What can be put into the index meanwhile; nil most of the time. Whoever does not ask has it done by `finishRestore`.
+    /// Returns a batch of placed customers that can be indexed while the restore continues. Usually returns nil.
+    /// Calling it is optional, because `finishRestore` indexes the remaining customers.
     package func takeIndexing() -> Indexing? {
         guard let restoring, restoring.unindexed.count >= restoring.indexedAtOnce, restoring.isSurelyLarge else {
             return nil
@@ -277,7 +281,7 @@ extension Engine {
         return restoring.takeIndexing(self)
     }
 
-    /// Ends a restore: the state must be whole.
+    /// Ends a restore. Throws if the state is incomplete.
     package func finishRestore() throws(DamagedState) {
         try placeEarly()
         guard let restoring, restoring.expected == restoring.placed.count, restoring.earlyCount == 0 else {
@@ -290,20 +294,22 @@ extension Engine {
         self.restoring = nil
     }
 
-    /// What is known of a restore until it ends.
+    /// The bookkeeping for a restore in progress.
     final class Restoring {
-        /// Customers that the header names.
+        /// The number of customers according to the header.
         let expected: Int
         var placed = OrdinalSet()
-        /// Customers whose ordinal is far beyond what has come, as bytes: only a whole state makes room for them.
+        /// The encoded customers whose ordinals are far beyond the number placed so far. Rows are allocated for them
+        /// only once the state is known to be complete.
         var early = ByteBuffer()
         var earlyCount = 0
-        /// All have come.
+        /// True once all customers have been read.
         var isWhole = false
         let index: RestoredIndex
-        /// Customers who were placed, and are still to be given out for the index.
+        /// The placed customers that have not been handed out for indexing yet.
         var unindexed: [PlacedCustomer] = []
-        /// A part of all, so that the index is done soon after the last of them; bounded, so that little waits.
+        /// A fraction of all customers, so that the index is ready soon after the last one is placed. It is capped to
+        /// keep the backlog small.
         let indexedAtOnce: Int
 
         init(expected: Int) {
@@ -314,11 +320,12 @@ extension Engine {
 
         deinit { placed.deallocate() }
 
-        /// Room is made up to it. A snapshot begins with customers who changed while it was written, from anywhere; the others come in
-        /// their order. So it runs ahead of what has come, but not without bound.
+        /// Rows are allocated only below this ordinal. A snapshot starts with the customers who changed while it was
+        /// written, who may have any ordinal, and the others follow in order. So the limit runs ahead of the number
+        /// placed, but by a bounded amount.
         var reach: Int { isWhole ? expected : placed.count * 16 + 1 << 18 }
 
-        /// So many have come that an index for all who are expected is not too large.
+        /// True once enough customers have been placed to justify allocating an index for the expected number.
         var isSurelyLarge: Bool { placed.count >= expected / 16 }
 
         func takeIndexing(_ engine: Engine) -> Indexing {

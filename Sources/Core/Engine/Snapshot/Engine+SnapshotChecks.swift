@@ -1,11 +1,11 @@
-// What a restored state must be like. Checksums tell that a file is what was written; this, that an engine can have written it: no
-// snapshot file may end the process.
+// Validates restored customers. Checksums show that a file is unchanged, and these checks show that an engine could
+// have written it. No snapshot file may crash the process.
 import Model
 import Rules
 
 extension Engine {
-    /// The contents of a customer's row; nil if no engine with these rules can ever hold such a customer, also not while a new version works through
-    /// them.
+    /// Validates a customer and returns the `contents` for their row. Returns nil if an engine with these rules could
+    /// never hold such a customer, even during a sweep.
     func checkedContents(of customer: EncodedCustomer) -> CustomerRow.Contents? {
         let image = customer.image
         guard let decisions = decisions(of: image.version, customer.ordinal), image.parts.isSubset(of: .all),
@@ -41,11 +41,11 @@ extension Engine {
         return contents.union(entries.contents)
     }
 
-    /// The rules that decided last about a customer, by the version number in his row; nil if that is neither the present one nor one that is being
-    /// replaced.
+    /// Returns the rules that last evaluated a customer, given the version number in their row. Returns nil if that is
+    /// neither the current rules version nor the one that a sweep is replacing.
     private func decisions(of version: UInt8, _ ordinal: Int) -> DecisionTable? {
         if version == UInt8(truncatingIfNeeded: versionNumber) { return rules.decisions }
-        // Customers below the cursor are through.
+        // The sweep has already re-evaluated the customers below its cursor.
         guard let sweep, ordinal >= sweep.cursor, version == UInt8(truncatingIfNeeded: versionNumber &- 1) else {
             return nil
         }
@@ -56,15 +56,18 @@ extension Engine {
         instant >= Limits.earliestTime && instant <= Limits.latestTime
     }
 
-    /// The latest click counts 1 and older ones less, so a sum is at least 1; and there cannot have been more clicks than milliseconds.
+    /// Checks an activity sum. It is at least 1, because the latest click counts as 1 and older ones add to that. The
+    /// upper bound assumes no more clicks than milliseconds.
     private static func isActivity(_ value: Double) -> Bool { value >= 1 && value < Double(Limits.latestTime) }
 
-    /// What all orders and refunds of a customer may come to, in minor units: each of his entries is an amount at most, and one more event may
-    /// have come. With what is aged, of which there was at most `spendMinorUnits` then, it is so far inside Int64 that no event leads out of it.
+    /// The largest total of a customer's orders and refunds, in minor units. It allows the largest amount for each
+    /// entry and for one more event. The rolled-up sum was at most `spendMinorUnits` before that. Together they are so
+    /// far below Int64.max that no event can overflow.
     private static let mostEntered = UInt64(Limits.entriesPerCustomer + 1) * UInt64(Limits.amountMinorUnits)
     private static let mostInAll = UInt64(Limits.spendMinorUnits) + mostEntered
 
-    /// What his entries are, and the sum of what is in them of orders and refunds, far inside 64 bits.
+    /// Validates a customer's entries. Returns their kinds and the total of their orders and refunds, which fits easily
+    /// in 64 bits.
     private func checkedEntries(of customer: EncodedCustomer) -> (contents: CustomerRow.Contents, sum: UInt64)? {
         if customer.epoch == nil { return customer.image.epoch == 0 ? checkedWhole(customer.entries) : nil }
         guard EntryStore.mayBePacked(Int(customer.image.entryCount)), let found = PackedEntry.check(customer.entries)
@@ -87,7 +90,7 @@ extension Engine {
                 others += 1
                 let read = entry.time + entry.delay * CivilTime.millisecondsPerDay
                 if !Engine.isTime(entry.time) || !Engine.isTime(read) { return nil }
-                // Each is far below 2^63, and so their sum is in 64 bits.
+                // Both terms are far below 2^63, so the addition cannot overflow.
                 sum += entry.sum.magnitude
                 if sum > Engine.mostEntered { return nil }
             case .pendingRefund:

@@ -1,12 +1,12 @@
-// The index of customers who come back from a snapshot: another thread makes it while the next of them are placed.
+// The customer index during a snapshot restore. A background thread builds it while further customers are placed.
 import Model
 
-/// Grows by one `Indexing` after the other.
+/// An index under construction. Each `IndexingTask` adds a batch of customers to it.
 final class RestoredIndex {
     private var index = HashIndex()
-    /// How many there will be.
+    /// The final number of customers.
     private let expected: Int
-    /// Two customers have the same id, so the snapshot is damaged; indexing stopped there.
+    /// True if two customers have the same id. The snapshot is then corrupt, and indexing has stopped.
     private(set) var hasTwins = false
 
     init(expected: Int) { self.expected = expected }
@@ -15,7 +15,7 @@ final class RestoredIndex {
 
     func add(_ customers: [PlacedCustomer], _ ids: CustomerIDs) {
         if count == 0 { index.reserve(expected) }
-        // Slots of the index are prefetched some customers ahead.
+        // Index buckets are prefetched this many customers ahead.
         let ahead = 32
         for customer in customers.prefix(ahead) { index.prefetch(customer.hash) }
         for (place, customer) in customers.enumerated() where !hasTwins {
@@ -29,22 +29,24 @@ final class RestoredIndex {
 
     var count: Int { index.count }
 
-    /// Nothing is left here.
+    /// Hands the index over to the caller and leaves an empty one behind.
     func take() -> HashIndex {
         defer { index = HashIndex() }
         return index
     }
 }
 
-/// A customer whose id is where it stays.
+/// A restored customer whose id is stored at its final address.
 struct PlacedCustomer {
     var hash: UInt64
     var ordinal: UInt32
 }
 
-/// Customers on their way into the index. What is given out is run in that order by one thread at a time, all of it before the restore ends.
+/// A batch of customers to add to the index. Tasks must run one at a time, in the order in which they were handed out,
+/// and all must finish before the restore ends.
 ///
-/// Sendable because nothing else uses the index until then, and ids do not change: the engine only has to be there as long as they are read.
+/// It is safe to send to another thread because nothing else uses the index until then, and ids never change. It holds
+/// the engine only to keep the ids alive.
 package final class Indexing: @unchecked Sendable {
     private let engine: Engine
     private let index: RestoredIndex

@@ -1,8 +1,9 @@
-// Customers' ids by ordinal, wherever they lie.
+// Looks up a customer's id by ordinal.
 import CXXHash
 import Model
 
-/// Of a `CustomerTable`. Up to 16 bytes stand in the row, longer ones behind each other in segments of their own.
+/// The ids of a `CustomerTable`. An id of up to 16 bytes is stored in the row. Longer ids are stored back to back in
+/// separate segments.
 struct CustomerIDs {
     static let longIDShift = 21
 
@@ -14,7 +15,7 @@ struct CustomerIDs {
     func withID<Result>(_ ordinal: Int, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         let row = rows.pointer(ordinal)
         let length = Int(row.pointee.idLength)
-        // The two words lie at the beginning of the row.
+        // `id0` and `id1` are the first fields of the row.
         if length <= 16 { return body(UnsafeRawBufferPointer(start: row, count: length)) }
         return body(UnsafeRawBufferPointer(start: longIDs.pointer(Int(row.pointee.id0)), count: length))
     }
@@ -28,7 +29,7 @@ struct CustomerIDs {
         withID(one) { id in withID(other) { id.isSame(as: $0) } }
     }
 
-    /// The same ids for another thread, which stay in place while the table grows. To be given back by `endView`.
+    /// Returns a view that another thread can read while the table grows. Release it with `endView`.
     func view() -> CustomerIDs { CustomerIDs(rows: rows.view(), longIDs: longIDs.view(), seed: seed) }
 
     func endView() {

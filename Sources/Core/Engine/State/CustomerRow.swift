@@ -1,41 +1,44 @@
-// One customer: the fixed part of his state, in one cache line.
+// The fixed-size part of a customer's state, which fits in one cache line.
 
 struct CustomerRow: BitwiseCopyable {
-    /// Of `rungs`: not decided yet.
+    /// The value in `rungs` for a ladder that has not been evaluated yet.
     static let noRung: UInt8 = 255
-    /// Of `due`: nothing changes by itself.
+    /// The value of `due` when only an event can change the customer.
     static let never = Int64.max
-    /// Of `queued`: he is in the set of those who are due.
+    /// The value of `queued` when the customer is in the wheel's `due` set.
     static let isDue = Int64.min
 
-    /// The id if it has at most 16 bytes (zero padded); else `id0` is its place among the long ids.
+    /// The id, padded with zeros, if it has at most 16 bytes. Otherwise `id0` is its offset in the storage for long
+    /// ids.
     var id0: UInt64
     var id1: UInt64
-    // An instant takes six bytes; what shares its eight stands behind it.
+    // A timestamp takes six bytes. The fields after each one fill up its eight-byte word.
     private var packedDue: PackedInstant
     var entryCount: UInt16
     private var packedQueued: PackedInstant
-    /// Order of the block of entries (EntryStore); valid if `entryCount` > 0, or while they are open.
+    /// The size of the entry block as a power of two (see EntryStore). Valid if `entryCount` > 0, or while the entries
+    /// are open.
     var entryOrder: UInt8
     var idLength: UInt8
     private var packedFirstSeen: PackedInstant
-    /// The version that decided last, by its number in the shard modulo 256.
+    /// The shard's number for the rules version that last evaluated this customer, modulo 256.
     var version: UInt8
     var contents: Contents
     private var packedLastEvent: PackedInstant
-    /// No click in its turn (`Engine.countClick`) can change a decision about him before `due`.
+    /// True if no in-order click (`Engine.countClick`) can change a decision about this customer before `due`.
     var ignoresClicks: Bool
-    /// From which packed entries count their times (PackedEntry); valid if they are packed.
+    /// The epoch that the times of packed entries are relative to (see PackedEntry). Valid if the entries are packed.
     var entryEpoch: UInt8
-    /// Their block, or that they are open (EntryStore); valid if `entryCount` > 0, or while they are open.
+    /// The block that holds the entries, or a marker that they are in the workspace (see EntryStore). Valid if
+    /// `entryCount` > 0, or while the entries are open.
     var entries: UInt32
     var rungs: (UInt8, UInt8, UInt8, UInt8)
-    /// His neighbours in a slot of the wheel; valid if `queued` is an instant.
+    /// The links in the list of a timing wheel slot. Valid if `queued` is a timestamp.
     var next: UInt32
     var previous: UInt32
 
-    /// Which kinds of entries and other data a customer may have besides his row: a kind that is not in here need not be looked for. Also how his
-    /// entries lie. No part of the state: it follows from the rest.
+    /// Flags for the kinds of entries and other data that a customer may have, and for how the entries are stored. A
+    /// lookup can be skipped if its flag is clear. The flags are derived data, not part of the state.
     struct Contents: OptionSet {
         var rawValue: UInt8
 
@@ -44,18 +47,19 @@ struct CustomerRow: BitwiseCopyable {
         static let seen = Contents(rawValue: 1 << 2)
         static let clicks = Contents(rawValue: 1 << 3)
         static let warnings = Contents(rawValue: 1 << 4)
-        /// He clicked once (Activity).
+        /// The customer has clicked at least once (see Activity).
         static let activity = Contents(rawValue: 1 << 5)
-        /// Orders of his left the longest window (RolledUpOrders).
+        /// The customer has rolled-up orders (see RolledUpOrders).
         static let aged = Contents(rawValue: 1 << 6)
 
-        /// His entries lie packed (PackedEntry).
+        /// The entries are packed (see PackedEntry).
         static let packed = Contents(rawValue: 1 << 7)
 
         static let entries: Contents = [.orders, .pendingRefunds, .seen, .clicks, .warnings]
     }
 
-    /// When something next changes by itself, ms; what the wheel knows may be earlier.
+    /// The customer's next deadline in ms: the next time at which something can change without an event. The wheel may
+    /// have them scheduled earlier, at `queued`.
     @inline(__always)
     var due: Int64 {
         get { packedDue.deadline }
@@ -68,7 +72,7 @@ struct CustomerRow: BitwiseCopyable {
         set { packedQueued = PackedInstant(deadline: newValue) }
     }
 
-    /// ms.
+    /// The time of the customer's earliest event, in ms.
     @inline(__always)
     var firstSeen: Int64 {
         get { packedFirstSeen.instant }
@@ -102,34 +106,35 @@ struct CustomerRow: BitwiseCopyable {
     }
 }
 
-/// A customer's clicks, decayed: both sums are as of the latest one.
+/// A customer's exponentially decayed click counts. Both sums are as of the latest click.
 struct Activity: BitwiseCopyable {
     var sum0: Double
     var sum1: Double
-    /// ms.
+    /// The time of the latest click, in ms.
     var at: Int64
 }
 
-/// A customer's orders that left the longest window.
+/// The totals of a customer's orders that are no longer retained individually.
 struct RolledUpOrders: BitwiseCopyable {
-    /// Minor units.
+    /// The sum after refunds, in minor units.
     var net: Int64
-    /// Times of the first and the last of them, ms.
+    /// The times of the first and the last rolled-up order, in ms.
     var first: Int64
     var last: Int64
     var count: UInt32
 }
 
-/// An instant in six bytes: ms since 1691, up to the year 10611.
+/// A timestamp in six bytes. It counts ms from the year 1691 and reaches the year 10611.
 struct PackedInstant: BitwiseCopyable {
-    /// Instants are counted from here, so that all that a record may name are positive; ms.
+    /// The zero point in Unix ms. It is early enough that every time a record may contain has a positive offset.
     static let origin: Int64 = -(1 << 43)
     private static let last: Int64 = 1 << 48 - 1
 
     private var low: UInt32
     private var high: UInt16
 
-    /// True for an instant that is neither of the two that stand for `CustomerRow.never` and `CustomerRow.isDue`.
+    /// Returns true if `timestamp` is in range. The two ends of the range are reserved for `CustomerRow.never` and
+    /// `CustomerRow.isDue`.
     @inline(__always)
     static func holds(_ instant: Int64) -> Bool { instant > origin && instant < origin + last }
 

@@ -1,25 +1,28 @@
-// All customers of a shard: rows by ordinal, found by id.
+// All customers of a shard: an array of rows, and an index from customer id to ordinal.
 import CMemory
 import Model
 
-/// A customer's ordinal is the order of his first appearance: it is part of the state, and never changes.
+/// The table of customer rows. Ordinals number the customers in order of first appearance. They are part of the state
+/// and never change.
 struct CustomerTable {
     private(set) var count = 0
     private(set) var rows: SegmentedArray<CustomerRow>
-    // By ordinal too; they take no memory where nobody has any, but clicks in a large shard (`takePages`).
+    // These are also indexed by ordinal. Pages that no customer uses take no memory, except that activity pages are
+    // prefaulted in a large shard (`takePages`).
     private var activities: SegmentedArray<Activity>
     private var aged: SegmentedArray<RolledUpOrders>
-    /// Somebody has clicked. From then on the memory for clicks is prefetched for everybody, for soon many will have clicked.
+    /// True once any customer has clicked. From then on, activity is prefetched for every customer, because many are
+    /// likely to click soon.
     private(set) var hasActivities = false
     private var index: HashIndex
-    /// Ids of more than 16 bytes, one after the other.
+    /// The ids that are longer than 16 bytes, stored back to back.
     private var longIDs: SegmentedArray<UInt8>
     private var longIDBytes = 0
     private let seed: UInt64
 
     init(seed: UInt64) {
         self.seed = seed
-        // A segment is a whole number of huge pages.
+        // Each segment is a whole number of huge pages.
         rows = SegmentedArray(shift: 18)
         activities = SegmentedArray(shift: 18)
         aged = SegmentedArray(shift: 18)
@@ -40,20 +43,20 @@ struct CustomerTable {
     @inline(__always)
     func row(_ ordinal: Int) -> UnsafeMutablePointer<CustomerRow> { rows.pointer(ordinal) }
 
-    /// Valid if his row's contents say so.
+    /// Returns the customer's activity, which is valid only if the row's `contents` include `.activity`.
     @inline(__always)
     func activity(_ ordinal: Int) -> UnsafeMutablePointer<Activity> { activities.pointer(ordinal) }
 
     @inline(__always)
     func agedOrders(_ ordinal: Int) -> UnsafeMutablePointer<RolledUpOrders> { aged.pointer(ordinal) }
 
-    /// Of a customer who has clicked for the first time.
+    /// Stores the activity of a customer who has clicked for the first time.
     mutating func startActivity(_ ordinal: Int, _ activity: Activity) {
         hasActivities = true
         activities[ordinal] = activity
     }
 
-    /// Valid until the table grows.
+    /// The customer ids. The value is valid until the table grows.
     @inline(__always)
     var ids: CustomerIDs { CustomerIDs(rows: rows, longIDs: longIDs, seed: seed) }
 
@@ -63,7 +66,7 @@ struct CustomerTable {
     @inline(__always)
     private func words(_ id: UnsafeRawBufferPointer) -> (UInt64, UInt64) {
         if id.count >= 8 {
-            // The last eight bytes, less those that are in the first word already.
+            // Load the last eight bytes, then shift out those that are already in the first word.
             let last = UInt64(littleEndian: id.loadUnaligned(fromByteOffset: id.count - 8, as: UInt64.self))
             return (
                 id.loadUnaligned(as: UInt64.self),
@@ -94,7 +97,7 @@ struct CustomerTable {
         return nil
     }
 
-    /// Adds a customer who is not there; everything but his id is zero.
+    /// Adds a new customer and returns their ordinal. Every field of the row except the id is zero.
     mutating func add(_ id: UnsafeRawBufferPointer, hash: UInt64) -> Int {
         let ordinal = count
         reserve(count + 1)
@@ -104,7 +107,8 @@ struct CustomerTable {
         return ordinal
     }
 
-    // For a restore: customers are placed in any order, and cannot be found before the index is made, which happens apart from this (RestoredIndex).
+    // The next functions support restoring a snapshot. Customers are placed in any order, and cannot be found until the
+    // index has been built separately (see RestoredIndex).
 
     mutating func reserve(_ customers: Int) {
         count = customers
@@ -119,7 +123,7 @@ struct CustomerTable {
         if id.count <= 16 {
             (row.pointee.id0, row.pointee.id1) = words(id)
         } else {
-            // An id does not cross a segment, so that it can be read in one piece.
+            // An id never crosses a segment boundary, so that it can be read in one piece.
             let segment = 1 << CustomerIDs.longIDShift
             if longIDBytes & (segment - 1) + id.count > segment { longIDBytes = (longIDBytes | (segment - 1)) + 1 }
             longIDs.grow(toHold: longIDBytes + id.count)
@@ -134,14 +138,14 @@ struct CustomerTable {
         self.index = index
     }
 
-    /// The pages that it will grow into next.
+    /// Appends the pages that the table will grow into next.
     mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
         rows.takePages(ahead, into: &pages)
         index.takePages(ahead, into: &pages)
         if hasActivities { activities.takePages(ahead, into: &pages) }
     }
 
-    // Ahead of `find` (Engine+Prefetch.swift).
+    // The next functions prefetch the memory that `find` reads (see Engine+Prefetch.swift).
 
     @inline(__always)
     func prefetchSlot(_ hash: UInt64) { index.prefetch(hash) }
@@ -149,7 +153,7 @@ struct CustomerTable {
     @inline(__always)
     func nearest(_ hash: UInt64) -> HashIndex.Seeming { index.nearest(hash) }
 
-    /// The customer who seems to have this hash.
+    /// Returns the first candidate for this hash, without comparing ids.
     @inline(__always)
     func ordinal(seeming hash: UInt64) -> Int? {
         var candidates = index.candidates(hash)

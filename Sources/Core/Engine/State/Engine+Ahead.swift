@@ -1,28 +1,30 @@
-// Memory that the state will grow into: whoever touches it first saves the engine a stop of as long as the system takes to give it.
+// Prefaults the memory that the state will grow into, so that the engine does not stall on page faults.
 import CMemory
 
-/// Pages that nobody has used yet. Touching them changes nothing, may come late or never, and may be done by any thread.
+/// A set of unused pages to prefault. Touching them does not change the state, so any thread may do it, late or not at
+/// all.
 ///
-/// Sendable because nothing of the engine is read or written: it only has to be there as long as its pages are used.
+/// It is safe to send to another thread because it neither reads nor writes the engine. It holds the engine only to
+/// keep the pages mapped.
 package struct MemoryAhead: @unchecked Sendable {
     private let engine: Engine
     private let pages: [UnsafeRawBufferPointer]
 
-    /// How far ahead of its use memory is taken, so that little lies idle.
+    /// How far ahead of its use memory is prefaulted. The lead is limited so that little memory sits idle.
     struct Lead {
-        /// Of what is in use: one part in so many, so that a small shard stays small.
+        /// The lead is the memory in use divided by this, so that a small shard stays small.
         var divisor: Int
-        /// Bytes, of each large array.
+        /// The largest lead for each large array, in bytes.
         var most: Int
 
-        /// How many bytes to touch beyond the `used` ones; 0 if that is less than a huge page.
+        /// Returns how many bytes to prefault beyond `used`, or 0 if that would be less than a huge page.
         func bytes(beyond used: Int) -> Int {
             let lead = min(used / divisor, most)
             return lead < Pages.bytes ? 0 : lead
         }
 
         static let usual = Lead(divisor: 16, most: 16 << 20)
-        /// While a snapshot comes back: a state of some GB grows in seconds.
+        /// The lead during a snapshot restore, when the state grows by gigabytes within seconds.
         static let restoring = Lead(divisor: 4, most: 64 << 20)
     }
 
@@ -31,12 +33,12 @@ package struct MemoryAhead: @unchecked Sendable {
         self.pages = pages
     }
 
-    /// Takes as long as the system needs: 0.2 ms a huge page and more.
+    /// Touches the pages. This blocks for 0.2 ms or more per huge page.
     package func touch() { for part in pages { rfmd_pages_touch(part.baseAddress, part.count) } }
 }
 
 extension Engine {
-    /// What is to be touched next; nil most of the time.
+    /// Returns the pages to prefault next. Usually returns nil.
     package func takeMemoryAhead() -> MemoryAhead? {
         let lead = restoring == nil ? MemoryAhead.Lead.usual : .restoring
         var pages: [UnsafeRawBufferPointer] = []

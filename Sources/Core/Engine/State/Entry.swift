@@ -1,27 +1,31 @@
-// What is kept of a customer besides his row: orders that are known, what was seen of them, and warnings.
+// The variable-size part of a customer's state: retained orders, the events seen for them, and warnings.
 import Model
 
-/// 24 bytes. What `key` and `value` are depends on `kind`.
+/// One item of a customer's state, in 24 bytes. The meaning of `key`, `value` and `time` depends on `kind`.
 struct Entry: BitwiseCopyable {
     enum Kind: UInt8 {
-        /// key: the order. value: `sum` and a part of `delay`. time: the earliest line's.
+        /// An order. `key` is the order key, `value` holds `sum` and a part of `delay`, and `time` is that of the
+        /// earliest line.
         case order
-        /// key: the order. value: a `WaitingAmount`. time: the clock when it was applied. It waits for its order.
+        /// A refund that waits for its order. `key` is the order key, `value` is a `PendingAmount`, and `time` is the
+        /// clock when the refund was applied.
         case pendingRefund
-        /// key: order and event together. value: the order's key. time: the event's own.
+        /// A line or a refund that was applied, kept for deduplication. `key` combines the order and event ids, `value`
+        /// is the order key, and `time` is the event time.
         case seen
-        /// key: the event. value: `click_dedup` then, ms. time: the clock when it was applied.
+        /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
+        /// click was applied, and `time` is the clock then.
         case click
-        /// key: the warning. time: of the last raise.
+        /// A warning. `key` is the warning's key, and `time` is when it was last raised.
         case warning
-        /// Beside an order that was paid in another currency. key: the order. value: lines less refunds in that currency's minor units.
-        /// time: its place in `Engine.paidRates`.
+        /// The amount of an order that was paid in a foreign currency. `key` is the order key, `value` is lines minus
+        /// refunds in minor units of that currency, and `time` holds an index into `Engine.paidRates`.
         case paid
-        /// Beside an order that is told as it stands (Engine+Standing). key: the order. time: when it was so. value: what had gone back, as far as it
-        /// says so, in minor units of the order's currency.
+        /// An order update (see Engine+OrderState.swift). `key` is the order key, `time` is the time of the update, and
+        /// `value` is its `returned` amount, if any, in minor units of the order's currency.
         case standing
 
-        /// In `CustomerRow.contents`.
+        /// The flag for this kind in `CustomerRow.contents`.
         @inline(__always) var content: CustomerRow.Contents {
             rawValue >= Kind.paid.rawValue ? .seen : CustomerRow.Contents(rawValue: 1 << rawValue)
         }
@@ -30,34 +34,36 @@ struct Entry: BitwiseCopyable {
     struct Flags: OptionSet {
         var rawValue: UInt16
 
-        /// Of an order: a refund named it.
+        /// Set on an order that has had a refund.
         static let refunded = Flags(rawValue: 1 << firstOrderFlag)
-        /// Of an order or a pending refund: a refund without an amount; nothing is left for good.
+        /// Set on an order that is permanently worth nothing, because it was cancelled or refunded without an amount.
+        /// Also set on a pending refund without an amount.
         static let wiped = Flags(rawValue: 2 << firstOrderFlag)
-        /// Of a seen event: it was a line, and no refund.
+        /// Set on a `seen` entry for an order line, as opposed to a refund.
         static let line = Flags(rawValue: 1 << firstOrderFlag)
-        /// Of a seen refund: what it took stands in it (SeenRefund).
+        /// Set on a `seen` refund that stores the amount it deducted (see SeenRefund.swift).
         static let sized = Flags(rawValue: 2 << firstOrderFlag)
-        /// Of a seen refund: it takes nothing off the order as that is. It waits for it, or the order was paid once more since.
+        /// Set on a `seen` refund that currently deducts nothing, because it is still pending or because the order was
+        /// paid again after it.
         static let idle = Flags(rawValue: 4 << firstOrderFlag)
-        /// Of a standing: the latest of its order.
+        /// Set on the newest update of an order.
         static let latest = Flags(rawValue: 1 << firstOrderFlag)
-        /// Of a standing: the latest that says what went back.
+        /// Set on the newest order update that carries a `returned` amount.
         static let telling = Flags(rawValue: 2 << firstOrderFlag)
-        /// Of a warning: an episode is open.
+        /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
-        /// Of an open warning: its raise was not sent, and its resolve is not to be sent either.
+        /// Set on an open warning whose raise was not emitted. Its resolution must not be emitted either.
         static let muted = Flags(rawValue: 2 << firstWarningFlag)
     }
 
-    // Where things stand in `timeAndFlags`.
+    // The bit positions in `timeAndFlags`.
     static let firstDayBit: UInt64 = 3
     static let firstOrderFlag: UInt64 = 5
     static let firstWarningFlag: UInt64 = 7
-    /// Of an order: the lowest bits of its delay.
+    /// The position at which an order stores the low bits of its `delay`.
     static let firstDelayBit: Int64 = 7
     static let delayBits: Int64 = 9
-    /// The others lie above its sum.
+    /// The width of an order's sum in `value`. The high bits of `delay` are stored above it.
     static let sumBits: Int64 = 56
     static let mostDelay: Int64 = 1 << (delayBits + 64 - sumBits) - 1
     private static let lowDelay: Int64 = 1 << delayBits - 1
@@ -66,7 +72,7 @@ struct Entry: BitwiseCopyable {
     static let warningFlags: Flags = [.open, .muted]
 
     var key: UInt64
-    /// time << 16 | flags: bits 0-2 the kind, bits 3-4 the day's distance from the UTC day plus 1.
+    /// `time << 16 | flags`. Bits 0-2 hold the kind, and bits 3-4 hold the local day minus the UTC day, plus 1.
     var timeAndFlags: Int64
     var value: Int64
 
@@ -82,7 +88,7 @@ struct Entry: BitwiseCopyable {
 
     @inline(__always) var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: timeAndFlags & 7)) ?? .warning }
 
-    /// False for bytes that no entry has: a damaged snapshot.
+    /// False if the bits do not form a valid entry, which means that a snapshot is corrupt.
     var isValid: Bool {
         guard let kind = Kind(rawValue: UInt8(timeAndFlags & 7)), (timeAndFlags >> 3) & 3 <= 2 else { return false }
         let possible: Flags =
@@ -99,10 +105,12 @@ struct Entry: BitwiseCopyable {
 
     @inline(__always) var time: Int64 { timeAndFlags >> 16 }
 
-    /// True for a clock whose days, and those of its longest window, an entry can have: from before 1900 to after 4000.
+    /// Returns true if an entry can represent the day of `clock` and the days of its longest window. The range runs
+    /// from before 1900 to after 4000.
     static func holds(_ clock: Int64) -> Bool { PackedInstant.holds(clock) && clock < 1 << 46 }
 
-    /// In the zone. By a division of what is not negative by a literal, for this runs for every order at every event.
+    /// The entry's day in the configured time zone. It uses an unsigned division by a literal for speed, because it
+    /// runs for every order on every event.
     @inline(__always)
     var day: Int64 {
         let daysBefore: Int64 = 1 << 20
@@ -119,15 +127,15 @@ struct Entry: BitwiseCopyable {
         timeAndFlags = time << 16 | timeAndFlags & 0xFFE7 | (Entry.dayDistance(time, zone) + 1) << 3
     }
 
-    /// Day(time) in the zone less the UTC day: -1, 0 or 1.
+    /// Returns the local day of `time` minus its UTC day, which is -1, 0 or 1.
     static func dayDistance(_ time: Int64, _ zone: ZoneCalendar) -> Int64 {
         zone.day(of: time) - CivilTime.floorDivide(time, CivilTime.millisecondsPerDay)
     }
 
-    /// The least `timeAndFlags` of an entry whose time is on that day in UTC or later.
+    /// Returns the smallest `timeAndFlags` of any entry whose time is on or after that UTC day.
     static func firstOf(utcDay: Int64) -> Int64 { utcDay * CivilTime.millisecondsPerDay << 16 }
 
-    /// Of an order: lines less refunds, in minor units.
+    /// For an order, the lines minus the refunds, in minor units.
     @inline(__always) var sum: Int64 {
         get { (value << (64 - Entry.sumBits)) >> (64 - Entry.sumBits) }
         set {
@@ -137,8 +145,8 @@ struct Entry: BitwiseCopyable {
         }
     }
 
-    /// Of an order: days from that on which it was placed to that on which it was read last, in UTC. The highest bits of a sum are its sign: what
-    /// lies there of the delay is written as what differs from it, so that a sum without a delay is a plain number.
+    /// For an order, the number of UTC days from when it was placed to when it was last read. The high bits of the
+    /// delay are XORed into the sign extension of the sum, so `value` is simply the sum if there is no delay.
     @inline(__always) var delay: Int64 {
         get {
             let high = UInt64(bitPattern: value ^ sum) >> UInt64(Entry.sumBits)
@@ -155,10 +163,10 @@ struct Entry: BitwiseCopyable {
 
     @inline(__always) var utcDay: Int64 { CivilTime.floorDivide(time, CivilTime.millisecondsPerDay) }
 
-    /// Of an order: the day in UTC on which it was read last, or placed if that is later.
+    /// For an order, the UTC day on which it was last read, or on which it was placed if that is later.
     var readDay: Int64 { utcDay + delay }
 
-    /// Of an order: it was placed at another time than was known.
+    /// Changes the time at which an order was placed, and keeps the day on which it was last read.
     mutating func move(to time: Int64, zone: ZoneCalendar) {
         let read = readDay
         setTime(time, zone: zone)
@@ -170,20 +178,21 @@ struct Entry: BitwiseCopyable {
         if since > delay { delay = since }
     }
 
-    /// What leaves by its own day: an order, or a refund that waits for one.
+    /// True for an entry that expires by its own date: an order or a pending refund.
     @inline(__always) var isOfItself: Bool { kind == .order || kind == .pendingRefund }
 
-    /// What leaves with its order.
+    /// True for an entry that expires together with its order.
     var isBesideOrder: Bool { kind == .seen || kind == .paid || kind == .standing }
 
-    /// Of an order or a waiting refund, as `timeAndFlags` of an entry: on that day in UTC it was placed or read last.
+    /// For an order or a pending refund, the start of its retention period on the scale of `timeAndFlags`. It falls on
+    /// the UTC day on which the entry was placed or last read.
     @inline(__always) var knownSince: Int64 {
         kind == .order ? timeAndFlags &+ delay &* (CivilTime.millisecondsPerDay << 16) : timeAndFlags
     }
 
-    /// Of an order: what is left of it.
+    /// For an order, the amount that remains after refunds.
     @inline(__always) var net: Int64 { flags.contains(.wiped) ? 0 : max(0, sum) }
 
-    /// Of an order: a refund names it and nothing is left.
+    /// True for an order that has had a refund and has no amount left.
     @inline(__always) var isWhollyRefunded: Bool { flags.contains(.refunded) && net == 0 }
 }

@@ -1,37 +1,42 @@
-// Memory for entries: a buddy allocator over segments, so that blocks that customers outgrow are joined and used again.
+// The storage for entries. It is a buddy allocator over segments, so blocks that customers outgrow are merged and
+// reused.
 import CMemory
 
-/// Blocks of 1, 2, 4 ... 32,768 places of 16 bytes. A block is named by the number of its first place. It holds packed entries, one a
-/// place, or whole ones; behind those of a large block lies an `OrderSummary`.
+/// Allocates blocks of 1, 2, 4 ... 32,768 slots of 16 bytes. In this file, the "order" of a block is its size as a
+/// power of two, and a block is identified by the index of its first slot. A block holds either packed entries, one per
+/// slot, or unpacked ones. In a large block, an `OrderSummary` follows the entries.
 ///
-/// Few entries are worked on as whole ones in a workspace, between `open` and `close`; many where they are.
+/// Entries are modified between `open` and `close`. A few entries are unpacked into a workspace for that, and larger
+/// numbers are modified in place.
 struct EntryStore {
-    /// A segment of places is a whole number of huge pages.
+    /// Each segment is a whole number of huge pages.
     private static let segmentShift = 18
     static let largestOrder = 15
-    /// Blocks from this order on have a summary.
+    /// Blocks of at least this order have a summary.
     static let summarizedOrder = 6
-    /// Entries in blocks from this order on are many: more than eight packed ones, or more than five whole ones. Whether there is a summary
-    /// of them is another question.
+    /// Blocks of at least this order are modified in place. They are used for more than eight packed entries or more
+    /// than five unpacked ones. This is independent of `summarizedOrder`.
     private static let manyOrder = 4
-    /// Many entries become few again at this number, well below the one at which they became many: else each event might move them to and fro.
+    /// The entry count at which in-place entries move back to a small block. It is well below the count at which they
+    /// left it, because otherwise every event might move them back and forth.
     private static let fewAgain = 4
-    /// Of a row: where its entries are, while they are open.
+    /// The value of `row.entries` while the entries are in the workspace.
     private static let workspaceBlock = UInt32.max
     private static let none = UInt32.max
 
     private var places: SegmentedArray<PackedEntry>
-    /// A bit for each place: a free block begins there.
+    /// One bit for each slot, set if a free block starts there.
     private var freeStarts: SegmentedArray<UInt64>
-    /// First free block of each order; blocks of one order are linked through their own memory.
+    /// The head of the free list of each order. The links are stored in the free blocks themselves.
     private let free: UnsafeMutablePointer<UInt32>
-    /// As large as the smallest block for many entries: few ones grow in it until they are many.
+    /// The buffer for open entries. It has the capacity of the smallest in-place block, and entries that outgrow it
+    /// move to a block of their own.
     private let workspace: UnsafeMutablePointer<Entry>
     private static let workspaceCapacity = capacity(order: manyOrder)
 
     init() {
         places = SegmentedArray(shift: EntryStore.segmentShift)
-        // Small segments, one for each largest block, so that this takes little memory in a small shard.
+        // Each segment covers just one block of the largest order, so that a small shard uses little memory.
         freeStarts = SegmentedArray(shift: EntryStore.largestOrder - 6)
         free = .allocate(capacity: EntryStore.largestOrder + 1)
         free.initialize(repeating: EntryStore.none, count: EntryStore.largestOrder + 1)
@@ -47,20 +52,21 @@ struct EntryStore {
         workspace.deallocate()
     }
 
-    /// The pages that it will grow into next.
+    /// Appends the pages that the store will grow into next.
     mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
         places.takePages(ahead, into: &pages)
     }
 
     // MARK: A customer's entries
 
-    /// Where a customer's few entries lie while they are open.
+    /// The block that a customer's entries came from while they are in the workspace.
     struct Kept {
         fileprivate var block: UInt32
         fileprivate var order: Int
     }
 
-    /// Until `close` his entries are whole ones, wherever they lie. No other customer's may be open.
+    /// Makes a customer's entries available in unpacked form until `close`. Only one customer's entries may be open at
+    /// a time.
     @inline(__always)
     func open(_ row: UnsafeMutablePointer<CustomerRow>) -> Kept? {
         if row.pointee.entryCount == 0 {
@@ -71,7 +77,7 @@ struct EntryStore {
         if Int(row.pointee.entryOrder) >= EntryStore.manyOrder { return nil }
         precondition(row.pointee.entries != EntryStore.workspaceBlock, "his entries are open already")
         let kept = Kept(block: row.pointee.entries, order: Int(row.pointee.entryOrder))
-        // Where `release` will look if they outgrow it.
+        // `release` reads this word if the entries outgrow their block.
         rfmd_prefetch(freeStarts.pointer(Int(kept.block >> 6)))
         let count = Int(row.pointee.entryCount)
         if row.pointee.contents.contains(.packed) {
@@ -86,12 +92,12 @@ struct EntryStore {
         return kept
     }
 
-    /// Puts entries that were open where they stay, packed if they can be.
+    /// Writes open entries back to a block, packed if possible.
     mutating func close(_ row: UnsafeMutablePointer<CustomerRow>, _ kept: Kept?) {
         let count = Int(row.pointee.entryCount)
         if count == 0 { row.pointee.contents.subtract(.entries) }
         guard row.pointee.entries == EntryStore.workspaceBlock && count > 0 else {
-            // Nothing is to be put back: none are left, or they became many and lie in a block of their own.
+            // There is nothing to write back. Either no entries are left, or they are in an in-place block.
             if let kept { release(kept.block, order: kept.order) }
             return
         }
@@ -118,7 +124,7 @@ struct EntryStore {
         return allocate(order: order)
     }
 
-    /// With his entries open, which stay as they are.
+    /// Runs `body` with the customer's entries open. `body` must not modify them.
     func reading<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
         let (block, order, contents) = (row.pointee.entries, row.pointee.entryOrder, row.pointee.contents)
         defer {
@@ -128,7 +134,7 @@ struct EntryStore {
         return body()
     }
 
-    /// Calls `body` with each of his entries, and touches nothing. They are not open.
+    /// Calls `body` with each of the customer's entries, without writing any memory. The entries must not be open.
     @inline(__always)
     func forEach(of row: UnsafeMutablePointer<CustomerRow>, _ body: (Entry) -> Void) {
         let count = Int(row.pointee.entryCount)
@@ -142,15 +148,16 @@ struct EntryStore {
         }
     }
 
-    /// Calls `body` with his entries as a snapshot holds them, whatever their way here: packed, with their epoch, if they can be.
+    /// Calls `body` with the customer's entries in their snapshot encoding, however they are stored in memory. They are
+    /// packed if possible, and `body` then also receives their epoch.
     func withStoredEntries(
         of row: UnsafeMutablePointer<CustomerRow>, _ body: (_ entries: UnsafeRawBufferPointer, _ epoch: UInt8?) -> Void
     ) {
         if row.pointee.contents.contains(.packed) { return body(bytes(of: row), row.pointee.entryEpoch) }
         reading(row) {
             let entries = entries(of: row)
-            // Entries that were many and became few again are not packed in memory, but a snapshot has one form for one state: so they are packed
-            // here.
+            // Entries in an in-place block stay unpacked even when few are left. A state must have only one encoding,
+            // so they are packed here.
             guard let epoch = EntryStore.packedEpoch(of: entries) else {
                 return body(UnsafeRawBufferPointer(entries), nil)
             }
@@ -161,8 +168,8 @@ struct EntryStore {
         }
     }
 
-    /// Stores the entries that a snapshot holds of a customer who has none yet. With an epoch they are packed in `bytes`, else whole; `bytes` need
-    /// not be aligned. The row's contents must say already which kinds there are.
+    /// Stores entries from a snapshot for a customer who has none yet. `bytes` holds packed entries if there is an
+    /// epoch and unpacked ones otherwise, and need not be aligned. The row's `contents` must already be set.
     mutating func place(
         _ bytes: UnsafeRawBufferPointer, epoch: UInt8?, _ row: UnsafeMutablePointer<CustomerRow>
     ) {
@@ -195,19 +202,19 @@ struct EntryStore {
         row.pointee.entryEpoch = epoch
     }
 
-    /// Of a customer whose entries are open.
+    /// Returns the customer's entries, which must be open.
     @inline(__always)
     func entries(of row: UnsafeMutablePointer<CustomerRow>) -> UnsafeMutableBufferPointer<Entry> {
         UnsafeMutableBufferPointer(start: first(of: row), count: Int(row.pointee.entryCount))
     }
 
-    /// The first of them, or where it will be.
+    /// Returns the address of the first open entry, even if there are no entries yet.
     @inline(__always)
     func first(of row: UnsafeMutablePointer<CustomerRow>) -> UnsafeMutablePointer<Entry> {
         row.pointee.entries == EntryStore.workspaceBlock ? workspace : whole(row.pointee.entries)
     }
 
-    /// Adds one to entries that are open.
+    /// Appends an entry. The customer's entries must be open.
     mutating func append(_ entry: Entry, _ row: UnsafeMutablePointer<CustomerRow>) {
         let count = Int(row.pointee.entryCount)
         let isInWorkspace = row.pointee.entries == EntryStore.workspaceBlock
@@ -218,7 +225,7 @@ struct EntryStore {
         row.pointee.contents.insert(entry.kind.content)
     }
 
-    /// Takes the last of open entries away.
+    /// Removes the last entry. The customer's entries must be open.
     mutating func removeLast(_ row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.entryCount -= 1
         if row.pointee.entries == EntryStore.workspaceBlock { return }
@@ -229,7 +236,7 @@ struct EntryStore {
         }
     }
 
-    /// To a block of this order, or to the workspace if they are few.
+    /// Moves the entries to a block of this order, or to the workspace if the order is below `inPlaceOrder`.
     private mutating func move(_ row: UnsafeMutablePointer<CustomerRow>, toOrder order: Int) {
         let entries = entries(of: row)
         let (block, before) = (row.pointee.entries, Int(row.pointee.entryOrder))
@@ -241,33 +248,34 @@ struct EntryStore {
         noteEntries(of: row)
     }
 
-    /// Notes what all entries of a customer are, after they were moved.
+    /// Recomputes the row's `contents` and the summary's tags after the entries have moved.
     private func noteEntries(of row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.contents.subtract(.entries)
         for entry in entries(of: row) { row.pointee.contents.insert(entry.kind.content) }
         noteKeys(of: row)
     }
 
-    /// Writes the tags of all his entries into his summary, if he has one.
+    /// Writes the tags of all entries to the customer's summary, if there is one.
     private func noteKeys(of row: UnsafeMutablePointer<CustomerRow>) {
         guard let summary = summary(of: row) else { return }
         for (place, entry) in entries(of: row).enumerated() { summary.setTag(place, key: entry.key) }
     }
 
-    /// Of a customer with so many entries that there is one; nil if they are fewer.
+    /// Returns the customer's summary, or nil if their block is too small to have one.
     @inline(__always)
     func summary(of row: UnsafeMutablePointer<CustomerRow>) -> OrderSummary? {
         if Int(row.pointee.entryOrder) < EntryStore.summarizedOrder { return nil }
         return summary(row.pointee.entries, order: Int(row.pointee.entryOrder))
     }
 
-    /// Where the next entry of a customer with a summary goes; nil if he has none.
+    /// Returns the address at which the next entry will be appended, or nil if the customer has no summary.
     @inline(__always)
     func nextOfMany(_ row: UnsafeMutablePointer<CustomerRow>) -> UnsafeMutablePointer<Entry>? {
         summary(of: row) == nil ? nil : whole(row.pointee.entries) + Int(row.pointee.entryCount)
     }
 
-    /// What an event will read of entries that are not open. Of many it is the summary, which stands for them.
+    /// Returns the memory that an event will read of entries that are not open. If there is a summary, that is read
+    /// instead of the entries.
     @inline(__always)
     func bytes(of row: UnsafeMutablePointer<CustomerRow>) -> UnsafeRawBufferPointer {
         let count = Int(row.pointee.entryCount)
@@ -280,13 +288,13 @@ struct EntryStore {
 
     // MARK: Blocks
 
-    /// What lies in a block as whole entries.
+    /// Returns a block's memory as unpacked entries.
     @inline(__always)
     func whole(_ block: UInt32) -> UnsafeMutablePointer<Entry> {
         UnsafeMutableRawPointer(places.pointer(Int(block))).assumingMemoryBound(to: Entry.self)
     }
 
-    /// Whole entries that a block holds.
+    /// Returns how many unpacked entries fit in a block of this order.
     @inline(__always)
     static func capacity(order: Int) -> Int {
         let bytes = MemoryLayout<PackedEntry>.stride << order
@@ -295,7 +303,7 @@ struct EntryStore {
             / (MemoryLayout<Entry>.stride + OrderSummary.tagBytes)
     }
 
-    /// Order of the smallest block that holds `count` whole entries.
+    /// Returns the order of the smallest block that holds `count` unpacked entries.
     static func order(for count: Int) -> Int {
         var order = Int.bitWidth - max(0, count - 1).leadingZeroBitCount
         while capacity(order: order) < count { order += 1 }
@@ -309,15 +317,15 @@ struct EntryStore {
 
     static func mayBePacked(_ count: Int) -> Bool { packedOrder(for: count) < manyOrder }
 
-    /// Order of the smallest block that holds `count` packed entries.
+    /// Returns the order of the smallest block that holds `count` packed entries.
     private static func packedOrder(for count: Int) -> Int { Int.bitWidth - max(0, count - 1).leadingZeroBitCount }
 
-    /// nil if they are kept whole.
+    /// Returns the epoch to pack the entries with, or nil if they cannot be packed.
     private static func packedEpoch(of entries: UnsafeMutableBufferPointer<Entry>) -> UInt8? {
         mayBePacked(entries.count) ? PackedEntry.epoch(of: entries) : nil
     }
 
-    /// A summary in it is clear, everything else is as it was left.
+    /// Allocates a block. Its summary, if any, is cleared, and the rest of its memory is not.
     mutating func allocate(order: Int) -> UInt32 {
         let block = takeBlock(order: order)
         if order >= EntryStore.summarizedOrder { summary(block, order: order).clear() }
@@ -329,7 +337,7 @@ struct EntryStore {
         while found <= EntryStore.largestOrder && free[found] == EntryStore.none { found += 1 }
         if found > EntryStore.largestOrder {
             precondition(order <= EntryStore.largestOrder, "a customer's entries are bounded")
-            // The last place of a further block would have the number that means "no block".
+            // Otherwise the index of the new block's last slot would be the value that means "no block".
             precondition(places.reach < Int(UInt32.max) - 1 << EntryStore.largestOrder, "a shard has 64 GiB of entries")
             let first = UInt32(places.reach)
             places.grow(toHold: places.reach + (1 << EntryStore.largestOrder))
@@ -359,7 +367,7 @@ struct EntryStore {
         push(block, order: order)
     }
 
-    /// In the first place of a free block.
+    /// The free list node, which is stored in the first slot of a free block.
     private struct FreeBlock: BitwiseCopyable {
         var next: UInt32
         var previous: UInt32

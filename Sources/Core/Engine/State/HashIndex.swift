@@ -1,28 +1,32 @@
-// From the hash of a customer's id to his ordinal: linear hashing, which grows by one bucket at a time.
+// Maps the hash of a customer id to the customer's ordinal. It uses linear hashing, which grows one bucket at a time.
 import CMemory
 
-/// Litwin, "Linear hashing: a new tool for file and table addressing" (1980). Buckets are split in two one after the other, one every
-/// few insertions, so that no insertion takes long. A bucket is one cache line of ten slots, filled from the first on; one that is full
-/// goes on in an overflow line. Of a hash the lowest bits choose the bucket, and a slot keeps the 16 bits above the first 16, its tag:
-/// among many buckets they also say where a slot goes when its bucket is split, among few the hash is asked for again.
+/// A hash table after Litwin, "Linear hashing: a new tool for file and table addressing" (1980). Buckets are split in
+/// turn, one every few insertions, so no insertion takes long.
+///
+/// A bucket is one cache line of ten slots, which fill from the front. A full bucket continues in an overflow line. The
+/// lowest bits of a hash select the bucket, and a slot stores bits 16 to 31 as its tag. In a large table, the tag also
+/// determines where a slot goes when its bucket is split. In a small table, the hash is recomputed.
 struct HashIndex {
     private static let slotsPerLine = 10
-    /// The lowest bit of a hash that a tag has.
+    /// The lowest bit of the hash that is part of the tag.
     private static let tagShift = 16
-    /// Twice the number of customers per bucket on average. More would take less memory, and more searches would go on in a second line.
+    /// Twice the average number of customers per bucket. A higher load would save memory, but more lookups would need a
+    /// second cache line.
     private static let doubleLoad = 16
 
     private var buckets: SegmentedArray<Line>
     private var overflows: SegmentedArray<Line>
     private var bucketCount = 1
-    /// The largest power of two that is not above `bucketCount`, less 1.
+    /// The largest power of two that is at most `bucketCount`, minus 1.
     private var mask = 0
     private(set) var count = 0
-    /// Overflow lines are counted from 1, and a free one goes on in the next free one; 0 is none.
+    /// Overflow lines are numbered from 1, and 0 means none. Free lines form a list through their `next` field.
     private var overflowCount = 0
     private var freeOverflow = 0
 
-    /// 64 bytes: ten tags, ten ordinals + 1 of which 0 is an empty slot, and the overflow line in which it goes on.
+    /// One cache line of 64 bytes: ten tags, ten ordinals, and the number of the next overflow line. Ordinals are
+    /// stored plus 1, so that 0 marks an empty slot.
     fileprivate struct Line: BitwiseCopyable {
         private var bytes: (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64)
     }
@@ -41,7 +45,8 @@ struct HashIndex {
             next = ordinals + slotsPerLine
         }
 
-        /// The slots with this tag, a bit each; without a branch, for where a customer is in his line nobody can foretell.
+        /// Returns a bit mask of the slots that have this tag. It is branch-free, because a customer's position in the
+        /// line is unpredictable.
         @inline(__always)
         func found(_ tag: UInt16) -> UInt32 {
             var found: UInt32 = 0
@@ -49,13 +54,14 @@ struct HashIndex {
             return found
         }
 
-        /// The first ordinal among `found`, from which it is taken, and empty slots before it; nil if none is left.
+        /// Returns the ordinal in the first occupied slot of `matches`, and clears the bits up to that slot. Returns
+        /// nil if there is none.
         @inline(__always)
         func takeFirst(_ found: inout UInt32) -> Int? {
             while found != 0 {
                 let ordinal = Int(ordinals[found.trailingZeroBitCount]) - 1
                 found &= found &- 1
-                // An empty slot has a tag as well, which may be the one that is looked for: then there is no ordinal in it.
+                // The tag of an empty slot can match too, so check that the slot holds an ordinal.
                 if ordinal >= 0 { return ordinal }
             }
             return nil
@@ -80,7 +86,7 @@ struct HashIndex {
         overflows.deallocate()
     }
 
-    /// The bucket of a hash: chosen by one bit more where a bucket was split already.
+    /// Returns the bucket for a hash. Buckets that have already been split use one more bit of it.
     @inline(__always)
     private func home(_ hash: UInt64) -> Int {
         let wide = Int(truncatingIfNeeded: hash & 0xFFFF_FFFF) & (mask &<< 1 | 1)
@@ -98,21 +104,21 @@ struct HashIndex {
     @inline(__always)
     func prefetch(_ hash: UInt64) { rfmd_prefetch(buckets.pointer(home(hash))) }
 
-    /// The ordinals whose hash seems to be this one: mostly one or none.
+    /// Returns the ordinals whose tag matches this hash. Usually there is one or none.
     @inline(__always)
     func candidates(_ hash: UInt64) -> Candidates {
         Candidates(tag: HashIndex.tag(hash), in: bucket(home(hash)), overflows)
     }
 
-    /// What the first line of a bucket says of a hash.
+    /// The result of looking up a hash in only the first line of its bucket.
     enum Seeming {
         case ordinal(Int)
         case nobody
-        /// If there is anybody, he stands in a line in which the bucket goes on, which is being prefetched.
+        /// The customer can only be in an overflow line, which is now being prefetched.
         case further
     }
 
-    /// As the first of `candidates`, of the bucket's first line alone.
+    /// Looks for the first candidate in the bucket's first line only.
     @inline(__always)
     func nearest(_ hash: UInt64) -> Seeming {
         let slots = bucket(home(hash))
@@ -124,12 +130,13 @@ struct HashIndex {
         return .further
     }
 
-    /// A sequence and no closure: what a closure keeps of a class's table would be copied for each event.
+    /// The candidates for a hash. This is a sequence rather than a callback, because a closure that captures the
+    /// engine's table would copy it for every event.
     struct Candidates: Sequence, IteratorProtocol {
         private let tag: UInt16
         private var slots: Slots
         private let overflows: SegmentedArray<Line>
-        /// Slots with this tag that were not looked at, a bit each.
+        /// A bit mask of the matching slots that have not been visited yet.
         private var found: UInt32
 
         @inline(__always)
@@ -152,27 +159,29 @@ struct HashIndex {
         }
     }
 
-    /// Of an empty index: makes as many buckets as this many customers will have, so that none is split on the way.
+    /// Creates the buckets for this many customers in advance, so that inserting them causes no split. The index must
+    /// be empty.
     mutating func reserve(_ customers: Int) {
         precondition(count == 0, "only an empty index is laid out anew")
         bucketCount = max(bucketCount, (customers * 2 + HashIndex.doubleLoad - 1) / HashIndex.doubleLoad)
         mask = 1 << (Int.bitWidth - 1 - bucketCount.leadingZeroBitCount) - 1
         buckets.grow(toHold: bucketCount)
-        // Hashes are spread over all buckets, so all these pages are written soon: touching them ahead would gain nothing.
+        // Hashes are spread over all buckets, so all of these pages are written soon and prefaulting would gain
+        // nothing.
         buckets.keepPages()
     }
 
-    /// The pages that it will grow into next.
+    /// Appends the pages that the index will grow into next.
     mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
         buckets.takePages(ahead, into: &pages)
     }
 
-    /// Inserts an ordinal that is not there. `hashOf` is asked for the hashes of ordinals that are.
+    /// Inserts an ordinal that is not in the index yet. `hashOf` must return the hash of any ordinal that is.
     mutating func insert(_ hash: UInt64, _ ordinal: Int, hashOf: (Int) -> UInt64) {
         _ = insert(hash, ordinal, unless: { _ in false }, hashOf: hashOf)
     }
 
-    /// False, and nothing is inserted, if `isSame` is true of an ordinal whose hash seems to be this one.
+    /// Inserts an ordinal and returns true. If `isSame` is true for a candidate, it inserts nothing and returns false.
     @inline(__always)
     mutating func insert(
         _ hash: UInt64, _ ordinal: Int, unless isSame: (Int) -> Bool, hashOf: (Int) -> UInt64
@@ -212,15 +221,15 @@ struct HashIndex {
         return UInt32(overflowCount)
     }
 
-    /// Deals the slots of the next bucket out over itself and a new one.
+    /// Splits the next bucket by distributing its slots between that bucket and a new one.
     private mutating func split(_ hashOf: (Int) -> UInt64) {
         let from = bucketCount & mask
-        // What the lowest bits of their hashes have in common, and the bit in which they differ.
+        // The hashes in the bucket agree in all bits below this one.
         let deciding = (mask + 1).trailingZeroBitCount
         bucketCount += 1
         buckets.grow(toHold: bucketCount)
         if bucketCount == 2 * (mask + 1) { mask = 2 * mask + 1 }
-        // On the stack, as long as the bucket does not go on and on.
+        // The buffer is on the stack unless the overflow chain is very long.
         withUnsafeTemporaryAllocation(of: (tag: UInt16, entry: UInt32).self, capacity: slotCount(from)) { dealt in
             let count = take(from, into: dealt)
             for (tag, entry) in dealt[..<count] {
@@ -233,7 +242,7 @@ struct HashIndex {
         }
     }
 
-    /// Slots of a bucket and of those in which it goes on.
+    /// Returns the number of slots in a bucket, including its overflow lines.
     private func slotCount(_ number: Int) -> Int {
         var slots = bucket(number)
         var count = HashIndex.slotsPerLine
@@ -244,7 +253,7 @@ struct HashIndex {
         return count
     }
 
-    /// Empties a bucket and those in which it goes on; returns how many customers were there.
+    /// Empties a bucket and its overflow lines into `moved`. Returns the number of customers that it held.
     private mutating func take(
         _ number: Int, into dealt: UnsafeMutableBufferPointer<(tag: UInt16, entry: UInt32)>
     ) -> Int {

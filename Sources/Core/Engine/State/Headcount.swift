@@ -1,11 +1,13 @@
-// How many customers stand on each rung, and how many have a deadline: carried on with every decision, so that nobody has to go through them.
+// Counts the customers on each rung and those who have a deadline. Every decision updates the counts, so reading them
+// needs no scan.
 import Model
 import Rules
 
-/// No part of the state: it follows from the rows.
+/// The counts are derived from the rows and are not part of the state.
 struct Headcount {
     private static let rungsPerLadder = Int(UInt8.max) + 1
-    /// Of those whom the version in force has decided. What stands for no rung of it has a place too, which nobody reads.
+    /// The count for each ladder and rung, of the customers that the current rules version has evaluated. Values that
+    /// are not rungs of that version have counters too, which are never read.
     private let rungs = UnsafeMutableBufferPointer<Int>.allocate(capacity: Limits.ladders * rungsPerLadder)
     private(set) var deadlines = 0
 
@@ -19,7 +21,7 @@ struct Headcount {
         nonmutating set { rungs[ladder &* Headcount.rungsPerLadder &+ Int(rung)] = newValue }
     }
 
-    /// With a new version, whose rungs have other numbers.
+    /// Resets the counts for a new rules version, which numbers its rungs differently.
     func forgetRungs() { rungs.update(repeating: 0) }
 
     func addRungs(of row: UnsafeMutablePointer<CustomerRow>) {
@@ -39,10 +41,11 @@ struct Headcount {
 }
 
 extension Engine {
-    /// Customers about whom something may change by time alone.
+    /// The number of customers whose rungs or warnings may change without an event.
     package var pendingDeadlines: Int { headcount.deadlines }
 
-    /// By the names of the rungs. nil if there is no such ladder, and while a new version has not reached everybody.
+    /// Returns the number of customers by rung name. Returns nil if there is no such ladder, or while a sweep for a new
+    /// rules version is in progress.
     package func customers(on ladder: String) -> [String: Int]? {
         guard sweep == nil, let place = rules.ladders.firstIndex(where: { $0.source.name == ladder }) else {
             return nil

@@ -1,18 +1,18 @@
-// What is known of all entries of a customer who has many, so that an event need not go through them.
+// A cached summary for a customer with many entries, so that an event does not have to scan them.
 import Model
 import Rules
 
-/// The sums of some orders, wherever they lie in time.
+/// The totals of a set of orders, regardless of any window.
 struct OrderSums: BitwiseCopyable {
     var count: Int64 = 0
     var spend: Int64 = 0
-    /// ms; valid if there are any.
+    /// The times of the first and the last order, in ms. Valid if `count` > 0.
     var first: Int64 = .max
     var last: Int64 = .min
-    /// Day(`last`).
+    /// The local day of `last`.
     var lastDay: Int64 = 0
 
-    /// False for an order that does not count: nothing is left of it.
+    /// Adds an order. Returns false if it does not count because it is fully refunded.
     @inline(__always)
     mutating func add(_ order: Entry, net: Int64) -> Bool {
         if net == 0 && order.flags.contains(.refunded) { return false }
@@ -24,7 +24,7 @@ struct OrderSums: BitwiseCopyable {
         return true
     }
 
-    /// Adds an order also to those of the windows in which it lies.
+    /// Adds an order to these totals and to every window that contains it.
     @inline(__always)
     mutating func add(_ order: Entry, to windows: UnsafeMutablePointer<WindowValues>, _ windowCount: Int) {
         let net = order.net
@@ -38,15 +38,17 @@ struct OrderSums: BitwiseCopyable {
     }
 }
 
-/// Lies behind the entries of a large block (EntryStore). It is no part of the state: sums that it does not know are found from the entries
-/// again, and that is once a day at most as long as orders do nothing but come and leave.
+/// The summary that follows the entries in a large block (see EntryStore). It is a cache and not part of the state.
+/// Invalid sums are recomputed from the entries, which happens at most once a day as long as orders are only added or
+/// expire.
 struct OrderSummary {
-    /// Besides, a tag for each entry.
+    /// The size of the summary without the tags, of which there is one for each entry.
     static let bytes = MemoryLayout<Header>.stride + Limits.windows * MemoryLayout<Window>.stride
 
     private struct Header: BitwiseCopyable {
         var earliest: Int64
-        /// The sums hold on this day, by the version of this number; `unknown`: not at all.
+        /// The day and the rules version for which the sums were computed. The day is `unknown` if the sums are
+        /// invalid.
         var day: Int32
         var version: UInt32
         var sums: OrderSums
@@ -62,10 +64,10 @@ struct OrderSummary {
 
     private let header: UnsafeMutablePointer<Header>
     private let windows: UnsafeMutablePointer<Window>
-    /// By place of the entry, a part of its key: entries need not be looked at to know that they are not meant.
+    /// The top 16 bits of each entry's key, by entry index. They let a lookup skip entries without reading them.
     private let tags: UnsafeMutableRawPointer
     static let tagBytes = MemoryLayout<UInt16>.size
-    /// Read at once, even where fewer tags are left: so there must be memory behind the last one.
+    /// Tags are loaded eight at a time even when fewer are left, so the last tag must be followed by padding.
     private typealias Tags = SIMD8<UInt16>
     static let tagBytesReadBehind = MemoryLayout<Tags>.size - tagBytes
 
@@ -79,18 +81,18 @@ struct OrderSummary {
     @inline(__always)
     private static func tag(_ key: UInt64) -> UInt16 { UInt16(truncatingIfNeeded: key >> 48) }
 
-    /// The entry at this place has this key.
+    /// Records the key of the entry at `index`.
     @inline(__always)
     func setTag(_ place: Int, key: UInt64) {
         tags.storeBytes(of: OrderSummary.tag(key), toByteOffset: place * OrderSummary.tagBytes, as: UInt16.self)
     }
 
-    /// The first of `count` places that may hold this key and for which `matches` is true.
+    /// Returns the first index below `count` whose tag matches `key` and for which `matches` is true.
     @inline(__always)
     func place(of key: UInt64, count: Int, where matches: (Int) -> Bool) -> Int? {
         let tag = Tags(repeating: OrderSummary.tag(key))
         var at = 0
-        // The last step may also read what lies behind the tags; `count` keeps it from being taken for a match.
+        // The last load may read past the tags. The check against `count` keeps those bytes from matching.
         while at < count {
             let same = tags.loadUnaligned(fromByteOffset: at * OrderSummary.tagBytes, as: Tags.self) .== tag
             if any(same) {
@@ -103,34 +105,35 @@ struct OrderSummary {
         return nil
     }
 
-    /// What an event will read of it.
+    /// Returns the memory of the summary that an event will read.
     @inline(__always)
     func lines(entries: Int) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: header, count: OrderSummary.bytes + entries * OrderSummary.tagBytes)
     }
 
-    /// Nothing is known yet.
+    /// Invalidates the sums and `earliest`.
     func clear() {
         header.pointee.earliest = .min
         forgetSums()
     }
 
-    /// No order and no waiting refund has a smaller `knownSince`; .min: not known, or there are clicks, which go by a time of their own.
+    /// A lower bound on the `retentionStart` of all orders and pending refunds. It is .min if unknown, or if there are
+    /// clicks, which expire by a different rule.
     @inline(__always)
     var earliest: Int64 {
         get { header.pointee.earliest }
         nonmutating set { header.pointee.earliest = newValue }
     }
 
-    /// An order is not what it was, or has gone.
+    /// Invalidates the sums. Call it when an order changes or is removed.
     @inline(__always)
     func forgetSums() { header.pointee.day = OrderSummary.unknown }
 
-    /// An entry has come to a place. `lengths` are the days of each window.
+    /// Updates the summary for a new entry at `index`. `lengths` holds the length of each window in days.
     func add(_ entry: Entry, at place: Int, windows lengths: UnsafeMutableBufferPointer<Int>) {
         setTag(place, key: entry.key)
         switch entry.kind {
-        // What is kept beside an order leaves with it.
+        // These do not affect `earliest`: warnings do not expire, and the others expire with their order.
         case .warning, .seen, .paid, .standing: return
         case .click: earliest = .min
         case .pendingRefund: earliest = min(earliest, entry.knownSince)
@@ -151,7 +154,8 @@ struct OrderSummary {
         }
     }
 
-    /// The sums as of `today`, and in `values` those of `count` windows, whose `lastDayOutside` are set; nil if they are not known.
+    /// Returns the cached sums as of `today`, and stores those of `count` windows in `values`. The caller must have set
+    /// each window's `lastDayOutside`. Returns nil if the cache is invalid.
     func sums(
         today: Int64, version: UInt32, _ values: UnsafeMutablePointer<WindowValues>, _ count: Int
     ) -> OrderSums? {
@@ -162,7 +166,7 @@ struct OrderSummary {
         for window in 0..<count {
             let known = windows[window]
             let oldest = known.orders == 0 ? .max : Int64(known.oldestDay)
-            // The sums of a window hold until its oldest order leaves it.
+            // A window's sums are valid until its oldest order leaves it.
             if oldest <= values[window].lastDayOutside { return nil }
             values[window].orders = Int64(known.orders)
             values[window].spend = known.spend

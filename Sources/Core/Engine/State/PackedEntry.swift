@@ -1,25 +1,28 @@
-// An entry in 16 bytes, as most of them are: an order or a warning of some recent year, of no very large amount.
+// The 16-byte form of an entry. It fits most entries: recent warnings, and recent orders whose amount is not very
+// large.
 import Model
 
-/// What it does not hold is kept as an `Entry`. Times are counted from an instant that all entries of a block share, its epoch.
+/// A packed order or warning. Entries that do not fit are stored as `Entry`. Times are relative to an epoch that all
+/// entries of a block share.
 struct PackedEntry: BitwiseCopyable {
-    /// From one epoch to the next, as a power of two: 2^34 ms are half a year.
+    /// The spacing of epochs as a power of two. 2^34 ms is about half a year.
     private static let epochShift: Int64 = 34
-    // Of `rest`, from the lowest bit on: the time, the day's distance, what it is, the value.
+    // The fields of `payload`, from the lowest bit up: the time, the day distance, the kind and flags, and the value.
     private static let timeBits: UInt64 = 36
     private static let dayBits: UInt64 = 2
     private static let whatBits: UInt64 = 3
     private static let valueBits: UInt64 = 64 - timeBits - dayBits - whatBits
 
-    /// In bit 2 of what it is; the two below are its flags.
+    /// Bit 2 of the kind and flags marks a warning. The two bits below it are the entry's flags.
     private static let warning: UInt64 = 4
-    /// The day's distance that none has.
+    /// The day distance that no valid entry has.
     private static let noDay: UInt64 = 3
 
     private var key: UInt64
     private var rest: UInt64
 
-    /// The epoch from which all of them can be packed; nil if one cannot be, or if they lie more than one and a half years apart.
+    /// Returns the epoch with which all of the entries can be packed. Returns nil if one of them cannot be packed, or
+    /// if they are too far apart. A span of one and a half years always fits.
     static func epoch(of entries: UnsafeMutableBufferPointer<Entry>) -> UInt8? {
         var (first, last) = (Int64.max, Int64.min)
         var (values, others): (UInt64, Int64) = (0, 0)
@@ -36,7 +39,7 @@ struct PackedEntry: BitwiseCopyable {
         return UInt8(epoch)
     }
 
-    /// Of `timeAndFlags`: all that is packed of an order, or of a warning.
+    /// Returns the bits of `timeAndFlags` that a packed order or warning can represent.
     @inline(__always)
     private static func packedBits(isWarning: Bool) -> Int64 {
         let flags = isWarning ? Entry.warningFlags : Entry.orderFlags
@@ -44,7 +47,7 @@ struct PackedEntry: BitwiseCopyable {
         return ~0xFFFF | Entry.dayDistanceBits | Int64(flags.rawValue) | kind
     }
 
-    /// Of an entry for which there is this epoch.
+    /// Packs an entry. `epoch` must be the result of `epoch(of:)` for its block.
     @inline(__always)
     init(_ entry: Entry, epoch: UInt8) {
         let bits = UInt64(bitPattern: entry.timeAndFlags & 0xFFFF)
@@ -75,8 +78,9 @@ struct PackedEntry: BitwiseCopyable {
             value: Int64(rest >> (64 - PackedEntry.valueBits)))
     }
 
-    /// Checks packed entries of a snapshot, and returns which kinds there are and the sum of their orders, in minor units. nil if an engine would not
-    /// have packed them so: there must be at least one, and the earliest must lie in the epoch from which their times are counted.
+    /// Validates packed entries from a snapshot. Returns their kinds and the sum of their orders in minor units, or nil
+    /// if an engine would not have packed them this way. There must be at least one entry, and the earliest must fall
+    /// within the block's epoch.
     static func check(_ bytes: UnsafeRawBufferPointer) -> (contents: CustomerRow.Contents, sum: UInt64)? {
         var contents: CustomerRow.Contents = []
         var sum: UInt64 = 0

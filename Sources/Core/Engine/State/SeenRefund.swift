@@ -1,21 +1,24 @@
-// What is remembered of a refund: that it was read, and what it took off its order, in the 24 bytes of any other event.
+// Stores a refund's identity and the amount that it deducted in one 24-byte `seen` entry.
 import Model
 
-/// Half of the amount stands in the lowest bits of the event's key, half in those of the order's: what is left of both still tells one refund of an
-/// order from another, and one order of a customer from another (docs/development/decisions/0028).
+/// Half of the amount is stored in the low bits of the event key, and half in the low bits of the order key. The
+/// remaining bits still distinguish the refunds of one order and the orders of one customer
+/// (docs/development/decisions/0028).
 extension Entry {
     private static let eventBits: UInt64 = 24
     private static let orderBits: UInt64 = 23
-    /// Stands for all that was left.
+    /// The stored value for a refund of the whole remainder.
     private static let everything: Int64 = 1 << Int64(eventBits + orderBits) - 1
 
-    /// Of a refund that is `sized`: what it took off its order, in minor units of the order's currency; nil: all that was left.
+    /// For a refund with `hasAmount`, the amount that it deducted, in minor units of the order's currency. It is nil if
+    /// the refund took the whole remainder.
     var took: Int64? {
         get { number == Entry.everything ? nil : number }
         set { number = newValue.map { min($0, Entry.everything - 1) } ?? Entry.everything }
     }
 
-    /// The same bits. While a refund waits for its order they say which of the waiting ones it is.
+    /// The raw bits behind `deducted`. While the refund is pending, they hold the `pendingID` of its `pendingRefund`
+    /// entry.
     var number: Int64 {
         get {
             let low = key & (1 << Entry.eventBits - 1)
@@ -31,10 +34,11 @@ extension Entry {
         }
     }
 
-    /// Names an order of a customer, as far as everything that is kept beside it does.
+    /// Returns the part of an order key that all entries of the order preserve. It identifies the order within one
+    /// customer.
     static func tag(ofOrder key: UInt64) -> UInt64 { key >> orderBits }
 
-    /// Of what is kept beside an order, or was seen of it.
+    /// The tag of the order that this entry belongs to.
     var orderTag: UInt64 { Entry.tag(ofOrder: kind == .seen ? UInt64(bitPattern: value) : key) }
 
     var isRefund: Bool { kind == .seen && !flags.contains(.line) }
@@ -43,7 +47,8 @@ extension Entry {
         isRefund && (key ^ event) >> Entry.eventBits == 0 && orderTag == Entry.tag(ofOrder: order)
     }
 
-    /// Of a waiting refund: what tells it from others of the same order. Those that are alike take the same.
+    /// For a pending refund, a hash that distinguishes it from the order's other pending refunds. Refunds with the same
+    /// hash deduct the same amount.
     var waitingNumber: Int64 {
         let number = Engine.spread(UInt64(bitPattern: value) ^ (flags.contains(.wiped) ? .max : 0))
         return Int64(number >> (64 - Entry.eventBits - Entry.orderBits))
@@ -51,7 +56,7 @@ extension Entry {
 }
 
 extension Engine {
-    /// Refunds of this order that were read, whether or not it is known.
+    /// Calls `body` with each `seen` refund of this order, whether or not the order itself is known.
     func eachRefund(
         of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ body: (UnsafeMutablePointer<Entry>) -> Void
     ) {
@@ -63,7 +68,8 @@ extension Engine {
         }
     }
 
-    /// True if this refund was applied before. It is known as long as its order is, or waits for it.
+    /// Returns true if this refund was already applied. A refund is retained for as long as its order is, or while it
+    /// is pending.
     func wasRefunded(_ event: UInt64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         if !row.pointee.contents.contains(.seen) { return false }
         let entries = store.entries(of: row)
@@ -73,14 +79,15 @@ extension Engine {
         return entries.contains { $0.isRefund(event, of: order) }
     }
 
-    /// A refund that waited for its order, and what it takes off it.
+    /// A pending refund whose order has arrived, and the amount to deduct.
     struct Waited {
         var number: Int64
-        /// As `Entry.took`.
+        /// The same as `Entry.deducted`.
         var took: Int64?
     }
 
-    /// Ends the waiting of refunds for an order that has come, which is paid at `rate`, or in the base currency.
+    /// Removes and returns the pending refunds of an order that has arrived. `rate` is the rate at which the order was
+    /// paid, or nil for the base currency.
     func takeWaiting(
         for order: UInt64, at rate: PaidRate?, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> [Waited] {
@@ -95,13 +102,14 @@ extension Engine {
         return waited
     }
 
-    /// Notes with refunds whose order has come what they took. Returns those of which an earlier rfmd remembered less.
+    /// Stores the deducted amounts in the `seen` entries of the matched refunds. Returns the refunds that have no such
+    /// entry to update, because an older rfmd stored less about them.
     @discardableResult
     func settle(_ waited: [Waited], _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> [Waited] {
         if waited.isEmpty { return [] }
         var rest = waited
         eachRefund(of: order, row) { refund in
-            // One that waited too long stays idle.
+            // A refund that expired while it was pending stays inactive.
             guard refund.pointee.flags.contains(.idle),
                 let place = rest.firstIndex(where: { $0.number == refund.pointee.number })
             else { return }

@@ -1,24 +1,24 @@
-// Memory that grows by segments: nothing is ever moved, so growth costs no pause and no copy.
+// Arrays that grow by adding segments. Elements never move, so growing causes no pause and no copy.
 import CMemory
 
-/// Huge pages.
+/// The size of a huge page.
 enum Pages {
     static let bytes = 1 << 21
 
-    /// Rounded up.
+    /// Rounds `bytes` up to a whole number of huge pages.
     static func whole(_ bytes: Int) -> Int { (bytes + Pages.bytes - 1) & ~(Pages.bytes - 1) }
 }
 
-/// An array of plain values in segments of 2^`shift`; values are zero bytes until they are written.
+/// An array of plain values in segments of 2^`shift` elements. Elements are zero until they are written.
 struct SegmentedArray<Element: BitwiseCopyable> {
     private let shift: Int
     private let mask: Int
     private var segments: UnsafeMutablePointer<UnsafeMutablePointer<Element>>
     private var segmentCount = 0
     private var directoryCapacity = 64
-    /// How many values it was asked to hold.
+    /// The largest count that was passed to `grow(toHold:)`.
     private(set) var reach = 0
-    /// How far `takePages` has given out pages, in bytes from the first value on.
+    /// The byte offset up to which `takePages` has handed out pages.
     private var pagesTo = 0
 
     init(shift: Int) {
@@ -29,7 +29,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
 
     private var capacity: Int { segmentCount << shift }
 
-    /// Bytes in use.
+    /// The number of bytes in use.
     var bytes: Int { reach * MemoryLayout<Element>.stride }
 
     @inline(__always)
@@ -63,8 +63,9 @@ struct SegmentedArray<Element: BitwiseCopyable> {
         }
     }
 
-    /// Adds the next huge pages that this array will grow into to `pages`, each once, as soon as half of those that were added the last time are in
-    /// use. After a leap in size some of them may be in use already, which does no harm. Small segments are not made of pages, and add none.
+    /// Appends the huge pages that this array will grow into next, once half of the previous lead is in use. Each page
+    /// is handed out only once. After a jump in size, some may already be in use, which is harmless. An array with
+    /// segments smaller than a huge page appends nothing.
     mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
         let lead = ahead.bytes(beyond: bytes)
         if lead == 0 || pagesTo - bytes > lead / 2 { return }
@@ -82,13 +83,14 @@ struct SegmentedArray<Element: BitwiseCopyable> {
         }
     }
 
-    /// Leaves out the pages of what it holds now: they are about to be written anyway.
+    /// Excludes the pages of the current elements from prefaulting, because they are about to be written anyway.
     mutating func keepPages() { pagesTo = max(pagesTo, Pages.whole(bytes)) }
 
     private var segmentBytes: Int { MemoryLayout<Element>.stride << shift }
 
-    /// Large ones come as pages of their own, which cost nothing before they are touched. The first ones of an array are small, so that
-    /// a shard with few customers stays small; later ones are huge, so that the processor finds any of them without a walk.
+    /// Allocates a segment. Large segments are mapped directly and cost nothing until they are touched. An array starts
+    /// with normal pages, so that a shard with few customers stays small. The rest uses huge pages to avoid page table
+    /// walks.
     private func newSegment() -> UnsafeMutablePointer<Element> {
         if segmentBytes >= Pages.bytes {
             let small = segmentCount == 0 ? Pages.bytes : 0
@@ -102,7 +104,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
         return memory.bindMemory(to: Element.self, capacity: 1 << shift)
     }
 
-    /// The same values, to be reached by another thread while this array grows. To be given back by `endView`.
+    /// Returns a view that another thread can read while this array grows. Release it with `endView`.
     func view() -> SegmentedArray {
         var view = self
         view.directoryCapacity = max(1, segmentCount)
@@ -125,7 +127,8 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     }
 }
 
-/// A set of customers as bits, with a summary of which words hold any, so that the next member is found without a walk.
+/// A bit set of customer ordinals. A second level records which words are non-zero, so the next member is found without
+/// scanning every word.
 struct OrdinalSet {
     private var words: SegmentedArray<UInt64>
     private var summary: SegmentedArray<UInt64>
@@ -169,7 +172,7 @@ struct OrdinalSet {
         count -= 1
     }
 
-    /// The smallest member at or after `start`.
+    /// Returns the smallest member at or after `start`.
     func next(from start: Int) -> Int? {
         if count == 0 || start >= reach { return nil }
         let first = words[start >> 6] & (~0 << UInt64(start & 63))

@@ -1,40 +1,47 @@
-// What a state counts against its budget of bytes: a function of what a snapshot holds, and near what it takes in memory.
+// The size of the state as counted against the memory budget. It depends only on what a snapshot contains, and is close
+// to the actual memory use.
 import Model
 import Rules
 
-/// The formula of docs/limits.md. It knows nothing of capacities or of how a state came about, so that a restored one counts the same.
+/// The size formula from docs/limits.md. It ignores capacities and how the state was reached, so a restored state has
+/// the same size as the original.
 package enum StateSize {
-    /// His row (64 bytes), clicks (24), aged orders (32) and part of the index (10), rounded up.
+    /// The bytes per customer, rounded up: the row (64), the activity (24), the rolled-up orders (32) and a share of
+    /// the index (10).
     package static let customer = 144
-    /// Ids up to this length stand in the row; of a longer one every byte counts.
+    /// Ids up to this length are stored in the row. A longer id counts with its full length.
     package static let shortID = 16
-    /// A whole entry (24 bytes) and a byte for it in a summary: packed ones take less, and blocks of whole ones up to a quarter more.
+    /// The bytes per entry slot: an unpacked entry (24) and one byte in a summary. Packed entries take less, and blocks
+    /// of unpacked ones up to a quarter more.
     package static let place = 25
-    /// Only refunds of known orders may exceed the budget, by one part in so many.
+    /// Only refunds and updates of known orders may exceed the budget, by at most the budget divided by this.
     static let refundShare = 8
-    /// More than one event can ever add. Below the budget by this much, nothing has to be worked out. Each order may have an entry beside it.
+    /// More bytes than one event can ever add. While at least this much is free, the exact check is skipped. The factor
+    /// 2 allows for an attached entry for each order.
     static let mostAdded = 2 * place * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
-    /// Orders are not remembered beyond the windows in the last part of a budget, one in so many: all others are let go before it is full.
+    /// The state is low on space when less than the budget divided by this is free. Orders that no window needs are
+    /// then rolled up, so they are all gone before the budget is used up.
     static let rememberingShare = 8
 
     package static func customer(idLength: Int) -> Int { customer + (idLength > shortID ? idLength : 0) }
 
-    /// Places come in powers of two.
+    /// Returns the number of slots that `entries` entries count as, rounded up to a power of two.
     package static func places(for entries: Int) -> Int {
         entries == 0 ? 0 : 1 << (Int.bitWidth - (entries - 1).leadingZeroBitCount)
     }
 }
 
 extension Engine {
-    /// True if orders are kept only as long as windows need them: what is only remembered must not make a budget refuse anything.
+    /// True if orders are kept only while a window needs them. Retaining orders for longer must never cause the budget
+    /// to refuse an event.
     @inline(__always)
     var hasLittleRoom: Bool {
         guard let most = limits.bytes else { return false }
         return size + max(StateSize.mostAdded, most / StateSize.rememberingShare) > most
     }
 
-    /// True if the event would make the state larger, and larger than the budget: then it is refused. Deadlines and the warnings that they raise are
-    /// never refused, whatever they add.
+    /// Returns true if the event must be refused because it would grow the state beyond the budget. Timers and the
+    /// warnings that they raise are never refused, whatever they add.
     @inline(__always)
     func exceedsBudget(_ input: EngineInput, _ ordinal: Int?, at instant: Int64) -> Bool {
         guard let most = limits.bytes, size + StateSize.mostAdded > most else { return false }
@@ -53,7 +60,7 @@ extension Engine {
         let (found, kept) = lookUp(input, ordinal, row, at: instant)
         let after = StateSize.places(for: kept + found.added(by: input, letsWait(input, at: instant)))
         let added = StateSize.place * (after - StateSize.places(for: Int(row.pointee.entryCount)))
-        // If the refund of a known order were refused, or that it is gone, its money would count for ever.
+        // If the refund or cancellation of a known order were refused, the order's amount would count for ever.
         let isAboutKnown = (input.kind == .refund || input.kind == .order) && found.order
         return added > 0 && size + added > most + (isAboutKnown ? most / StateSize.refundShare : 0)
     }
@@ -62,25 +69,25 @@ extension Engine {
         windowsOnly(at: instant).letsWait(input.occurredAt, rules.constants.zone)
     }
 
-    /// What a customer has of an event before it is applied.
+    /// The entries related to an event that the customer has before the event is applied.
     private struct Found {
-        /// Its order.
+        /// True if the event's order is stored.
         var order = false
-        /// The event itself.
+        /// True if the event itself is stored.
         var event = false
-        /// Refunds that wait for its order.
+        /// The number of pending refunds for the order.
         var waiting = 0
-        /// The order may be one that was forgotten.
+        /// True if the order is probably one that was rolled up.
         var isForgotten = false
-        /// What its order was paid in, if that is another currency.
+        /// 1 if the order has a foreign-currency entry, otherwise 0.
         var paid = 0
-        /// How its order stands.
+        /// The number of stored updates of the order.
         var standings = 0
         var latest = Int64.min
         var isTelling = false
 
-        /// Entries that applying it adds, less those it takes away: as `purchase`, `refund`, `click` and `standing` do, or more where an order is
-        /// opened again.
+        /// Returns the net number of entries that the event adds. This mirrors `applyPurchase`, `applyRefund`,
+        /// `applyClick` and `applyOrderState`, but may overestimate when an order is reopened.
         func added(by input: EngineInput, _ isInside: Bool) -> Int {
             switch input.kind {
             case .purchase:
@@ -99,7 +106,7 @@ extension Engine {
         }
     }
 
-    /// And how many entries `prune` would leave him at `instant`.
+    /// Returns the entries related to the event, and the number of entries that `prune` would keep at `now`.
     private func lookUp(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
     ) -> (Found, Int) {
