@@ -63,7 +63,7 @@ final class Decompressor {
     /// Replaces `content` with the decompressed bytes. Returns false unless `stored` decompresses to exactly `length`
     /// bytes.
     func unpack(_ stored: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
-        precondition(length <= Limits.snapshotChunkBytes, "the caller bounds it")
+        precondition(length <= Limits.snapshotChunkBytes, "the caller must limit the chunk length")
         content.removeAll()
         // Check before allocating, because a corrupt file may claim any length.
         guard ZSTD_getFrameContentSize(stored.baseAddress, stored.count) == UInt64(length) else { return false }

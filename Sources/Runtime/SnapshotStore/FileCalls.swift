@@ -80,7 +80,7 @@ package struct FileCalls: Sendable {
             if written > 0 {
                 rest = rest.dropFirst(written)
             } else if written == 0 {
-                throw .io(file: file, reason: "cannot be written: the disk takes nothing")
+                throw .io(file: file, reason: "cannot be written: the disk accepted no bytes")
             } else if errno != EINTR {
                 throw .failed("cannot be written", file)
             }

@@ -17,7 +17,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
         lanes: any ExecutorFactory = ThreadExecutorFactory()
     ) throws(SnapshotFailure) {
         precondition(
-            Limits.snapshotChunkBytes >= 2 * Limits.snapshotBufferBytes, "a chunk holds all that was held back")
+            Limits.snapshotChunkBytes >= 2 * Limits.snapshotBufferBytes,
+            "a chunk must be able to hold all buffered data")
         self.folder = try SnapshotFolder(folder, instance: instance, writer: writer, calls: calls, lanes: lanes)
         self.evidence = evidence ?? folder
     }
@@ -75,7 +76,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         let path = folder.file(name.text)
         guard let file = try SnapshotFile(path, folder.calls) else { return nil }
         guard SnapshotName(file.identity) == name else {
-            throw .damaged(file: path, reason: "its name is not that of the snapshot in it")
+            throw .damaged(file: path, reason: "the file name does not match the snapshot in it")
         }
         return file
     }
@@ -87,7 +88,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         let path = folder.file(name.text)
         guard let file = try open(name) else { throw .io(file: path, reason: "there is no such snapshot") }
         guard file.identity == identity else {
-            throw .damaged(file: path, reason: "it holds another journal record than the one that was asked for")
+            throw .damaged(file: path, reason: "its journal record differs from the requested one")
         }
         try SnapshotLoad(file, folder.lanes).run(body)
     }

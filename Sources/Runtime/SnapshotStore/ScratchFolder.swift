@@ -11,7 +11,7 @@ package final class ScratchFolder {
         let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
         var template = Array("\(base)/rfmd-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw .io(file: base, reason: "no folder can be made: \(String(cString: strerror(errno)))")
+            throw .io(file: base, reason: "cannot create a temporary folder: \(String(cString: strerror(errno)))")
         }
         path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }

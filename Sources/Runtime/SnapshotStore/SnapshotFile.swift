@@ -90,12 +90,12 @@ struct ChunkWalk {
     mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> Found? {
         if at >= end {
             guard footer.chunks == index, footer.contentBytes == contentBytes, footer.digest == digest else {
-                throw source.damaged("the chunks are not those that were written", at: end)
+                throw source.damaged("the chunks do not match the footer", at: end)
             }
             return nil
         }
         let left = end - at
-        guard left >= SnapshotFormat.chunkHeadBytes else { throw source.damaged("a chunk is cut off", at: at) }
+        guard left >= SnapshotFormat.chunkHeadBytes else { throw source.damaged("a chunk is truncated", at: at) }
         try source.read(at, SnapshotFormat.chunkHeadBytes, into: chunk)
         let stored = PlacedReader.length(chunk, at: SnapshotFormat.digestBytes)
         // Never allocate more than the rest of the file, or more than the largest possible chunk.
@@ -105,7 +105,7 @@ struct ChunkWalk {
         try source.read(at, SnapshotFormat.chunkHeadBytes + stored, into: chunk)
         let expected = Digest(high: PlacedReader.number(chunk, at: 0), low: PlacedReader.number(chunk, at: 8))
         guard expected == SnapshotFormat.chunkDigest(chunk.bytes, index: index) else {
-            throw source.damaged("a chunk is not what was written", at: at)
+            throw source.damaged("a chunk does not match its checksum", at: at)
         }
         let found = Found(at: at, length: PlacedReader.length(chunk, at: 20))
         digest = SnapshotFormat.chain(digest, expected)
@@ -122,7 +122,7 @@ struct ChunkWalk {
         let stored = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeadBytes))
         guard found.length <= Limits.snapshotChunkBytes,
             decompressor.unpack(stored, length: found.length, into: content)
-        else { throw source.damaged("a chunk cannot be unpacked", at: found.at) }
+        else { throw source.damaged("a chunk cannot be decompressed", at: found.at) }
     }
 }
 
@@ -140,7 +140,7 @@ final class PlacedReader {
             throw .failed("cannot be opened", path)
         }
         guard let status = descriptor.status else { throw .failed("cannot be opened", path) }
-        guard status.isFile else { throw .damaged(file: path, reason: "this is no regular file") }
+        guard status.isFile else { throw .damaged(file: path, reason: "this is not a regular file") }
         self.path = path
         self.descriptor = descriptor
         self.calls = calls
@@ -150,14 +150,14 @@ final class PlacedReader {
 
     /// Replaces the contents of `buffer` with exactly `length` bytes from `offset`.
     func read(_ offset: Int, _ length: Int, into buffer: ByteBuffer) throws(SnapshotFailure) {
-        guard length <= size - offset else { throw damaged("the file is cut off", at: size) }
+        guard length <= size - offset else { throw damaged("the file is truncated", at: size) }
         buffer.removeAll()
         while buffer.count < length {
             let done = buffer.count
             let count = buffer.appendBytes(atMost: length - done) {
                 calls.pread(descriptor.number, $0, length - done, offset + done)
             }
-            if count == 0 { throw damaged("the file is cut off", at: offset + done) }
+            if count == 0 { throw damaged("the file is truncated", at: offset + done) }
             if count < 0 && errno != EINTR { throw .failed("cannot be read", path) }
         }
     }

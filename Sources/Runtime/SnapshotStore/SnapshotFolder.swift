@@ -50,7 +50,7 @@ final class SnapshotFolder: @unchecked Sendable {
 
     private static func check(_ path: String, _ calls: FileCalls) throws(SnapshotFailure) {
         if calls.checkFolder(path) == 0 { return }
-        if errno == ENOTDIR { throw .io(file: path, reason: "this is no folder") }
+        if errno == ENOTDIR { throw .io(file: path, reason: "this is not a folder") }
         throw .failed("the folder cannot be used", path)
     }
 

@@ -97,7 +97,7 @@ enum SnapshotFormat {
                     group: group, topics: topics, shard: shard, batch: batch, chain: chain, journalRecord: record),
                 digest
             )
-        } catch { throw Damage(reason: "the header is not what was written", offset: error.offset) }
+        } catch { throw Damage(reason: "the header is corrupt", offset: error.offset) }
     }
 
     // MARK: Chunks

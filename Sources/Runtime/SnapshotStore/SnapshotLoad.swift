@@ -31,7 +31,7 @@ final class SnapshotLoad: @unchecked Sendable {
 
     init(_ file: SnapshotFile, _ lanes: any ExecutorFactory) throws(SnapshotFailure) {
         guard let decompressor = Decompressor() else {
-            throw .io(file: file.path, reason: "there is no memory to unpack it")
+            throw .io(file: file.path, reason: "not enough memory to decompress it")
         }
         self.decompressor = decompressor
         path = file.path
@@ -55,7 +55,7 @@ final class SnapshotLoad: @unchecked Sendable {
     /// earlier chunks have been returned.
     private func next() throws(SnapshotFailure) -> ByteBuffer? {
         let isThere = lanes.wait { lock.withLock { !ready.isEmpty || isAtEnd } }
-        guard isThere else { throw .io(file: path, reason: "the load was given up") }
+        guard isThere else { throw .io(file: path, reason: "loading was cancelled") }
         let (chunk, found) = lock.withLock { () -> (ByteBuffer?, SnapshotFailure?) in
             guard !ready.isEmpty else { return (nil, failure) }
             let chunk = ready.removeFirst()

@@ -68,7 +68,7 @@ final class SnapshotWriter: @unchecked Sendable {
 
     func write(_ chunk: ByteBuffer) {
         lock.withLock {
-            precondition(wanted == .writing, "no chunk follows finish")
+            precondition(wanted == .writing, "cannot write a chunk after finish")
             if isDropped || firstFailure != nil { return }
             queue.append(chunk)
             pendingBytes += chunk.count
@@ -79,7 +79,7 @@ final class SnapshotWriter: @unchecked Sendable {
     func finish() { want(.durable) }
 
     func publish() {
-        precondition(failure != nil || has(.durable), "a snapshot is published when it is durable")
+        precondition(failure != nil || has(.durable), "a snapshot must be durable before it is published")
         want(.published)
     }
 
@@ -216,7 +216,7 @@ private final class SnapshotOutput: @unchecked Sendable {
             )
         }
         guard let compressor = Compressor() else {
-            throw .io(file: folder.path, reason: "there is no memory to write a snapshot")
+            throw .io(file: folder.path, reason: "not enough memory to write a snapshot")
         }
         self.header = header
         self.compressor = compressor
@@ -265,7 +265,7 @@ private final class SnapshotOutput: @unchecked Sendable {
         // Ask the kernel to drop the cached pages, so that the verification reads from the disk.
         folder.calls.advise(opened.number, POSIX_FADV_DONTNEED)
         guard let written = try SnapshotFile(path, folder.calls), written.identity == identity else {
-            throw .io(file: path, reason: "is not there any more after it was written")
+            throw .io(file: path, reason: "was removed or replaced after it was written")
         }
         try written.verify()
     }

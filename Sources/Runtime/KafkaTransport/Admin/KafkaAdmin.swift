@@ -38,7 +38,7 @@ package final class KafkaAdmin: @unchecked Sendable {
 
     package func clusterID() throws(TransportFailure) -> String {
         guard let text = rd_kafka_clusterid(client.pointer, KafkaAdmin.timeout) else {
-            throw .retriable("no broker answers")
+            throw .retriable("no broker responds")
         }
         defer { rd_kafka_mem_free(client.pointer, text) }
         return String(cString: text)
@@ -92,7 +92,7 @@ package final class KafkaAdmin: @unchecked Sendable {
             let error = rd_kafka_ConfigResource_error(resources[0])
             // The metadata of a newly created topic may not have reached every broker yet.
             if error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART {
-                throw .retriable("configuration of \(name): not known yet")
+                throw .retriable("configuration of \(name): the broker does not know the topic yet")
             }
             if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "configuration of \(name)") }
             var entries = 0
@@ -208,7 +208,7 @@ package final class KafkaAdmin: @unchecked Sendable {
         rd_kafka_AdminOptions_set_request_timeout(options, KafkaAdmin.timeout, &text, text.count)
         send(options, queue)
         guard let event = rd_kafka_queue_poll(queue, KafkaAdmin.timeout + 5_000) else {
-            throw .retriable("\(what): no answer")
+            throw .retriable("\(what): no response")
         }
         defer { rd_kafka_event_destroy(event) }
         let error = rd_kafka_event_error(event)

@@ -155,11 +155,11 @@ final class Client {
     func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         let list = PartitionList(partitions)
         let error = rd_kafka_committed(pointer, list.pointer, 5_000)
-        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "committed positions") }
+        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "committed offsets") }
         var positions: [TopicPartition: Int64] = [:]
         for (partition, offset, error) in PartitionList.elements(list.pointer) {
             if error != RD_KAFKA_RESP_ERR_NO_ERROR {
-                throw TransportFailure(error, "committed position of \(partition)")
+                throw TransportFailure(error, "committed offset of \(partition)")
             }
             if offset >= 0 { positions[partition] = offset }
         }

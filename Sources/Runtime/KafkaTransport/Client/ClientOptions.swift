@@ -33,20 +33,20 @@ package struct ClientOptions: Sendable {
     /// The properties that the user must not set, each with the reason.
     package static let protected: [String: String] = [
         "bootstrap.servers": "set kafka.bootstrap", "metadata.broker.list": "set kafka.bootstrap",
-        "group.id": "set kafka.group", "group.instance.id": "it is made of instance and worker",
-        "client.id": "it is made of instance and worker",
-        "transactional.id": "it is made of group, instance and worker",
-        "enable.auto.commit": "positions are committed with the events they led to",
-        "enable.auto.offset.store": "positions are committed with the events they led to",
-        "auto.commit.enable": "positions are committed with the events they led to",
+        "group.id": "set kafka.group", "group.instance.id": "rfmd derives it from the instance and the worker",
+        "client.id": "rfmd derives it from the instance and the worker",
+        "transactional.id": "rfmd derives it from the group, the instance and the worker",
+        "enable.auto.commit": "offsets are committed in the same transaction as the events",
+        "enable.auto.offset.store": "offsets are committed in the same transaction as the events",
+        "auto.commit.enable": "offsets are committed in the same transaction as the events",
         "isolation.level": "aborted records must not be counted", "enable.idempotence": "transactions need it",
-        "acks": "transactions need all", "request.required.acks": "transactions need all",
+        "acks": "transactions need acks=all", "request.required.acks": "transactions need acks=all",
         "max.in.flight": "transactions need at most 5",
         "max.in.flight.requests.per.connection": "transactions need at most 5",
-        "auto.offset.reset": "a lost position must be told, not skipped",
-        "partition.assignment.strategy": "a shard is one partition index over all topics",
-        "enable.partition.eof": "the clock depends on it", "check.crcs": "a damaged record must be noticed",
-        "log.queue": "logs are served by rfmd", "enable.gapless.guarantee": "transactions need it off",
+        "auto.offset.reset": "an out-of-range offset must be reported, not skipped",
+        "partition.assignment.strategy": "a worker must get the same partition of every input topic",
+        "enable.partition.eof": "the clock depends on it", "check.crcs": "corrupt records must be detected",
+        "log.queue": "rfmd polls the log queue itself", "enable.gapless.guarantee": "transactions need it off",
         "delivery.report.only.error": "every delivery is checked",
         "max.poll.records": "librdkafka has no such property",
         "allow.auto.create.topics": "topics are created by rfmd with the right partitions",
@@ -140,8 +140,8 @@ package struct ClientOptions: Sendable {
     private static func shortTransaction(_ value: String) -> String? {
         guard let limit = Int(value), limit < transactionTimeout else { return nil }
         return
-            "less than \(transactionTimeout): a transaction may time out while a broker is restarted, and events in topics with one replica "
-            + "be shown twice (docs/operating.md)"
+            "less than \(transactionTimeout): a transaction may time out while a broker restarts, and events in topics with one replica "
+            + "may then be duplicated (docs/operating.md)"
     }
 
     /// Kafka's default for `transaction.max.timeout.ms`. Brokers reject a longer timeout with a fatal error.
@@ -150,7 +150,7 @@ package struct ClientOptions: Sendable {
     private static func longTransaction(_ value: String) -> String? {
         guard let limit = Int(value), limit > brokersTransactionTimeout else { return nil }
         return
-            "more than \(brokersTransactionTimeout): brokers refuse it, unless their transaction.max.timeout.ms was raised"
+            "more than \(brokersTransactionTimeout): brokers reject it unless their transaction.max.timeout.ms was raised"
     }
 
     /// Before 2.6.1, librdkafka sends a wrong SCRAM nonce. Older brokers do not check it, but Kafka 4 does
@@ -158,7 +158,7 @@ package struct ClientOptions: Sendable {
     private static func oldSCRAM(_ value: String) -> String? {
         guard value.hasPrefix("SCRAM"), rd_kafka_version() < 0x0206_01FF else { return nil }
         return
-            "Kafka 4 refuses SCRAM of librdkafka \(String(cString: rd_kafka_version_str())) as invalid credentials, whatever the password: use "
+            "Kafka 4 rejects SCRAM logins from librdkafka \(String(cString: rd_kafka_version_str())) as invalid credentials, even with the right password: use "
             + "PLAIN with security.protocol sasl_ssl, a client certificate, or librdkafka 2.6.1 or newer"
     }
 }

@@ -8,7 +8,7 @@ final class Wakeup: Sendable {
 
     init() {
         var ends: [Int32] = [0, 0]
-        precondition(pipe(&ends) == 0, "no pipe can be made: too many files are open")
+        precondition(pipe(&ends) == 0, "cannot create a pipe: too many open files")
         for end in ends {
             _ = fcntl(end, F_SETFL, O_NONBLOCK)
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)

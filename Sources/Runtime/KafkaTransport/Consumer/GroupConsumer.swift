@@ -229,7 +229,7 @@ package final class GroupConsumer: RecordSource {
         case RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE:
             return .fatal("\(partition): the records at offset \(message.pointee.offset) are gone: \(text)")
         default:
-            client.callbacks.onLog?(4, "FETCH", "\(partition) cannot be read on: \(text)")
+            client.callbacks.onLog?(4, "FETCH", "cannot fetch from \(partition): \(text)")
             return nil
         }
     }

@@ -55,7 +55,7 @@ package final class PartitionReader: LogReader {
         // If asked for the end offset of a topic that does not exist, librdkafka would wait for the topic to be
         // created.
         if let absent = partitions.first(where: { !known.contains($0.topic) }) {
-            throw .missing("there is no \(absent)")
+            throw .missing("\(absent) does not exist")
         }
         // Query the high watermarks first. In the opposite order, a transaction that ends between the two queries would
         // appear to be open.
@@ -69,7 +69,7 @@ package final class PartitionReader: LogReader {
     {
         switch PartitionWatermarks.end.ask(client.pointer, partitions, timeout: PartitionReader.questionTimeout) {
         case .success(let offsets): return offsets
-        case .failure(let error): throw TransportFailure(error.code, "ends of \(partitions.count) partitions")
+        case .failure(let error): throw TransportFailure(error.code, "end offsets of \(partitions.count) partitions")
         }
     }
 
@@ -98,7 +98,7 @@ package final class PartitionReader: LogReader {
             guard let message = rd_kafka_consumer_poll(client.pointer, 1_000) else {
                 idle += 1
                 if idle > PartitionReader.mostIdlePolls {
-                    throw .retriable("no answer while reading \(partition) at \(position)")
+                    throw .retriable("timed out reading \(partition) at offset \(position)")
                 }
                 continue
             }

@@ -17,6 +17,6 @@ struct Delivery {
         let topic = message.pointee.rkt.map { String(cString: rd_kafka_topic_name($0)) } ?? "a topic"
         let what = "a message to \(TopicPartition(topic: topic, partition: message.pointee.partition))"
         if message.pointee.err != RD_KAFKA_RESP_ERR_NO_ERROR { return TransportFailure(message.pointee.err, what) }
-        return .abort("\(what): no broker has confirmed it, as when a partition gets a new leader")
+        return .abort("\(what): no broker acknowledged it, which can happen when a partition gets a new leader")
     }
 }

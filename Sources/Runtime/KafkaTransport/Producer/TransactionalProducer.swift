@@ -124,7 +124,7 @@ package final class TransactionalProducer: TransactionSink {
         while true {
             guard let error = rd_kafka_init_transactions(client.pointer, 2_000) else { return }
             let denial = denials[rd_kafka_error_code(error).rawValue] ?? fatalDenial
-            let failure = TransportFailure(taking: error, "begin to produce")
+            let failure = TransportFailure(taking: error, "initialise transactions")
             if let denial { throw .denied("\(failure.text). \(denial)") }
             guard case .retriable = failure, !cancelled() else { throw failure }
             rd_kafka_poll(client.pointer, 0)
@@ -142,7 +142,7 @@ package final class TransactionalProducer: TransactionSink {
     private static func denials(_ options: ClientOptions) -> [Int32: String] {
         [
             RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT.rawValue:
-                "The brokers allow less than transaction.timeout.ms: \(options.transactionMilliseconds) in kafka.properties. Lower it, or raise their "
+                "transaction.timeout.ms (\(options.transactionMilliseconds)) is higher than the brokers allow. Lower it in kafka.properties, or raise their "
                 + "transaction.max.timeout.ms",
             RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED.rawValue:
                 "The user that rfmd logs in as needs WRITE and DESCRIBE on transactional ids that begin with '\(options.group)/'",
@@ -185,7 +185,9 @@ package final class TransactionalProducer: TransactionSink {
             // The commit would also flush, but the delivery reports must be checked before it starts. The wait is
             // bounded, because messages time out with their transaction.
             rd_kafka_flush(client.pointer, -1)
-            if open?.hasGap == true { throw .abort("a transaction may not be whole, and is not committed") }
+            if open?.hasGap == true {
+                throw .abort("the transaction was not committed because a message may be missing")
+            }
             if let error = rd_kafka_commit_transaction(client.pointer, -1) {
                 throw TransportFailure(taking: error, "commit").asAbort
             }
@@ -237,7 +239,7 @@ package final class TransactionalProducer: TransactionSink {
         do throws(TransportFailure) {
             try client.describeTopics(within: 2_000) { known.insert(String(cString: $0.topic)) }
             for topic in open?.topics ?? [] where !known.contains(topic) {
-                text += "; there is no topic '\(topic)' any more: start rfmd again, which makes it"
+                text += "; the topic '\(topic)' no longer exists: restart rfmd to create it"
             }
         } catch {
             // Without metadata, report only what is already known.
@@ -254,7 +256,7 @@ package final class TransactionalProducer: TransactionSink {
         if inputs.positions.isEmpty { return }
         let list = PartitionList(inputs.positions)
         guard let membership = inputs.membership as? ConsumerMembership else {
-            throw .fatal("not a membership of Kafka")
+            throw .fatal("cannot send offsets without Kafka consumer group metadata")
         }
         // A retriable failure is retried with the same arguments. This is safe because the offsets are not visible
         // before the commit.
@@ -262,7 +264,7 @@ package final class TransactionalProducer: TransactionSink {
         while let error = rd_kafka_send_offsets_to_transaction(client.pointer, list.pointer, membership.pointer, 30_000)
         {
             attempts += 1
-            let failure = TransportFailure(taking: error, "send positions")
+            let failure = TransportFailure(taking: error, "send offsets")
             guard case .retriable = failure, attempts < 10 else { throw failure.asAbort }
         }
     }

@@ -61,7 +61,7 @@ final class FollowedShard {
                 journal, of: context.group, context.reader, progress: context.progress)
         } catch { throw FollowedShard.doubt(error) }
         guard let last = history.last?.record else {
-            throw Doubt(reason: "its journal holds nothing yet: no rfmd of the group '\(context.group)' has run")
+            throw Doubt(reason: "its journal is empty: rfmd has not run in the group '\(context.group)' yet")
         }
         do throws(TransportFailure) { try readVersions() } catch { throw Doubt(reason: error.text) }
         var restore = ShardRestore(context, shard: index, history, found)
@@ -88,7 +88,7 @@ final class FollowedShard {
     }
 
     private static func waitsBehind(_ batch: UInt64) -> Doubt {
-        Doubt(reason: "batch \(batch) differed: this goes on from a snapshot behind it, as soon as there is one")
+        Doubt(reason: "replay mismatch in batch \(batch): waiting for a snapshot of that batch or a later one")
     }
 
     private static func doubt(_ failure: WorkerFailure) -> Doubt {
@@ -102,7 +102,9 @@ final class FollowedShard {
         switch obstacle {
         case .lost(let reason): Doubt(reason: reason)
         case .otherEngine(let reason, _):
-            Doubt(reason: "\(reason): the daemon and whoever follows it must be of one version; restart the older one")
+            Doubt(
+                reason:
+                    "\(reason): the daemon and its followers must run the same version of rfmd; restart the older one")
         case .failure(let failure): doubt(failure)
         }
     }
@@ -139,7 +141,7 @@ final class FollowedShard {
         let end: Int64?
         do throws(TransportFailure) {
             end = try source.take(journal, limit: FollowedShard.heardAtOnce, into: &records)
-        } catch { throw Doubt(reason: "its journal cannot be read on: \(error.text)") }
+        } catch { throw Doubt(reason: "cannot read its journal: \(error.text)") }
         for raw in records {
             try take(raw)
             if let last { awaited.append((last.batch, raw.offset)) }
@@ -153,12 +155,12 @@ final class FollowedShard {
 
     private func take(_ raw: RawRecord) throws(Doubt) {
         guard let value = raw.value, let record = JournalRecord(value), record.shard == index, let last else {
-            throw Doubt(reason: "\(journal), offset \(raw.offset): this is no journal record of this rfmd")
+            throw Doubt(reason: "\(journal), offset \(raw.offset): not a journal record that this rfmd can read")
         }
         // Two groups that start at the same time both write a genesis. Skip that of the other group.
         if record.genesis.group != context.group && record.batch == 0 { return }
         guard record.genesis.id == last.genesis.id else {
-            throw Doubt(reason: "the daemon began anew, with a new genesis")
+            throw Doubt(reason: "the daemon reset the shard with a new genesis")
         }
         guard record.batch == last.batch + 1, record.follows(last.chain) else {
             throw Doubt(

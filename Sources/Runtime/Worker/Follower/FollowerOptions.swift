@@ -53,7 +53,7 @@ package enum FollowerEvent: Sendable, Equatable {
 package struct FollowerStatus: Sendable, Equatable {
     package struct Shard: Sendable, Equatable {
         /// The `problem` of every shard before its first restore.
-        package static let beginning = "its state is not made yet"
+        package static let beginning = "its state is not loaded yet"
 
         package var index: Int32
         /// Why the shard is unavailable, or nil if it can be queried.

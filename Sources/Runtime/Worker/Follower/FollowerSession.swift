@@ -41,7 +41,7 @@ final class FollowerSession {
     var wake: @Sendable () -> Void { source.wake }
 
     func close() {
-        for shard in shards { shard.letGo(.init(reason: "the follower begins anew"), release: source.release) }
+        for shard in shards { shard.letGo(.init(reason: "the follower is restarting"), release: source.release) }
         source.close()
         reader.close()
     }

@@ -31,8 +31,8 @@ struct FirstKeys {
             if fitting.contains(fixed ?? .murmur2) { continue }
             guard fixed == nil, let other = fitting.first else {
                 throw .refused(
-                    "the producers of '\(input)' place customers on other partitions than the intake\(fixed.map { " (\($0.rawValue))" } ?? ""): their "
-                        + "state would be split. Have that input go through the intake too: add to it: intake: true")
+                    "the producers of '\(input)' use a different partitioner than the intake\(fixed.map { " (\($0.rawValue))" } ?? ""), which would split "
+                        + "customers across shards. Route that input through the intake too: set intake: true")
             }
             return try placement(in: inputs, partitions: partitions, fixed: other)
         }

@@ -41,7 +41,7 @@ extension IntakeAssignment {
                 let until = ports.clock.elapsed() + Limits.drainMilliseconds
                 while try committer.takeReport() == nil {
                     if ports.clock.elapsed() > until {
-                        throw .abort("what was left open could not be aborted in \(Limits.drainMilliseconds / 1_000) s")
+                        throw .abort("could not abort a hanging transaction in \(Limits.drainMilliseconds / 1_000) s")
                     }
                     try member.pauseWhileBusy()
                 }

@@ -99,12 +99,12 @@ final class IntakeAssignment {
         let (own, events) = (options.topics.intake, options.topics.events)
         if let group = memory.group, group != options.group {
             throw .refused(
-                "the topic '\(own)' is that of the group '\(group)': give this one topics of its own (outputs.topics: events, intake)"
+                "the topic '\(own)' belongs to the group '\(group)': give this group its own topics (outputs.topics: events, intake)"
             )
         }
         if let direct = options.directInputs.first(where: { memory.positions[$0] != nil }) {
             throw .refused(
-                "the input '\(direct)' went through the intake before. Read directly, its records would be counted once more. Add to it: intake: true"
+                "the input '\(direct)' went through the intake before, so reading it directly would count its records twice: set intake: true"
             )
         }
         if memory.placement == nil { return }
@@ -117,8 +117,8 @@ final class IntakeAssignment {
             }
         } catch { throw .transport(error) }
         throw .refused(
-            "the topic '\(events)' was deleted, and '\(own)' says that the sources were read into it: delete '\(own)' too, or name others "
-                + "(outputs.topics: events, intake), and all sources are read anew")
+            "the topic '\(events)' was deleted, but '\(own)' shows that the intake wrote events to it. To read all sources again, "
+                + "delete '\(own)' too, or configure other topics (outputs.topics: events, intake)")
     }
 
     private static func begin(
@@ -164,7 +164,7 @@ final class IntakeAssignment {
             } else if let count = counts[name] {
                 offsets = try directPositions(of: name, count)
             } else {
-                throw .transport(.retriable("the topic '\(name)' is not known to its brokers"))
+                throw .transport(.retriable("the topic '\(name)' is not known to the brokers"))
             }
             // A recreated topic may have fewer partitions.
             if options.rebuilds && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
@@ -229,7 +229,7 @@ final class IntakeAssignment {
             position < range.first
             ? "the records \(position) to \(range.first - 1) of \(partition) were deleted before the intake had read them: raise its retention.ms"
             : "\(partition) ends at \(range.end), but was read up to \(position): it was deleted and made anew, or lost records"
-        throw .refused("\(lost). 'rfmd run --rebuild' accepts that, and goes on with what it holds")
+        throw .refused("\(lost). 'rfmd run --rebuild' accepts the loss and continues with the remaining records")
     }
 
     /// The worker index that identifies the intake in log events. Real workers count from 0.
@@ -271,7 +271,7 @@ final class IntakeAssignment {
     private func look() throws(TransportFailure) {
         do throws(WorkerFailure) { try lookForPartitions() } catch {
             switch error {
-            case .transport(.missing(let text)): throw .missing("a source has got further partitions: \(text)")
+            case .transport(.missing(let text)): throw .missing("a source has new partitions: \(text)")
             case .transport(let failure): throw failure
             case .refused(let text), .misconfigured(let text), .defect(let text): throw .fatal(text)
             }

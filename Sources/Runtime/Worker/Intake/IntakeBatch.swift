@@ -57,7 +57,7 @@ final class IntakeWriter: TransactionWriter {
                 return report
             case .refused(let messages):
                 guard letters.shorten(messages) else {
-                    throw .fatal("the broker refuses an event of the intake for its size: raise max.message.bytes")
+                    throw .fatal("the broker rejected an intake event as too large: raise max.message.bytes")
                 }
             case .again: break
             }

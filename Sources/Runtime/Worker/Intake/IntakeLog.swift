@@ -125,8 +125,8 @@ struct IntakeMemory {
         } catch { throw .transport(error) }
         if format > IntakeNote.formatNumber {
             throw .refused(
-                "the topic '\(partition.topic)' was written by a newer rfmd (format \(format), this one knows \(IntakeNote.formatNumber)): start "
-                    + "that one")
+                "the topic '\(partition.topic)' was written by a newer rfmd (format \(format), this one supports \(IntakeNote.formatNumber)): run "
+                    + "the newer version")
         }
         return memory
     }

@@ -46,7 +46,7 @@ final class IntakeMapper {
             // Wait, as shards do. Either the producer's clock or ours may be wrong, and no record should be rejected
             // for that.
             if followsTheWall && !now.isSteady && timestamp > now.reading + RecordApplier.clockTolerance {
-                return (count, "it is days ahead of this machine's clock, which may yet be set right")
+                return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
             switch read(record, of: partition, headers, now.reading, mapper) {
             case .events:
