@@ -121,7 +121,15 @@ extension ByteReader {
         return Effect(
             kind: kind, cause: cause, name: name, from: from.count == 0 ? nil : from, to: try readShort(), rung: rung,
             decidedAt: decidedAt, raisedAt: raisedAt, recency: recency < 0 ? nil : recency, customer: try readShort(),
-            event: try readShort(), windows: windows, distance: kind == .rungChanged ? try readDistance() : .none)
+            event: try readShort(), windows: windows, distance: try readDistance(for: kind))
+    }
+
+    @inline(__always)
+    private mutating func readDistance(for kind: EffectKind) throws(Damaged) -> EffectDistance {
+        switch kind {
+        case .rungChanged: return try readDistance()
+        case .warningRaised, .warningResolved: return .none
+        }
     }
 
     @inline(__always)
