@@ -193,7 +193,7 @@ package final class Engine {
         let kept = store.open(row)
         defer { store.close(row, kept) }
         decide(ordinal, row, at: due, cause: .deadline, mute: mute(ofDeadline: due), event: nil)
-        precondition(row.pointee.due > due, "a deadline must move on when it has fired")
+        precondition(row.pointee.due > due, "a deadline must advance when it fires")
     }
 
     func mute(ofDeadline due: Int64) -> Mute { due <= rebuiltUpTo ? .rebuild : due < emitFrom ? .backfill : .none }

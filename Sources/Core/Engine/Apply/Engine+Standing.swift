@@ -7,7 +7,7 @@ extension Engine {
     func standing(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
     ) -> Outcome {
-        guard let told = input.standing?.pointee else { preconditionFailure("an order says how it stands") }
+        guard let told = input.standing?.pointee else { preconditionFailure("an order update has no order state") }
         let key = orderKey(input)
         let latest = find(.latest, of: key, row)?.pointee.time
         // An update without a timestamp is as new as its record, which is the most recent one read.

@@ -65,7 +65,7 @@ struct DeadlineWheel {
             due.insert(ordinal)
             return
         }
-        precondition(PackedInstant.holds(instant), "a deadline lies beyond the wheel")
+        precondition(PackedInstant.holds(instant), "a deadline is outside the range of the timing wheel")
         row.pointee.queued = instant
         filings += 1
         let slot = slot(of: at)

@@ -31,7 +31,7 @@ extension Engine {
     /// Makes `new` the current rules. The engine must be settled (`isSettled`), and `check` must accept the rules.
     /// Limits that are below the current size of the state do not remove anything.
     package func install(_ new: Ruleset, limits: StateLimits) {
-        precondition(isSettled, "a version waits until no deadline is left")
+        precondition(isSettled, "cannot install a rules version while timers are due or a sweep is running")
         self.limits = limits
         let old = (rules, names)
         rules = new
@@ -65,7 +65,7 @@ extension Engine {
     }
 
     private func changeVersion(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
-        guard let sweep else { preconditionFailure("a customer of an old version after the sweep") }
+        guard let sweep else { preconditionFailure("a customer has an old rules version after the sweep") }
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         translateRungs(row, sweep)
         headcount.addRungs(of: row)

@@ -33,7 +33,7 @@ final class RuleNames {
 
     func rung(_ rung: Int, of ladder: Int) -> UnsafeRawBufferPointer {
         let names = rungs[ladder]
-        precondition(rung < names.count, "a rung that the ladder has")
+        precondition(rung < names.count, "the rung index is out of range for its ladder")
         return names[rung]
     }
 

@@ -14,14 +14,14 @@ extension Engine {
             try one.restoreHeader(header.bytes, oldRules: sweep?.oldRules)
             try one.restoreCustomers(customer.bytes)
             try one.finishRestore()
-        } catch { preconditionFailure("what an engine holds it can read: \(error.reason)") }
+        } catch { preconditionFailure("cannot restore a customer that this engine encoded: \(error.reason)") }
         return one
     }
 
     /// Advances the clock to the customer's next deadline and fires it. Returns false if there is no deadline before
     /// `end`. The engine must hold exactly one customer.
     package func goToNextChange(before end: Int64) -> Bool {
-        precondition(table.count == 1, "others may be due before")
+        precondition(table.count == 1, "the engine must hold exactly one customer")
         let due = table.row(0).pointee.due
         guard due < end else { return false }
         finishSlice(advancingTo: due)

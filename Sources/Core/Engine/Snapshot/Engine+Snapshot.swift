@@ -200,7 +200,9 @@ extension Engine {
             // Reserve no memory for the customers yet, because a corrupt file may claim any number of them.
             restoring = Restoring(expected: Int(count))
             if sweeps == 1 {
-                guard let oldRules else { throw DamagedState(reason: "the version before is needed and not known") }
+                guard let oldRules else {
+                    throw DamagedState(reason: "the previous rules version is needed but not known")
+                }
                 sweep = Sweep(cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules))
             }
         } catch let error as DamagedState { throw error } catch {
@@ -219,7 +221,9 @@ extension Engine {
         guard let restoring, ordinal < restoring.expected else {
             throw DamagedState(reason: "customer \(ordinal) is out of range")
         }
-        guard !restoring.placed.contains(ordinal) else { throw DamagedState(reason: "customer \(ordinal) comes twice") }
+        guard !restoring.placed.contains(ordinal) else {
+            throw DamagedState(reason: "customer \(ordinal) appears twice")
+        }
         if ordinal < restoring.reach {
             try place(customer, restoring)
         } else {
@@ -269,7 +273,7 @@ extension Engine {
     }
 
     private static func unlikely(_ ordinal: Int) -> DamagedState {
-        DamagedState(reason: "customer \(ordinal) is not as an engine leaves one")
+        DamagedState(reason: "customer \(ordinal) has an invalid state")
     }
 
     /// Returns a batch of placed customers that can be indexed while the restore continues. Usually returns nil.
@@ -285,11 +289,11 @@ extension Engine {
     package func finishRestore() throws(DamagedState) {
         try placeEarly()
         guard let restoring, restoring.expected == restoring.placed.count, restoring.earlyCount == 0 else {
-            throw DamagedState(reason: "customers are missing, or come twice")
+            throw DamagedState(reason: "customers are missing or duplicated")
         }
         restoring.takeIndexing(self).run()
-        if restoring.index.hasTwins { throw DamagedState(reason: "two customers have one id") }
-        precondition(restoring.index.count == restoring.expected, "what was given out to be indexed was not done")
+        if restoring.index.hasTwins { throw DamagedState(reason: "two customers have the same id") }
+        precondition(restoring.index.count == restoring.expected, "an indexing task was handed out but not run")
         table.use(restoring.index.take())
         self.restoring = nil
     }

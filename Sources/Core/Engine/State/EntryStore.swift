@@ -75,7 +75,7 @@ struct EntryStore {
             return nil
         }
         if Int(row.pointee.entryOrder) >= EntryStore.manyOrder { return nil }
-        precondition(row.pointee.entries != EntryStore.workspaceBlock, "his entries are open already")
+        precondition(row.pointee.entries != EntryStore.workspaceBlock, "the customer's entries are already open")
         let kept = Kept(block: row.pointee.entries, order: Int(row.pointee.entryOrder))
         // `release` reads this word if the entries outgrow their block.
         rfmd_prefetch(freeStarts.pointer(Int(kept.block >> 6)))
@@ -191,7 +191,7 @@ struct EntryStore {
         _ bytes: UnsafeRawBufferPointer, epoch: UInt8, _ row: UnsafeMutablePointer<CustomerRow>
     ) {
         let count = bytes.count / MemoryLayout<PackedEntry>.stride
-        precondition(count > 0 && EntryStore.mayBePacked(count), "whoever places them has looked")
+        precondition(count > 0 && EntryStore.mayBePacked(count), "the caller must validate the packed entries")
         let order = EntryStore.packedOrder(for: count)
         let block = allocate(order: order)
         UnsafeMutableRawPointer(places.pointer(Int(block)))
@@ -336,9 +336,10 @@ struct EntryStore {
         var found = order
         while found <= EntryStore.largestOrder && free[found] == EntryStore.none { found += 1 }
         if found > EntryStore.largestOrder {
-            precondition(order <= EntryStore.largestOrder, "a customer's entries are bounded")
+            precondition(order <= EntryStore.largestOrder, "a customer's entries exceed the largest block")
             // Otherwise the index of the new block's last slot would be the value that means "no block".
-            precondition(places.reach < Int(UInt32.max) - 1 << EntryStore.largestOrder, "a shard has 64 GiB of entries")
+            precondition(
+                places.reach < Int(UInt32.max) - 1 << EntryStore.largestOrder, "a shard's entries exceed 64 GiB")
             let first = UInt32(places.reach)
             places.grow(toHold: places.reach + (1 << EntryStore.largestOrder))
             freeStarts.grow(toHold: places.reach >> 6)

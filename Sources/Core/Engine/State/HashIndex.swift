@@ -162,7 +162,7 @@ struct HashIndex {
     /// Creates the buckets for this many customers in advance, so that inserting them causes no split. The index must
     /// be empty.
     mutating func reserve(_ customers: Int) {
-        precondition(count == 0, "only an empty index is laid out anew")
+        precondition(count == 0, "only an empty index can reserve buckets")
         bucketCount = max(bucketCount, (customers * 2 + HashIndex.doubleLoad - 1) / HashIndex.doubleLoad)
         mask = 1 << (Int.bitWidth - 1 - bucketCount.leadingZeroBitCount) - 1
         buckets.grow(toHold: bucketCount)
