@@ -1,23 +1,24 @@
-// A worker: a thread that lives one life after the other until it is stopped. Crash-only: each failure ends a life, and the next one
-// begins like a start of the process.
+// A worker is a thread that runs one session after another until it is stopped. The design is crash-only: any failure
+// ends the session, and the next session starts the same way as a new process.
 import Codec
 import Model
 import Synchronization
 
-/// What other threads may do with a worker.
+/// The state that a worker shares with other threads, which use it to control and observe the worker.
 final class WorkerControl: Sendable {
     private let stops = Atomic<Bool>(false)
     private let recovered = Atomic<Bool>(false)
-    /// Of workers: the version that takes the place of the one to be in force.
+    /// A reloaded rules version that replaces the configured one. Only workers use it.
     let nextVersion = Mailbox<Version>()
-    /// Of the intake: how its sources are read from here on.
+    /// Reloaded options for reading the sources. Only the intake uses them.
     let nextSources = Mailbox<IntakeOptions>()
     let board: StatusBoard
     let ending = Mutex<WorkerEnding?>(nil)
 
     init(clock: TrustedClock) { board = StatusBoard(clock: clock) }
 
-    /// The worker has recovered shards in this process: a loss that comes later was accepted by nobody.
+    /// True once the worker has recovered shards in this process. `--rebuild` does not cover a loss that happens after
+    /// that.
     var hasRecovered: Bool {
         get { recovered.load(ordering: .relaxed) }
         set { recovered.store(newValue, ordering: .relaxed) }
@@ -27,7 +28,7 @@ final class WorkerControl: Sendable {
 
     func requestStop() { stops.store(true, ordering: .relaxed) }
 
-    /// Waits so many ms, or until a stop is asked for.
+    /// Sleeps for the given time, or until a stop is requested.
     func pause(_ milliseconds: Int64, _ clock: TrustedClock) {
         let until = clock.elapsed() + milliseconds
         while clock.elapsed() < until && !stopRequested {
@@ -38,16 +39,17 @@ final class WorkerControl: Sendable {
 }
 
 package final class Worker: Sendable {
-    /// Of the next life.
+    /// The options for the next session.
     private let options: Mutex<WorkerOptions>
     private let number: Int
     private let ports: WorkerPorts
     private let control: WorkerControl
-    /// A journal is found by its name, and belongs to one group: a new group needs a new one too.
+    /// Tells the operator how to reset all state. A journal topic belongs to one consumer group, so a new group also
+    /// needs new output topics.
     static let howToBeginAnew =
         "stop every rfmd of the group, run 'rfmd recount', which forgets what was counted, and start again; or take another kafka.group with other "
         + "outputs.topics"
-    /// The way out for whoever accepts the loss.
+    /// Tells the operator how to continue after data was lost.
     static let howToAcceptALoss =
         "Bring that back, or accept the loss: 'rfmd run --rebuild' begins anew from what the inputs still hold, and sends nothing again that "
         + "was sent before"
@@ -59,25 +61,25 @@ package final class Worker: Sendable {
         control = WorkerControl(clock: ports.clock)
     }
 
-    /// Puts another version in force, as a start with it would, while everything goes on. It reads the same topics, and can follow the one before
-    /// (`VersionSuccession`).
+    /// Switches to another rules version without interrupting processing. The effect is the same as restarting with
+    /// that version. It must read the same topics and be compatible with the previous one (see `VersionSuccession`).
     package func take(_ version: Version) {
         options.withLock { $0.version = version }
         control.nextVersion.leave(version)
     }
 
     package var status: WorkerStatus { control.board.status }
-    /// ms since the worker's loop last went round: what a watchdog asks for.
+    /// The time since the worker's thread last showed progress, in ms. The watchdog checks it.
     package var sinceTick: Int64 { control.board.sinceTick }
-    /// nil as long as the worker lives.
+    /// The reason why the worker ended, or nil while it is running.
     package var ending: WorkerEnding? { control.ending.withLock { $0 } }
 
-    /// Ends the worker in order; `ending` tells when that is done.
+    /// Requests a graceful shutdown. `ending` is set once it is complete.
     package func requestStop() { control.requestStop() }
 
     package func start() { SystemThread.detached("worker-\(number)") { [self] in live() } }
 
-    /// Lives on the calling thread until it has ended.
+    /// Runs the worker on the calling thread until it ends.
     package func live() {
         var delays = RestartBackoff()
         while true {
@@ -102,7 +104,7 @@ package final class Worker: Sendable {
         }
     }
 
-    /// nil for a failure after which a new life begins.
+    /// Returns how the worker ends after a session, or nil if it should start another session.
     private func ending(of failure: WorkerFailure?, heldWork: Bool) -> WorkerEnding? {
         switch failure {
         case nil: return .stopped
@@ -110,11 +112,13 @@ package final class Worker: Sendable {
         case .misconfigured(let text)?: return .misconfigured(text)
         case .defect(let text)?: return .defect(text)
         case .transport(.fenced(let text))?: return .fenced(text)
-        // Once it was at work somebody changed the brokers, and may change them back.
+        // A denial is final only at startup. If the worker has run before, someone changed the brokers' settings and
+        // may change them back, so it keeps retrying.
         case .transport(.denied(let text))? where !control.hasRecovered && !control.stopRequested: return .refused(text)
         case .transport(let reason)?:
             guard control.stopRequested else { return nil }
-            // A stop in the middle of a recovery ends it as a failure does, but nothing was applied that is not committed: that is an orderly stop.
+            // A stop request during recovery surfaces as a failure. It still counts as a graceful shutdown if no
+            // applied work is uncommitted.
             return heldWork ? .stoppedUncommitted(reason.text) : .stopped
         }
     }

@@ -1,30 +1,31 @@
-// What a worker is told when it is made: its part of the configuration, and its ports.
+// Everything needed to create a worker: its share of the configuration, and its ports.
 import Codec
 import Model
 
 package struct WorkerOptions: Sendable {
-    /// Counts from 0 within the process.
+    /// The worker's index within the process, starting at 0.
     package var number: Int
     package var group: String
-    /// Partitions of each input when the process started, and so of the journal.
+    /// The partition count of each input when the process started. The journal has the same count.
     package var partitions: Int32
     package var topics: OutputTopics
     package var format: EventEncoder.Format
-    /// CloudEvents' `source`: /rfmd/<cluster>/<group>.
+    /// The CloudEvents `source` attribute: /rfmd/<cluster>/<group>.
     package var source: String
-    /// The version that is to be in force.
+    /// The configured rules version, which every shard should be running.
     package var version: Version
-    /// ms; .min for "earliest", nil for the moment of the genesis.
+    /// The time from which events are emitted, in ms. It is `.min` for "earliest", and nil for the time of the genesis.
     package var emitFrom: Int64?
-    /// ms.
+    /// The interval between snapshots, in ms.
     package var snapshotEvery: Int64
     package var snapshotsKept: Int
-    /// State that cannot be recovered is given up, and begun anew.
+    /// If true, state that cannot be recovered is discarded and rebuilt from the inputs (`--rebuild`).
     package var rebuilds: Bool
     package var bounds = BatchBounds()
-    /// How long a producer that was fenced waits to hear whether its whole instance was, ms: two heartbeats, and a second.
+    /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
+    /// intervals plus one second.
     package var fencedMilliseconds: Int64 = 7_000
-    /// For commands that are named to an operator.
+    /// The bootstrap servers to show in commands that error messages suggest to the operator.
     package var bootstrap = "BROKER"
 
     package init(
@@ -46,7 +47,7 @@ package struct WorkerOptions: Sendable {
     }
 }
 
-/// How much a worker takes in hand at once; the values are those of `Limits`, where they are explained.
+/// The limits on how much a worker buffers and batches. The defaults come from `Limits`, which documents them.
 package struct BatchBounds: Sendable {
     package var recordsPerSlice = Limits.recordsPerSlice
     package var recordsWaiting = Limits.recordsWaiting
@@ -60,13 +61,13 @@ package struct BatchBounds: Sendable {
     package var growMilliseconds = Limits.batchGrowMilliseconds
     package var commitMilliseconds = Limits.commitMilliseconds
     package var snapshotBufferBytes = Limits.snapshotBufferBytes
-    /// What one part of a snapshot is handed over in.
+    /// The target size of one snapshot chunk.
     package var snapshotPartBytes = 256 << 10
 
     package init() {}
 }
 
-/// Clients are made anew after every reset, by the worker's thread.
+/// The worker's dependencies. The worker's thread calls the client factories at the start of every session.
 package struct WorkerPorts: Sendable {
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var sink: @Sendable () throws(TransportFailure) -> any TransactionSink
@@ -75,7 +76,7 @@ package struct WorkerPorts: Sendable {
     package var vault: any SnapshotStorage
     package var housekeeper: any Housekeeper
     package var clock: TrustedClock
-    /// Names a genesis; never the same twice.
+    /// Generates the id of a new genesis. It never returns the same id twice.
     package var randomID: @Sendable () -> Digest
     package var observer: any WorkerObserver
 

@@ -1,27 +1,30 @@
-// When the batch in the making is handed over: as soon as the committer is free, or, while the worker is behind, a little later.
+// Decides when the pending batch is submitted: as soon as the committer is idle, or a little later if the worker is
+// lagging.
 
-/// While rounds are full, more waits than can be worked off at once, and a transaction costs the broker and librdkafka as much whether it is large or
-/// small: so it is made larger, within bounds.
+/// Lets a batch linger while the worker is lagging. A full loop iteration means that more records are waiting than one
+/// iteration can apply. A transaction costs the broker and librdkafka the same whatever its size, so the batch is then
+/// allowed to grow, within `BatchBounds`.
 struct BatchPace {
     private let bounds: BatchBounds
-    /// When its first slice was fixed, ms; nil before.
+    /// When the batch's first slice was cut, in ms, or nil if it has no slice yet.
     private var startedAt: Int64?
     private var recordsInRound = 0
-    /// The first batch is handed over at once, so that it shows early whether all is well.
+    /// The first batch never lingers, so that any problem with committing shows up early.
     private var isFirst = true
 
     init(_ bounds: BatchBounds) { self.bounds = bounds }
 
     mutating func beginRound() { recordsInRound = 0 }
 
-    /// A slice is about to be applied.
+    /// Notes that a slice is about to be applied.
     mutating func noteSlice(at now: Int64) { startedAt = startedAt ?? now }
 
     mutating func noteRecords(_ count: Int) { recordsInRound += count }
 
     mutating func noteHandedOver() { (isFirst, startedAt) = (false, nil) }
 
-    /// Nothing more is applied to a batch of this age. It matters while the one before commits.
+    /// Returns true if the batch is too old to take more slices. This only happens while the previous batch is still
+    /// being committed.
     func isOld(at now: Int64) -> Bool { startedAt.map { now - $0 >= bounds.milliseconds } ?? false }
 
     func letsGrow(at now: Int64) -> Bool {

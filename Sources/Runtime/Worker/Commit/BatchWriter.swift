@@ -1,4 +1,4 @@
-// A batch as the messages of one transaction: events, dead letters, journal records, versions.
+// Writes a batch as the messages of one transaction: events, dead letters, journal records and rules versions.
 import Codec
 import Model
 
@@ -15,7 +15,7 @@ final class BatchWriter: TransactionWriter {
     private static let structured = [
         RecordHeader(name: "content-type", value: Array("application/cloudevents+json; charset=UTF-8".utf8))
     ]
-    /// The number of that list in every run.
+    /// The index of `structuredHeaders` among the header lists of every run.
     private static let structuredNumber = 1
 
     init(_ sink: any TransactionSink, topics: OutputTopics, format: EventEncoder.Format) {
@@ -28,13 +28,16 @@ final class BatchWriter: TransactionWriter {
     func send(_ batch: SealedBatch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport {
         let offsets = try commit(batch, isGivenUp: isGivenUp)
         var report = CommitReport(events: events, letters: letters, truncated: truncated, sent: sent)
-        // The journal records alone are tracked, one of each part.
+        // Only journal records are tracked, and each part has exactly one, so the offsets line up with the parts.
         for (part, offset) in zip(batch.parts, offsets) { report.journalOffsets[part.shard] = offset }
         return report
     }
 
-    /// Writes and commits a batch, with what is too large shortened: in one transaction after the other, until a broker takes it whole, or the
-    /// owner has given it up, whose next producer a further one would fence.
+    /// Writes and commits a batch, and returns the offsets of its journal records.
+    ///
+    /// If a message is too large, the largest dead letters are truncated and the batch is written again in a new
+    /// transaction, until the broker accepts all of it. The retries stop once `isCancelled` returns true, because
+    /// another attempt would fence the owner's next producer.
     func commit(_ batch: SealedBatch, isGivenUp: () -> Bool = { false }) throws(TransportFailure) -> [Int64] {
         letterWriter.forget()
         while true {
@@ -57,11 +60,11 @@ final class BatchWriter: TransactionWriter {
         try run.abort(in: partitions, inputs)
     }
 
-    /// Messages have the same numbers whenever a batch is written.
+    /// Produces all messages of a batch. The order is deterministic, so a message has the same index in every attempt.
     ///
-    /// Journal records and the first events of all shards come first, so that each partition of the transaction has a message early:
-    /// librdkafka has new ones added to the transaction by one request after the other, and sends nothing to them before
-    /// (docs/development/decisions/0018).
+    /// The journal records and the first few events of every shard go first, so that each partition joins the
+    /// transaction early. librdkafka adds new partitions to a transaction one request at a time, and sends nothing to a
+    /// partition until it has been added (docs/development/decisions/0018).
     private func write(_ batch: SealedBatch) throws(TransportFailure) {
         run.removeAll()
         letterWriter.begin()
@@ -88,10 +91,11 @@ final class BatchWriter: TransactionWriter {
         }
     }
 
-    /// Of each shard: so many that most of its topics are among them, and so few that those of many shards are written in a millisecond.
+    /// The number of events per shard that are written first. It is large enough to reach most of a shard's topics, and
+    /// small enough that many shards take only a millisecond.
     private static let firstEvents = 16
 
-    /// How far the events of a part are written.
+    /// Tracks how many of a part's events have been written.
     private struct WrittenEvents {
         var effects: ByteReader
         var count = 0
@@ -103,7 +107,7 @@ final class BatchWriter: TransactionWriter {
         }
     }
 
-    /// Goes on until `last` events of the part are written, or all.
+    /// Continues writing a part's events until `limit` of them have been written in total, or none are left.
     private func writeEvents(
         _ part: SealedBatch.Part, _ encoders: [Digest: EventEncoder], _ written: inout WrittenEvents, upTo last: Int
     ) throws(TransportFailure) {
@@ -113,7 +117,7 @@ final class BatchWriter: TransactionWriter {
             guard let encoder = encoders[section.version] else {
                 preconditionFailure("a batch knows the versions of its effects")
             }
-            // By subject: the topic's number, once it was asked for.
+            // Caches the topic index of each subject (a ladder or a warning).
             var topicNumbers = [Int?](repeating: nil, count: encoder.subjects)
             var tally = EffectTally()
             defer { tally.add(to: &sent, encoder) }

@@ -1,20 +1,22 @@
-// The committer: owns the transactional producer, on a lane of its own, and commits one batch at a time.
+// The committer owns the transactional producer and commits one batch at a time on its own background executor.
 import Model
 import Synchronization
 
-/// Writes a batch as the messages of a transaction. Used by the committer's lane alone.
+/// Writes a batch as the messages of a transaction. Only the committer's executor uses it.
 protocol TransactionWriter: AnyObject, SendableMetatype {
     associatedtype Batch: Sendable
-    /// Writes and commits a batch, in one transaction after the other until a broker takes it whole. Ends between two of them if it `isGivenUp`: a
-    /// further one would fence the owner's next producer.
+    /// Writes and commits a batch, retrying in a new transaction until the broker accepts all of it. Stops between
+    /// attempts if `isCancelled` returns true, because another attempt would fence the owner's next producer.
     func send(_ batch: Batch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport
-    /// Aborts a transaction with a message in each of these partitions, and these positions.
+    /// Writes one message to each of `partitions`, adds the offsets in `inputs`, and then aborts that transaction.
     func abort(in partitions: [TopicPartition], _ inputs: InputPositions) throws(TransportFailure)
 }
 
-/// One job at a time: the owner puts it in, the committer's lane works on it, the owner takes the result.
+/// Runs one job at a time. The owner (a worker or the intake) submits a job, the executor performs it, and the owner
+/// collects the result with `takeReport`.
 ///
-/// Sendable because only `state` is touched from both sides: `sink` and `writer` belong to the lane, `waited` and `lookedAt` to the owner.
+/// The class is safe to share because `state` is the only thing that both threads use concurrently. `sink` and `writer`
+/// belong to the executor. `waitedMilliseconds` and `lastCheckedAt` belong to the owner.
 final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
     private enum Job: Sendable {
         case initialize
@@ -24,7 +26,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
 
     private struct State {
         var isBusy = false
-        /// The result is there, and a transaction that began now would be refused at first.
+        /// The commit has succeeded, but the brokers are probably still writing its markers. They would reject the
+        /// first attempt to begin another transaction.
         var isResting = false
         var result: CommitResult?
         var stops = false
@@ -37,14 +40,15 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
     private let writer: Writer
     private let wake: @Sendable () -> Void
     private let clock: TrustedClock
-    /// Time in which a batch must be committed, ms.
+    /// The time allowed for committing one batch, in ms.
     private let limit: Int64
-    /// How long the owner has waited for the batch that he handed over, ms; nil if none is on its way. Time in which the process was paused does
-    /// not count: after a pause it must first hear whether another process has its name by now.
+    /// How long the owner has waited for the batch in flight, in ms, or nil if there is none. A pause of the process
+    /// does not count (each check adds at most a second), because after a pause the process must first find out whether
+    /// another one has taken over its instance name.
     private var waited: Int64?
     private var lookedAt: Int64 = 0
 
-    /// `wake` is called from the lane when a result is there, and when the next batch may come.
+    /// The executor calls `wake` when a result is available, and again when it is ready for the next batch.
     init(
         sink: any TransactionSink, writer: Writer, lane: any BackgroundExecutor, clock: TrustedClock,
         limit: Int64 = Limits.commitMilliseconds, wake: @escaping @Sendable () -> Void
@@ -57,10 +61,11 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         self.wake = wake
     }
 
-    /// True if nothing is in flight, no result waits, and the next batch may come.
+    /// True if the committer can take the next batch: no job is in flight and no result is waiting to be collected.
     var isIdle: Bool { state.withLock { !$0.isBusy && !$0.isResting && $0.result == nil } }
 
-    /// On the owner's thread: while the committer is idle its lane does not touch the producer.
+    /// Serves the producer's queued callbacks on the owner's thread. This is safe because the executor does not use the
+    /// producer while the committer is idle.
     func serve() { if isIdle { sink.serve() } }
 
     func initialize() { submit(.initialize) }
@@ -70,7 +75,7 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         submit(.commit(batch))
     }
 
-    /// Aborts a transaction that touches these partitions and positions.
+    /// Submits a job that writes to these partitions and offsets in a transaction and then aborts it.
     func abort(in partitions: [TopicPartition], _ inputs: InputPositions) { submit(.abort(partitions, inputs)) }
 
     private func submit(_ job: Job) {
@@ -79,7 +84,8 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
             $0.isBusy = true
         }
         lane.run { [self] in
-            // The owner has given up. If a job began now, it would fence the producer of his next life.
+            // The owner has stopped this committer. A job that started now could fence the producer of the owner's next
+            // session.
             if state.withLock({ $0.stops }) { return }
             let result = work(job)
             var rests = false
@@ -97,11 +103,12 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         }
     }
 
-    /// A batch was handed over and is not known to be committed.
+    /// True if a batch was submitted and its commit has not been confirmed.
     var hasBatch: Bool { waited != nil }
 
-    /// What became of the job, once; nil as long as it is not done. Throws if it failed, and if a batch takes longer than `limit`: a Kafka client may
-    /// wait for ever (docs/development/decisions/0002).
+    /// Returns the report of the finished job exactly once, or nil if no job has finished. Throws if the job failed.
+    /// Also throws if a batch takes longer than `timeout`, because a Kafka client can block forever
+    /// (docs/development/decisions/0002).
     func takeReport() throws(TransportFailure) -> CommitReport? {
         let result: CommitResult? = state.withLock { state in
             defer { state.result = nil }
@@ -125,8 +132,9 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         if before > limit { throw .abort("the Kafka client did not end a transaction in \(limit / 1_000) s") }
     }
 
-    /// Ends the lane and destroys the producer, without waiting for either. What is in flight is left to the broker: it was
-    /// committed, or a later producer of the same name aborts it. `hasEnded` tells when the lane is done.
+    /// Closes the producer and ends the executor, without waiting for either. `hasEnded` becomes true when that is
+    /// done. A transaction in flight is left to the broker: either it commits, or the next producer with the same
+    /// transactional id aborts it.
     func stop() {
         state.withLock { $0.stops = true }
         lane.run { [self] in

@@ -1,13 +1,13 @@
-// Dead letters as messages of a transaction, cut short if a broker refuses them for their size.
+// Writes dead letters into a transaction, and truncates those that the broker rejects as too large.
 import Codec
 import Model
 
 final class DeadLetterWriter {
     private let run: RunWriter
     private let topic: String
-    /// Lengths of the letters' values by the number of their message.
+    /// The size of each dead letter's original record, by message index. It is 0 for one that is already truncated.
     private var sizes: [Int: Int] = [:]
-    /// Numbers of the letters that go as notes, their values being too large.
+    /// The message indexes of the dead letters that are too large and are sent as placeholders.
     private var shortened: Set<Int> = []
     var count: Int { sizes.count }
     var truncated: Int { shortened.count }
@@ -17,10 +17,10 @@ final class DeadLetterWriter {
         self.topic = topic
     }
 
-    /// Other letters are to be written: none is known to be too large.
+    /// Starts a new batch, in which no dead letter is known to be too large yet.
     func forget() { shortened = [] }
 
-    /// The same letters are written once more, under the same numbers.
+    /// Starts an attempt to write the batch. Its dead letters have the same message indexes in every attempt.
     func begin() { sizes = [:] }
 
     func write(_ letter: DeadLetter, partition: Int32) throws(TransportFailure) {
@@ -43,7 +43,8 @@ final class DeadLetterWriter {
     private static let truncatedHeader = RecordHeader(
         name: "\(DeadLetter.headerPrefix)truncated", value: Array("true".utf8))
 
-    /// What stands in place of the value of a record that is too large, be it for its key or its headers.
+    /// Returns the JSON that replaces the value of an oversized record. It is also used when the key or the headers
+    /// caused the excess.
     private static func note(_ letter: DeadLetter, _ value: [UInt8]) -> [UInt8] {
         let source = letter.source
         return Array(
@@ -51,7 +52,8 @@ final class DeadLetterWriter {
                 .utf8)
     }
 
-    /// Kafka Connect's names under `__rfmd.errors.`, behind the record's own headers: of two with one name the last is rfmd's.
+    /// Returns the error headers, which use Kafka Connect's names with the prefix `__rfmd.errors.`. They follow the
+    /// record's own headers, so if a name occurs twice, the last one is rfmd's.
     private static func errorHeaders(_ letter: DeadLetter) -> [RecordHeader] {
         let reason = letter.rejection.reason.name
         let headers: [(String, String)] = [
@@ -66,10 +68,11 @@ final class DeadLetterWriter {
             .map { RecordHeader(name: $0.0, value: Array($0.1.utf8)) }
     }
 
-    /// Notes which of the refused messages are to be shortened; false if none can be.
+    /// Marks the largest dead letters among the refused messages for truncation. Returns false if none of them can be
+    /// truncated.
     ///
-    /// The broker refuses whole batches of messages. Which of them was too large is not told, so the largest letters go first: those that
-    /// have at least half the size of the largest.
+    /// The broker rejects a whole record batch and does not say which message was too large. This therefore picks every
+    /// dead letter that is at least half the size of the largest.
     func shorten(_ refused: [Int]) -> Bool {
         let sizes = refused.map { self.sizes[$0] ?? 0 }
         guard let largest = sizes.max(), largest > 0 else { return false }

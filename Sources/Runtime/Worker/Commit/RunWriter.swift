@@ -1,31 +1,34 @@
-// The messages of one transaction on their way into a sink, a run at a time, through memory that is used again.
+// Buffers the messages of a transaction and passes them to the sink in groups called runs, reusing the same memory for
+// each run.
 import Model
 
 package final class RunWriter {
-    /// A run is handed on when it has so many bytes or messages: then it is worth the call, and still lies in the processor's cache.
+    /// A run is flushed when it reaches this many bytes or messages. That is enough to amortise the call, and little
+    /// enough to still be in the CPU cache.
     private static let fullBytes = 128 << 10
     private static let fullMessages = 1_024
 
     private let sink: any TransactionSink
-    /// What the next message is written into.
+    /// The buffer that receives the key and value of the next message.
     package private(set) var bytes = RunWriter.buffer()
     private var topics: [String] = []
     private var messages: [OutputMessage] = []
-    /// The list that a message without headers has, and those of every run, come first.
+    /// The header lists of the current run. The empty list comes first, followed by the lists that all runs share.
     private var headers: [[RecordHeader]]
     private let sharedHeaders: Int
     private var before = 0
 
     private static func buffer() -> ByteBuffer { ByteBuffer(capacity: 2 * fullBytes) }
 
-    /// `shared`: header lists that messages of every run may have, numbered from 1. 0 is the empty one.
+    /// `shared` contains the header lists that messages of any run may refer to. Their indexes start at 1, because
+    /// index 0 is the empty list.
     package init(_ sink: any TransactionSink, shared: [[RecordHeader]] = []) {
         self.sink = sink
         headers = [[]] + shared
         sharedHeaders = headers.count
     }
 
-    /// Begins a transaction anew: what was not handed on is forgotten.
+    /// Prepares for a new transaction and discards any messages that were not flushed.
     package func removeAll() {
         topics = []
         before = 0
@@ -35,27 +38,28 @@ package final class RunWriter {
     private func forgetRun() {
         messages.removeAll(keepingCapacity: true)
         headers.removeSubrange(sharedHeaders...)
-        // After one huge message the buffer is made anew, or its memory would be held for ever.
+        // Replace the buffer after a huge message. Otherwise it would hold on to that memory forever.
         if bytes.count > 4 * RunWriter.fullBytes { bytes = RunWriter.buffer() } else { bytes.removeAll() }
     }
 
-    /// The number of the next message in its transaction.
+    /// The index that the next message will have within its transaction.
     package var number: Int { before + messages.count }
 
-    /// The same number for a topic in the whole transaction.
+    /// Returns the index of a topic, which stays the same for the whole transaction.
     package func topicNumber(_ name: String) -> Int {
         if let known = topics.firstIndex(of: name) { return known }
         topics.append(name)
         return topics.count - 1
     }
 
-    /// A list of headers for the next message.
+    /// Registers a header list for the next message and returns its index.
     package func headersNumber(_ list: [RecordHeader]) -> Int {
         headers.append(list)
         return headers.count - 1
     }
 
-    /// Adds a message whose key was written to `bytes` from `keyStart` on, and its value from `valueStart` to the end.
+    /// Adds a message that is already in `bytes`. Its key is `keyStart..<valueStart`, and its value runs from
+    /// `valueStart` to the end of the buffer.
     func add(
         topic: Int, partition: Int32, keyStart: Int, valueStart: Int, headers: Int, timestamp: Int64? = nil
     ) throws(TransportFailure) {
@@ -92,18 +96,18 @@ package final class RunWriter {
         forgetRun()
     }
 
-    /// Hands on the rest and commits.
+    /// Flushes the remaining messages and commits the transaction.
     package func commit(_ inputs: InputPositions) throws(TransportFailure) -> CommitOutcome {
         if !messages.isEmpty { try handOn() }
         return try sink.commit(inputs)
     }
 
-    /// Aborts a transaction with a message in each of these partitions, and these positions.
+    /// Writes one message to each of `partitions`, adds the offsets in `inputs`, and then aborts that transaction.
     func abort(in partitions: [TopicPartition], _ inputs: InputPositions) throws(TransportFailure) {
         removeAll()
         for partition in partitions {
-            // With a key, for compacted topics take no message without one. Without a value, for readers of uncommitted records see it, and skip
-            // tombstones.
+            // The message needs a key, because compacted topics reject messages without one. It has no value, because
+            // `read_uncommitted` consumers will see it, and they skip tombstones.
             try add(
                 topic: topicNumber(partition.topic), partition: partition.partition, key: Array("aborted".utf8),
                 value: nil)

@@ -1,14 +1,14 @@
-// What goes from the owner of the shards to its committer, and what comes back.
+// The values that a worker and its committer exchange: a batch to commit, and the result.
 import Codec
 import Model
 
-/// What the owner of the shards hands over: everything of one batch.
+/// Everything that one transaction commits, with one part per shard.
 ///
-/// Sendable because it changes hands whole: the owner does not touch the buffers again.
+/// It is safe to send because ownership moves to the committer: the worker never touches the buffers again.
 struct SealedBatch: @unchecked Sendable {
     struct Part {
         var shard: Int32
-        /// The genesis' id.
+        /// The id of the shard's genesis.
         var genesis: Digest
         var batch: UInt64
         var effects: ByteBuffer
@@ -20,24 +20,25 @@ struct SealedBatch: @unchecked Sendable {
 
     var parts: [Part]
     var membership: any Membership
-    /// Versions that are to be written to rfm.versions with this batch.
+    /// The rules versions to write to rfm.versions in the same transaction.
     var versions: [(digest: Digest, bytes: [UInt8])]
-    /// How to write the effects of each version.
+    /// The event encoder for each rules version that the batch uses.
     var encoders: [Digest: EventEncoder]
 }
 
-/// What became of a job of the committer. Also one that commits nothing, as an abort, ends as `committed`.
+/// The result of a committer job. Any successful job ends as `committed`, even one that commits nothing, such as an
+/// abort.
 package enum CommitResult: Sendable, Equatable {
     case committed(CommitReport)
     case failed(TransportFailure)
 }
 
 package struct CommitReport: Sendable, Equatable {
-    /// Events and letters sent, and letters that were cut short.
+    /// The number of events sent, dead letters sent, and dead letters truncated.
     package var events = 0
     package var letters = 0
     package var truncated = 0
     package var sent = SentCounts()
-    /// Where the journal records lie, by shard.
+    /// The offset of each shard's journal record.
     package var journalOffsets: [Int32: Int64] = [:]
 }

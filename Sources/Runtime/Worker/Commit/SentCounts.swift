@@ -1,16 +1,16 @@
-// What transactions have sent, counted by what it says: events by their change, dead letters by their reason.
+// Counts the messages that transactions have sent: events by kind of change, and dead letters by rejection reason.
 import Codec
 import Model
 
 package struct SentCounts: Sendable, Equatable {
-    /// What events of many customers have in common.
+    /// The attributes by which events are grouped for counting. None of them is specific to a customer.
     package struct Change: Sendable, Hashable {
         package var kind: EffectKind
-        /// CloudEvents' `type`.
+        /// The CloudEvents `type` attribute.
         package var type: String
-        /// Of the ladder or the warning.
+        /// The name of the ladder or warning.
         package var name: String
-        /// Rungs; `from` is empty for a new customer. Of a warning `to` is its severity.
+        /// The old and the new rung. `from` is empty for a new customer. For a warning, `to` is the severity.
         package var from: String
         package var to: String
     }
@@ -28,12 +28,14 @@ package struct SentCounts: Sendable, Equatable {
     }
 }
 
-/// Counts effects of one version without making a text for each. It is valid as long as their buffer is.
+/// Counts the effects of one rules version without creating strings for each of them. It points into the effects'
+/// buffer and is valid only as long as that buffer is.
 struct EffectTally {
-    /// The first of each sort stands for all: a batch has few sorts.
+    /// One entry per group of similar effects, represented by its first effect. A linear search is enough, because a
+    /// batch has few groups.
     private var sorts: [(subject: Int, first: Effect, count: UInt64)] = []
 
-    /// `subject`: as `EventEncoder.subject` has it.
+    /// Counts one effect. `subject` is the result of `EventEncoder.subject(of:)`.
     mutating func count(_ effect: Effect, subject: Int) {
         let none = UnsafeRawBufferPointer(start: nil, count: 0)
         let place = sorts.firstIndex {

@@ -1,4 +1,4 @@
-// A shard at work, with what this assignment knows about its commits and snapshots.
+// A running shard, together with its commit and snapshot progress during the current assignment.
 import Codec
 import Model
 
@@ -6,7 +6,8 @@ final class ActiveShard {
     let shard: Shard
     /// The last batch that is known to be committed.
     private(set) var committed: UInt64
-    /// Where the journal's records lie: of every batch that the recovery read, and of those since that may have a snapshot.
+    /// The offsets of journal records, by batch. It covers every batch that recovery read, and each later batch for
+    /// which a snapshot was started.
     private(set) var journalOffsets: [UInt64: Int64]
     var snapshot: SnapshotProgress?
     private var nextSnapshotAt: Int64
@@ -14,46 +15,50 @@ final class ActiveShard {
     private let clock: TrustedClock
     private var isTidyingDue = false
     private(set) var lastWritten: WorkerStatus.Snapshot?
-    /// When the first batch was committed that no snapshot holds, and the first behind the snapshot that is being written.
+    /// When the oldest batch that no snapshot covers was committed. `nextUnsavedSince` is the same for the batches
+    /// after the snapshot in progress, and takes over once that snapshot is published.
     private(set) var unsavedSince: Int64?
     private var unsavedBehind: Int64?
-    /// ms.
+    /// The longest delay before the first snapshot of a shard that has batches no snapshot covers, in ms.
     private static let soon: Int64 = 30_000
 
     init(_ recovered: RecoveredShard, snapshotEvery: Int64, clock: TrustedClock) {
         shard = recovered.shard
-        // Batches that are still to be redone are committed, too.
+        // Batches that still have to be replayed are already committed.
         committed = recovered.shard.toRedo.last?.batch ?? recovered.shard.sealed.batch
         journalOffsets = recovered.journalOffsets
         if case .snapshot(let batch) = recovered.point { shard.lastSnapshot = batch }
         self.snapshotEvery = snapshotEvery
         self.clock = clock
-        // If the shard moves on before its first snapshot is due, and does so again and again, nobody ever writes one, and each recovery begins
-        // further back.
+        // Take the first snapshot early if the newest one is out of date. Otherwise a shard that keeps moving between
+        // workers before a snapshot is due would never get one, and each recovery would have more to replay.
         let isBehind = shard.isRedoing || shard.sealed.batch > 0 && shard.lastSnapshot != shard.sealed.batch
         nextSnapshotAt = clock.elapsed() + (isBehind ? min(snapshotEvery, ActiveShard.soon) : snapshotEvery)
         if isBehind { unsavedSince = clock.elapsed() }
     }
 
-    /// The batch that was in flight is committed, and its journal record lies at `offset`.
+    /// Notes that the batch in flight has been committed and that its journal record is at `offset`.
     func noteCommitted(offset: Int64) {
         committed = shard.sealed.batch
         unsavedSince = unsavedSince ?? clock.elapsed()
         if let snapshot, snapshot.batch < committed { unsavedBehind = unsavedBehind ?? clock.elapsed() }
-        // A snapshot is begun when its batch is sealed, so no other batch can get one.
+        // A snapshot starts at the moment its batch is sealed. A batch that has none by now will never get one, so its
+        // offset is not needed.
         if snapshot?.batch == committed { journalOffsets[committed] = offset }
     }
 
     var isSnapshotDue: Bool { snapshot == nil && clock.elapsed() >= nextSnapshotAt }
 
-    /// The shard has fallen silent, and its newest snapshot does not hold all that it read. Snapshots come with batches, and by the time of the
-    /// next one the inputs may have deleted what it would take to make the state again (docs/development/decisions/0025).
+    /// True if the shard is idle and needs an empty batch to trigger a snapshot, because the newest one does not cover
+    /// everything it has read. Snapshots only start with a batch. By the time the next record arrives, retention may
+    /// have deleted the input records that recovery would need (docs/development/decisions/0025).
     var needsLastBatch: Bool {
         guard isSnapshotDue, shard.pending.isEmpty else { return false }
         return shard.sealed.batch > 0 && shard.lastSnapshot != shard.sealed.batch || shard.hasPassedMarkers
     }
 
-    /// When one is begun: also one that fails is not tried again before.
+    /// Schedules the next snapshot. It is called when a snapshot starts, so one that fails is not retried until the
+    /// next is due.
     func planNextSnapshot() {
         nextSnapshotAt = clock.elapsed() + snapshotEvery
         unsavedBehind = nil
@@ -65,7 +70,8 @@ final class ActiveShard {
         isTidyingDue = true
     }
 
-    /// True once after a snapshot got its name: the owner tidies up after a later commit of the same generation.
+    /// Returns true once after each published snapshot. The worker asks after a commit, so it only cleans up once a
+    /// later commit has succeeded in the same group generation.
     func takeTidying() -> Bool {
         defer { isTidyingDue = false }
         return isTidyingDue

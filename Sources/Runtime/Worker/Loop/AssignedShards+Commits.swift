@@ -1,12 +1,12 @@
-// How what the shards have applied is committed, batch by batch.
+// Commits the work that the shards have applied, one batch at a time.
 import Codec
 import Model
 
 extension AssignedShards {
-    /// Something was applied and not handed over.
+    /// True if a shard has applied slices that have not been submitted to the committer.
     var holdsWork: Bool { shards.contains { !$0.shard.isRedoing && !$0.shard.pending.isEmpty } }
 
-    /// Hands the pending batch over if the committer is free.
+    /// Seals the pending batch and submits it, if the committer is idle.
     func sealPending() {
         let ready = shards.filter { !$0.shard.isRedoing && !$0.shard.pending.isEmpty }
         guard !ready.isEmpty, life.committer.isIdle else { return }
@@ -18,7 +18,7 @@ extension AssignedShards {
         for active in ready where active.isSnapshotDue { beginSnapshot(active) }
     }
 
-    /// `part` makes what is to be committed of each shard.
+    /// Submits one batch for the `ready` shards. `makePart` returns each shard's part of it.
     private func commit(_ ready: [ActiveShard], _ part: (Shard) -> SealedBatch.Part) {
         var digests: Set<Digest> = []
         for active in ready {
@@ -33,7 +33,8 @@ extension AssignedShards {
             SealedBatch(parts: ready.map { part($0.shard) }, membership: membership, versions: new, encoders: encoders))
     }
 
-    /// Learns that the batch in flight is committed, if it is.
+    /// Checks whether the batch in flight has been committed, and if so updates the metrics and the shards. Throws if
+    /// the commit failed.
     func takeCommit() throws(WorkerFailure) {
         let report: CommitReport
         do throws(TransportFailure) {
@@ -65,7 +66,8 @@ extension AssignedShards {
         }
     }
 
-    /// Commits everything in hand. Gives up after `Limits.drainMilliseconds`.
+    /// Commits everything that has been applied and waits for the result. Throws if that takes longer than
+    /// `Limits.drainMilliseconds`.
     func drain() throws(WorkerFailure) {
         let until = ports.clock.elapsed() + Limits.drainMilliseconds
         while true {
@@ -81,12 +83,13 @@ extension AssignedShards {
         }
     }
 
-    /// Batch 0 of each new shard, committed by itself before anything is read.
+    /// Commits the genesis (batch 0) of each new shard in a separate transaction, before any input is read.
     func commitGeneses(_ new: [ActiveShard]) throws(WorkerFailure) {
         if new.isEmpty { return }
         commit(new) { $0.genesisPart }
         try drain()
-        // Another group may have begun in the same journal at the same time: it is refused to whoever came second.
+        // Another consumer group may have written a genesis to the same journal at the same time. Reading the journal
+        // back makes the group that came second refuse to start.
         for active in new {
             _ = try JournalHistory.read(life.journal(of: active.shard.index), of: options.group, life.reader) {
                 () throws(TransportFailure) in try life.member.serveWhileBusy()

@@ -1,8 +1,8 @@
-// How the shards of an assignment begin to work, and how they end: given back, stopped in order, or let go of.
+// Starts the shards of an assignment, and ends them after a revocation, a graceful shutdown or a failure.
 import Model
 
 extension AssignedShards {
-    /// Begins to read behind what was recovered.
+    /// Commits any new geneses and starts fetching at the recovered offsets.
     func begin(_ recovered: [RecoveredShard]) throws(WorkerFailure) {
         try commitGeneses(zip(recovered, shards).filter { $0.0.point == .newGenesis }.map(\.1))
         var positions: [TopicPartition: Int64] = [:]
@@ -12,13 +12,14 @@ extension AssignedShards {
             positions.merge(read) { $1 }
         }
         do throws(TransportFailure) { try source.assign(positions) } catch { throw .transport(error) }
-        // A version that cannot be taken over is refused before anybody hears that all is well.
+        // Reject an incompatible rules version now, before the worker reports that it is running.
         for active in shards where active.shard.versionToFollow != life.current.digest {
             try active.shard.check(life.current, life.versions)
         }
     }
 
-    /// The group takes them away: commits what is in hand, and returns those that can go on where they stand if they come back.
+    /// Handles a revocation. Commits all applied work and returns the shards that can resume from memory if they are
+    /// assigned to this worker again.
     func giveBack() throws(WorkerFailure) -> [Int32: Shard] {
         try drain()
         letGo()
@@ -26,10 +27,12 @@ extension AssignedShards {
             uniqueKeysWithValues: shards.map(\.shard).filter { !$0.isRedoing }.map { ($0.index, $0) })
     }
 
-    /// Commits what is in hand and writes a last snapshot of every shard that changed since its last one.
+    /// Shuts down gracefully. Commits all applied work and writes a final snapshot of every shard that has changed
+    /// since its last one.
     func finish() throws(WorkerFailure) {
-        // While it is stopped, the inputs may delete the markers that were passed. Without a broker they stay: a batch that nobody takes would
-        // keep the last snapshots from being written.
+        // Commit offsets past any trailing transaction markers, because retention may delete those while rfmd is
+        // stopped. Skip this if the brokers are unreachable: a batch that cannot be committed would prevent the final
+        // snapshots.
         let hasBrokers = life.control.board.status.connectionProblem == nil
         for active in shards where hasBrokers && !active.shard.isRedoing && active.shard.hasPassedMarkers {
             let slice = active.shard.emptySlice(reading: ports.clock.now())
@@ -51,7 +54,7 @@ extension AssignedShards {
         }
     }
 
-    /// Gives up the snapshots that are on their way, and the records that were read and not applied.
+    /// Abandons the snapshots in progress and releases the records that were fetched but not applied.
     func letGo() {
         for active in shards {
             active.snapshot?.drop(active.shard.engine)

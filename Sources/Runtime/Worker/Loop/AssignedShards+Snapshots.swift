@@ -1,9 +1,9 @@
-// Snapshots of the shards at work, a little between slices.
+// Writes snapshots of the running shards incrementally, between slices.
 
 extension AssignedShards {
     var isWritingSnapshots: Bool { shards.contains { $0.snapshot != nil } }
 
-    /// `active` was just sealed.
+    /// Starts a snapshot. The shard must have just been sealed, with nothing applied since.
     func beginSnapshot(_ active: ActiveShard) {
         active.planNextSnapshot()
         do throws(SnapshotFailure) {

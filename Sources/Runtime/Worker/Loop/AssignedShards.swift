@@ -1,5 +1,6 @@
-// The shards of one assignment at work, in rounds: of each, what has arrived is read and at most one slice applied; then what is pending of all of
-// them is handed to the committer if it is free, and snapshots go on a little.
+// Runs the shards of one assignment. In each loop iteration, every shard takes its fetched records and applies at most
+// one slice. The pending work of all shards then goes to the committer if it is idle, and each snapshot in progress
+// advances by one step.
 import Codec
 import Engine
 import Model
@@ -9,17 +10,18 @@ final class AssignedShards {
     let options: WorkerOptions
     let ports: WorkerPorts
     let source: any RecordSource
-    /// Of the generation in which the shards were dealt out: positions are committed with it, so that the broker refuses them once they belong to
-    /// another member.
+    /// The group metadata of the generation that assigned these shards. Offsets are committed with it, so the broker
+    /// rejects the commit once the partitions belong to another member.
     let membership: any Membership
-    /// In the order of their indexes.
+    /// The shards, sorted by index.
     let shards: [ActiveShard]
     var pace: BatchPace
-    /// When the committer was given its last batch, ms.
+    /// When the last batch was submitted to the committer, in ms of `TrustedClock.elapsed`.
     var handedOverAt: Int64 = 0
-    /// The Kafka timestamp of the oldest record of the batch that is on its way, ms.
+    /// The Kafka timestamp of the oldest record of the batch in flight, in ms.
     var oldestRecord: Int64?
-    /// The machine's clock when its first slice was fixed, ms; nil if it has no record.
+    /// The wall-clock time at which the first slice of the batch in flight was cut, in ms, or nil if the batch has no
+    /// records.
     var takenUpAt: Int64?
     private let memory: MemoryToucher
     private var clockWait = Reminder()
@@ -33,7 +35,7 @@ final class AssignedShards {
         memory = MemoryToucher(life.ports.lanes, .background)
     }
 
-    /// False if there was nothing to do.
+    /// Runs one loop iteration. Returns false if there was nothing to do.
     func goRound() throws(WorkerFailure) -> Bool {
         try takeCommit()
         var didWork = false
@@ -47,15 +49,16 @@ final class AssignedShards {
         return didWork
     }
 
-    /// Reads and applies a little of one shard; false if there was nothing to do.
+    /// Takes one shard's fetched records and applies at most one slice. Returns false if there was nothing to do.
     private func advance(_ active: ActiveShard) throws(WorkerFailure) -> Bool {
         let shard = active.shard
-        // While a shard redoes batches, `Shard.read` does not bound the bytes that wait. So more is read only when the next slice lacks records.
+        // During replay, `Shard.read` does not limit the buffered bytes, so read only when the next slice is missing
+        // records.
         if shard.isRedoing {
             if try redo(shard) { return true }
             return try read(shard)
         }
-        // Records that cannot be applied now stay in the client, which bounds their bytes.
+        // Leave records that cannot be applied yet in the Kafka client, which limits the memory they use.
         guard hasRoom(shard) else { return false }
         if let snapshot = active.snapshot, snapshot.isFull(shard.engine) {
             life.control.board.update { $0.totals.snapshotWaits += 1 }
@@ -78,7 +81,8 @@ final class AssignedShards {
         do throws(TransportFailure) { return try shard.read(from: source) } catch { throw .transport(error) }
     }
 
-    /// The bounds of a batch. They matter while the one before commits, or the worker is behind: otherwise a batch is sealed after every round.
+    /// Returns true if the pending batch is still within its bounds. They only matter while the previous batch is being
+    /// committed or the worker is lagging. Otherwise a batch is sealed after every iteration.
     private func hasRoom(_ shard: Shard) -> Bool {
         if shard.pending.slices.count >= options.bounds.slices { return false }
         if pace.isOld(at: ports.clock.elapsed()) { return false }
@@ -103,7 +107,8 @@ final class AssignedShards {
             life.observe(.versionInForce(shard: shard.index, version: current.digest.short))
             return slice
         }
-        // Either clock may be wrong, and this one set right at any moment: the shard waits, and no record is rejected for it.
+        // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
+        // moment. Wait until it is steady instead of rejecting the records.
         if !ports.clock.isSteady && shard.isAhead(of: reading) {
             if clockWait.isDue(at: ports.clock.elapsed()) { life.observe(.waitingForClock(shard: shard.index)) }
             return nil
@@ -114,7 +119,7 @@ final class AssignedShards {
         return active.needsLastBatch ? shard.emptySlice(reading: reading) : nil
     }
 
-    /// False if the records of the next slice are not in hand yet.
+    /// Replays one slice. Returns false if its records have not been fetched yet.
     private func redo(_ shard: Shard) throws(WorkerFailure) -> Bool {
         switch shard.redo(life.versions, headers: source.headers, release: source.release) {
         case .waits: return false

@@ -1,14 +1,16 @@
-// A worker as a member of the consumer group: what the group decides, and whether another process has taken this one's place.
+// A worker's membership of the consumer group. It reports rebalances and detects when another process has replaced this
+// static member.
 
-/// What the group dealt out to this worker.
+/// The partitions that the group assigned to this worker.
 struct Assignment {
     var partitions: [TopicPartition]
     var membership: any Membership
 
-    /// A shard is one partition index of every input.
+    /// The indexes of the assigned shards. A shard consists of the partition with that index in every input topic.
     var shards: [Int32] { Set(partitions.map(\.partition)).sorted() }
 
-    /// The input of one of its shards that is not among its partitions, if there is one.
+    /// Returns a partition of `topics` that one of the shards needs but that was not assigned, or nil if the assignment
+    /// is complete.
     func missing(_ topics: [String]) -> TopicPartition? {
         for index in shards {
             for topic in topics {
@@ -22,7 +24,8 @@ struct Assignment {
 
 enum GroupChange {
     case assigned(Assignment)
-    /// All partitions are taken away. `lost`: the group went on without this member, which can commit nothing any more.
+    /// All partitions are revoked. If `lost` is true, the group has already rebalanced without this member, which can
+    /// no longer commit.
     case revoked(lost: Bool)
 }
 
@@ -31,7 +34,7 @@ final class GroupMember {
     private let control: WorkerControl
     private let clock: TrustedClock
     private let observe: (WorkerEvent) -> Void
-    /// The group said that another process of this name has taken over.
+    /// True once the group has reported that another process with the same instance name has taken over.
     private(set) var isReplaced = false
 
     init(
@@ -44,7 +47,7 @@ final class GroupMember {
         self.observe = observe
     }
 
-    /// The next change, waited for at most `timeout` ms.
+    /// Returns the next assignment or revocation, waiting at most `timeout` ms.
     func nextChange(timeout: Int32) throws(TransportFailure) -> GroupChange? {
         var timeout = timeout
         while let event = source.poll(timeout: timeout) {
@@ -60,14 +63,15 @@ final class GroupMember {
         return nil
     }
 
-    /// Between the steps of what takes long, as a recovery: throws if it has become useless.
+    /// Polls the group between the steps of a long operation such as recovery. Throws if a stop request or a rebalance
+    /// has made the operation pointless.
     func serveWhileBusy() throws(TransportFailure) {
         control.board.tick()
         if control.stopRequested { throw .abort("stopping") }
         if try nextChange(timeout: 0) != nil { throw .abort("the group changed while shards were recovered") }
     }
 
-    /// The same, after a little wait: between two tries.
+    /// Waits briefly and then calls `pollWhileBusy`. Use it between retries.
     func pauseWhileBusy() throws(TransportFailure) {
         source.wait(timeout: 100)
         try serveWhileBusy()
@@ -84,8 +88,12 @@ final class GroupMember {
         observe(.connection(problem: problem))
     }
 
-    /// What a fenced producer means. It was fenced by another one of its name, but perhaps by a broker only that gave up its transaction, or by a
-    /// request of its own that came late. There is a second process of this name only if the group says within `limit` ms that this one was replaced.
+    /// Finds out why the producer was fenced, by polling the group for up to `timeout` ms.
+    ///
+    /// Fencing does not prove that a second process exists. The broker may have timed out the transaction, or one of
+    /// this producer's own requests may have arrived late. The result is `.fenced` only if the group reports that this
+    /// member was replaced too. Any other failure that the consumer reports is returned as it is, and without one the
+    /// result is `.abort`.
     func verdict(onFencing text: String, within limit: Int64) -> TransportFailure {
         let until = clock.elapsed() + limit
         while clock.elapsed() < until && !control.stopRequested {

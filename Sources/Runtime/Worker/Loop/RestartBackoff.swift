@@ -1,15 +1,15 @@
-// How long whoever lives one life after the other waits before the next: longer after each failure, and shortly again after a healthy life.
+// The delay before a failed session restarts. It doubles with each failure and resets after a healthy run.
 
 struct RestartBackoff {
-    /// ms.
+    /// The shortest and the longest delay, in ms.
     private static let least: Int64 = 100
     private static let most: Int64 = 5_000
-    /// A life that lasts so long was healthy, ms.
+    /// A session that lasts longer than this many ms counts as healthy.
     private static let healthy: Int64 = 60_000
 
     private var delay = RestartBackoff.least
 
-    /// `lived`: ms.
+    /// Returns the delay before the next session, given how long the failed one lasted. Both are in ms.
     mutating func next(afterLifeOf lived: Int64) -> Int64 {
         if lived > RestartBackoff.healthy { delay = RestartBackoff.least }
         defer { delay = min(delay * 2, RestartBackoff.most) }

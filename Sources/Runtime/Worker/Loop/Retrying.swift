@@ -1,6 +1,7 @@
-// Calls that are made again as long as nothing is lost by it.
+// Retries transport calls that are safe to repeat.
 
-/// Makes a call again as long as it fails as retriable; `pause` is called in between, waits a little, and throws to give up.
+/// Calls `body` until it succeeds or throws a failure that is not retriable. `pause` runs between attempts. It should
+/// wait briefly, and can throw to give up.
 func retrying<Result>(
     _ pause: () throws(TransportFailure) -> Void, _ body: () throws(TransportFailure) -> Result
 ) throws(TransportFailure) -> Result {

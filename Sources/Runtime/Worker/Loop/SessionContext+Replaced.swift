@@ -1,23 +1,28 @@
-// A worker whose name was taken over: by a second process, or by a request of its own that came late.
+// Determines whether a worker was fenced by a second process or by a delayed request of its own.
 import Model
 
 extension SessionContext {
-    /// What it means that this producer, or this member, was replaced. A second process of its name replaces both: then this one must exit, or they
-    /// would fence each other for ever.
+    /// Returns the failure to act on after the producer or the group member was fenced.
+    ///
+    /// A second process with the same instance name replaces both of them. In that case the result is `.fenced` and
+    /// this process must exit, or the two would fence each other forever. If only one of them was replaced, the worker
+    /// starts a new session.
     func verdict(onFencing text: String) -> TransportFailure {
         if !member.isReplaced {
-            // A transaction may also have failed for its member.
+            // Check the member first. A transaction also fails as fenced when the member was replaced and the producer
+            // was not.
             let verdict = member.verdict(onFencing: text, within: options.fencedMilliseconds)
             guard case .fenced = verdict else { return verdict }
         }
         return verdict(onReplacement: text)
     }
 
-    /// If the producer was not replaced, too, a slow network delivered a request to join behind its repetition, and the next life goes on.
+    /// Checks whether the producer was replaced as well as the member. If it was not, a slow network delivered one of
+    /// this member's JoinGroup requests after its retry, and a new session can continue.
     private func verdict(onReplacement text: String) -> TransportFailure {
         let until = ports.clock.elapsed() + options.fencedMilliseconds
         while !control.stopRequested {
-            // The second process may be about to begin: so the last question comes when the time is over.
+            // The second process may still be starting, so probe one last time after the timeout has expired.
             let isLast = ports.clock.elapsed() >= until
             if isProducerReplaced(until: max(until, ports.clock.elapsed() + 2_000)) { return .fenced(text) }
             if isLast { break }
@@ -26,9 +31,10 @@ extension SessionContext {
         return .abort("\(text): by a request of its own that came late")
     }
 
-    /// Asked by a transaction that is aborted. False also if nobody answers in time.
+    /// Probes the producer with a transaction that it aborts, and returns true if that fails as fenced. Returns false
+    /// if the broker does not respond in time.
     private func isProducerReplaced(until: Int64) -> Bool {
-        // What is in flight ends first. Its own failure may be the member's and not the producer's.
+        // Let the job in flight finish first. Ignore its failure, which may be due to the member and not the producer.
         while !committer.isIdle {
             if ports.clock.elapsed() >= until || control.stopRequested { return false }
             pause(ports.clock.elapsed() + 20)

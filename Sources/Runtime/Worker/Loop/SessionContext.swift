@@ -1,4 +1,5 @@
-// What one life of a worker has from its first step to its last: its clients and the versions that it knows, made together and closed together.
+// The resources of one worker session: its Kafka clients and its cache of rules versions. They are created together and
+// closed together.
 import Codec
 import Model
 import Rules
@@ -39,13 +40,14 @@ struct SessionContext {
 
     func observe(_ event: WorkerEvent) { ports.observer.observe(event, worker: options.number) }
 
-    /// The version that is to be in force.
+    /// The configured rules version, which every shard should be running.
     var current: KnownVersion { versions.current }
 
-    /// Names of the inputs that it reads.
+    /// The input topics of the configured rules version.
     var topics: [String] { current.version.mappings.map(\.topic) }
 
-    /// What a configuration says that was read while this life lasts: from the next slice on.
+    /// Picks up the rules version from a configuration reload, if there was one. The shards install it in a later
+    /// slice.
     func takeNextVersion() {
         guard let version = control.nextVersion.take() else { return }
         do throws(RulesetProblem) { try versions.makeCurrent(version) } catch {
@@ -55,8 +57,8 @@ struct SessionContext {
 
     func journal(of shard: Int32) -> TopicPartition { TopicPartition(topic: options.topics.journal, partition: shard) }
 
-    /// Gives the clients up, whatever they are doing. Waits for the committer's call that is under way (at most 5 s, then it is left to itself), for
-    /// a question of the end prober (2 s) and for the end of each client (at most 3 s).
+    /// Closes the clients, whatever they are doing. It waits at most 5 s for the committer's current call and then
+    /// abandons it. It also waits up to 2 s for a request of the end prober, and up to 3 s for each client to close.
     func close() {
         committer.stop()
         let until = ports.clock.elapsed() + 5_000

@@ -1,28 +1,30 @@
-// The stages of a worker's life: what it holds in each, and which may follow which.
+// The state machine of a worker session: the data that each stage holds, and the allowed transitions.
 
-/// A worker lives from new clients to the failure or the stop that ends it:
+/// A session starts with new Kafka clients and ends with a failure or a stop request:
 ///
-///                    dealt out             complete
+///                   assignment             complete                             stop
 ///     ──▶ joining ───────────────▶ assigned ─────▶ recovering ─────▶ running ─────▶ stopping ─────▶ ended
-///            ▲                        │                                 │    a stop
-///            ├──── taken away, or ────┘                                 │
-///            │     an input is missing                                  │
-///            └──── taken away: what is in hand is committed first ──────┘
+///            ▲                        │                                 │
+///            ├───── revoked, or ──────┘                                 │
+///            │      an input is missing                                 │
+///            └───── revoked: applied work is committed first ───────────┘
 ///
-/// A stop leads from `joining` and `assigned` to `stopping`, too. Any failure, and a stop before the producer is ready or while shards are
-/// recovered, leads straight to `ended`. There is no other way back: the next life begins like a start of the process.
+/// A stop request also leads from `joining` or `assigned` to `stopping`. Any failure leads straight to `ended`, and so
+/// does a stop request before the producer is ready or during recovery. Nothing is repaired in place: the next session
+/// starts the same way as a new process.
 enum SessionStage {
-    /// Waits for the group to deal out partitions. `kept` are the shards that it had before, in case they come back.
+    /// Waiting for the group to assign partitions. `retained` holds the shards of the previous assignment, in case they
+    /// are assigned again.
     case joining(kept: [Int32: Shard])
-    /// Partitions were dealt out, and nothing was done about them yet.
+    /// Partitions have been assigned, and recovery has not started yet.
     case assigned(Assignment, kept: [Int32: Shard])
-    /// Their shards are made again from what is committed.
+    /// The shards are being restored from committed data.
     case recovering
-    /// They are at work.
+    /// The shards are processing records, after replaying their journals if necessary.
     case running(AssignedShards)
-    /// They commit what is in hand and write their last snapshots.
+    /// The shards are committing their applied work and writing their final snapshots.
     case stopping(AssignedShards?)
-    /// Nothing is held any more.
+    /// The session is over and holds no shards.
     case ended
 
     func mayBecome(_ next: SessionStage) -> Bool {
@@ -36,10 +38,10 @@ enum SessionStage {
         }
     }
 
-    /// The group has not dealt out anything.
+    /// True while the worker is waiting for an assignment.
     var isJoining: Bool { if case .joining = self { true } else { false } }
 
-    /// The shards that are at work.
+    /// The shards that are running or stopping.
     var shards: AssignedShards? {
         switch self {
         case .running(let shards): shards
@@ -48,7 +50,8 @@ enum SessionStage {
         }
     }
 
-    /// What people are told; nil if that is the worker's to say.
+    /// The phase to show in the worker's status. It is nil for `ended`, because `Worker` decides whether to restart or
+    /// to end.
     var phase: WorkerStatus.Phase? {
         switch self {
         case .joining, .assigned: .joining

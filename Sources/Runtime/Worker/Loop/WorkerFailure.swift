@@ -1,12 +1,14 @@
-// Why a worker cannot go on, by what follows from it.
+// The failures that end a worker session, classified by how the worker responds.
 
 enum WorkerFailure: Error {
-    /// Drop shards and clients and recover; a fenced instance exits.
+    /// A Kafka call failed. The worker discards its shards and clients and recovers, unless it was fenced, in which
+    /// case it exits.
     case transport(TransportFailure)
-    /// Stop: going on would lose or mix up something. The text names the way out.
+    /// Continuing would lose or corrupt data, so the worker stops. The message says how to resolve the problem.
     case refused(String)
-    /// Stop: the configuration cannot follow the one in force. The text names the way out.
+    /// The configured rules are incompatible with the active ones, so the worker stops. The message says how to resolve
+    /// the problem.
     case misconfigured(String)
-    /// Stop: what was applied again differs from what was committed.
+    /// A replayed batch differs from the committed one. This is a bug, and the worker stops.
     case defect(String)
 }

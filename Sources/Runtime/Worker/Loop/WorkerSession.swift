@@ -1,4 +1,5 @@
-// One life of a worker: from new clients to the failure or the stop that ends it. Everything here runs on the worker's thread.
+// One session of a worker, which starts with new Kafka clients and ends with a failure or a stop request. All of this
+// code runs on the worker's thread.
 
 final class WorkerSession {
     let context: SessionContext
@@ -12,7 +13,7 @@ final class WorkerSession {
         context = try SessionContext(options, ports, control)
     }
 
-    /// Those that are at work.
+    /// The shards that are running or stopping.
     var shards: [ActiveShard] { stage.shards?.shards ?? [] }
 
     private func showPhase() {
@@ -20,7 +21,8 @@ final class WorkerSession {
         context.control.board.update { $0.phase = phase }
     }
 
-    /// Lives until it ends. No failure if it was stopped in order; `heldWork` says whether something was applied that is not known to be committed.
+    /// Runs the session to its end. `failure` is nil after a graceful shutdown. `hadUncommittedWork` is true if some
+    /// applied work is not known to be committed.
     func live() -> (failure: WorkerFailure?, heldWork: Bool) {
         var failure: WorkerFailure?
         do throws(WorkerFailure) { try run() } catch { failure = error }
@@ -45,7 +47,8 @@ final class WorkerSession {
         try shards?.finish()
     }
 
-    /// False if a stop was asked for before the producer was ready: there is nothing to finish.
+    /// Initialises the transactional producer. Returns false if a stop was requested first, in which case there is
+    /// nothing to shut down.
     private func initialize() throws(WorkerFailure) -> Bool {
         context.committer.initialize()
         while !context.control.stopRequested {
@@ -69,7 +72,7 @@ final class WorkerSession {
         if !didWork { context.member.source.wait(timeout: stage.shards?.isWritingSnapshots == true ? 5 : 50) }
     }
 
-    // MARK: What the group decides
+    // MARK: Rebalancing
 
     private func serveGroup(timeout: Int32) throws(WorkerFailure) {
         var timeout = timeout
@@ -104,16 +107,17 @@ final class WorkerSession {
             if lost { throw .transport(.abort("the group went on without this member")) }
             stage = .joining(kept: try shards.giveBack())
         case .assigned(_, let kept): stage = .joining(kept: kept)
-        // Nothing is held, and the client wants its answer all the same.
+        // No partitions are held, but the client still expects the revocation to be acknowledged.
         case .joining, .recovering, .stopping, .ended: break
         }
         context.member.source.unassign()
     }
 
-    /// Recovers the shards of an assignment and begins to read.
+    /// Recovers the shards of an assignment and starts fetching.
     private func take(_ assignment: Assignment, _ kept: [Int32: Shard]) throws(WorkerFailure) {
         try checkCounts(assignment.partitions)
-        // Members with other inputs, as before a change of them, are given other topics. The group deals out anew when the last of them is gone.
+        // While members subscribe to different topics, as during a change of inputs, an assignment can be incomplete.
+        // The group rebalances when the last member with the old inputs has left.
         if let missing = assignment.missing(context.topics) {
             stage = .joining(kept: kept)
             context.observe(.assignmentUnusable(missing: missing))
@@ -122,7 +126,7 @@ final class WorkerSession {
         }
         stage = .recovering
         telling.noteRecovery(at: context.ports.clock.elapsed())
-        // The group's coordinator has answered; what could not be reached before is told no more.
+        // The group coordinator has responded, so clear any earlier connection problem.
         context.member.noteConnection(nil)
         let recovered = try AssignmentRecovery(context, assignment).recover(kept)
         let shards = AssignedShards(context, assignment.membership, recovered)
@@ -132,7 +136,8 @@ final class WorkerSession {
         stage = .running(shards)
     }
 
-    /// Kafka sends a key to another partition when there are more of them: the state of customers would be split.
+    /// Refuses to continue if partitions were added to an input. Keys would then map to different partitions, which
+    /// would split a customer's state across shards.
     private func checkCounts(_ partitions: [TopicPartition]) throws(WorkerFailure) {
         let most = context.options.partitions
         guard let added = partitions.filter({ $0.partition >= most }).map(\.topic).min() else { return }

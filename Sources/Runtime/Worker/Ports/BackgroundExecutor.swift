@@ -1,30 +1,32 @@
-// Where work is done beside a worker: one thing after the other, on a thread of its own.
+// Serial executors that run a worker's background jobs, each on its own thread.
 
-/// Does what it is given in order. Made by `ExecutorFactory`, used by one owner.
+/// Runs jobs one at a time, in the order of submission. It is created by an `ExecutorFactory` and has a single owner.
 package protocol BackgroundExecutor: AnyObject, Sendable {
-    /// Does `work` when everything given before is done. Never waits.
+    /// Queues `work` to run after all earlier jobs. Never blocks.
     func run(_ work: @escaping @Sendable () -> Void)
-    /// Nothing more is given: ends when everything is done. Never waits.
+    /// Ends the executor once the queued jobs have finished. No job may be submitted afterwards. Never blocks.
     func end()
 }
 
 package enum ExecutorPriority: Sendable {
     case normal
-    /// Gives way to the worker where there are more threads than processors: it is waited for only when a bound is reached, or at a stop.
+    /// Yields to the worker when there are more threads than CPUs. It suits jobs that the worker only waits for when it
+    /// reaches a limit or shuts down.
     case background
 }
 
 package protocol ExecutorFactory: Sendable {
-    /// `name`, of 15 bytes at most, is for those who look at the process.
+    /// Creates an executor. `name` is the thread name that tools such as `top -H` show, and has at most 15 bytes.
     func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor
-    /// Waits until `isDone`, which something given to one of these lanes makes true before it ends. False if nothing will any more: a
-    /// simulated process was killed. Not for what runs on a lane itself.
+    /// Blocks until `isDone` returns true. A job on one of this factory's executors must make it true before that job
+    /// ends. Returns false if that can no longer happen because a simulated process was killed. Must not be called from
+    /// a job.
     func wait(until isDone: () -> Bool) -> Bool
 }
 
-/// Lanes that are threads.
+/// Creates executors that run on operating system threads.
 package struct ThreadExecutorFactory: ExecutorFactory {
-    /// Signalled when a lane has done something.
+    /// Signalled whenever one of the executors finishes a job.
     private let progress = ConditionLock()
 
     package init() {}
@@ -39,9 +41,9 @@ package struct ThreadExecutorFactory: ExecutorFactory {
     }
 }
 
-/// One thread and the queue before it.
+/// A thread and its job queue.
 ///
-/// Sendable because everything that changes is touched with `lock` held.
+/// It is safe to share because all mutable state is guarded by `lock`.
 private final class ThreadExecutor: BackgroundExecutor, @unchecked Sendable {
     private let lock = ConditionLock()
     private let progress: ConditionLock

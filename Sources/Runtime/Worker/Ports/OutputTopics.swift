@@ -1,4 +1,4 @@
-// Names of the topics that rfmd writes.
+// The names of the topics that rfmd writes.
 
 package struct OutputTopics: Sendable {
     package var ladders: [String: String]
@@ -6,9 +6,9 @@ package struct OutputTopics: Sendable {
     package var deadLetters: String
     package var journal: String
     package var versions: String
-    /// What the intake makes of its sources.
+    /// The topic of native events that the intake produces from its sources.
     package var events = "rfm.events"
-    /// What the intake remembers.
+    /// The topic in which the intake stores its own state.
     package var intake = "rfm.intake"
 
     package init(ladders: [String: String], warnings: String, deadLetters: String, journal: String, versions: String) {
@@ -19,7 +19,7 @@ package struct OutputTopics: Sendable {
         self.versions = versions
     }
 
-    /// The topic of a ladder; an added one goes to rfm.NAME-changes.
+    /// Returns the topic for a ladder's changes. A ladder that is not in `ladders` uses rfm.NAME-changes.
     package func topic(ofLadder name: String) -> String { ladders[name] ?? "rfm.\(name)-changes" }
 
     /// Returns every output that carries events, with its key in `outputs.topics`. This is the only list of them: topic
@@ -40,7 +40,7 @@ package struct OutputTopics: Sendable {
             + (hasIntake ? [("events", events), ("intake", intake)] : [])
     }
 
-    /// Every partition to which the batches of these shards may write, with these ladders.
+    /// Returns every partition that a batch of these shards may write to, given these ladders.
     package func partitions(shards: [Int32], ladders: [String]) -> [TopicPartition] {
         let topics = Set(eventTopics(ladders: ladders) + [deadLetters, journal]).sorted()
         return topics.flatMap { topic in shards.map { TopicPartition(topic: topic, partition: $0) } }

@@ -1,26 +1,30 @@
-// What a worker needs from the outside world: a log to read, and a transaction to write into.
+// The interfaces through which a worker uses Kafka: a group consumer, a plain log reader and a transactional producer.
 //
-// Each protocol has one real implementation (KafkaTransport) and a simulated one (Simulator). The place for snapshots is in
-// SnapshotPort.swift, threads are in Lane.swift. All times are milliseconds. Unless a member says otherwise, it is called from the thread that owns
-// the object, and from no other.
+// Each protocol has a real implementation (KafkaTransport) and a simulated one (Simulator). Snapshot storage is in
+// SnapshotPort.swift, and threads are in BackgroundExecutor.swift. All times are in milliseconds. Unless a member says
+// otherwise, only the thread that owns the object may call it.
 import Model
 
-/// Why the transport could not do what was asked. Closed on purpose: a worker has an answer for each (docs/ARCHITECTURE.md).
+/// The reason why a transport call failed. The set of cases is deliberately closed, because the worker has a defined
+/// response to each (docs/ARCHITECTURE.md).
 package enum TransportFailure: Error, Equatable, Sendable {
-    /// The same call may be made again; nothing was changed.
+    /// The call changed nothing and can be retried.
     case retriable(String)
-    /// This transaction is lost, or it is not known whether it was committed: drop shards and producer, recover. No call of Kafka's that aborts.
+    /// The transaction failed, or its outcome is unknown. The worker discards its shards and its producer and recovers.
+    /// Despite the name, it does not call Kafka's abort API.
     case abort(String)
-    /// Another instance with the same name has taken over (producer or static member fenced): say so and exit.
+    /// The producer or the static member was fenced, because another instance with the same name has taken over. The
+    /// worker reports this and exits.
     case fenced(String)
-    /// The brokers know no such topic or partition. Some hear late of one that is there.
+    /// The brokers do not know the topic or partition. This can be temporary, because a broker's metadata can be stale.
     case missing(String)
-    /// This client is lost: drop shards and clients, recover with new ones.
+    /// The client is unusable. The worker discards its shards and clients and recovers with new ones.
     case fatal(String)
-    /// The brokers refuse what they are asked for, and would again: a start ends with it. The text names the way out.
+    /// The brokers rejected the request and would reject it again. At startup this ends the process. The message says
+    /// how to resolve the problem.
     case denied(String)
 
-    /// A word for figures, which must not grow with the texts.
+    /// The metric label for this failure. It omits the message, to keep the label's cardinality fixed.
     package var kind: String {
         switch self {
         case .retriable, .abort: "aborted"
@@ -42,7 +46,8 @@ package enum TransportFailure: Error, Equatable, Sendable {
     }
 }
 
-/// One record, valid until it is released. `message` names it to `RecordSource.headers`. Thousands of them wait: it has 48 bytes.
+/// A view of one fetched record, valid until the record is released. `message` is the handle that
+/// `RecordSource.headers` uses. The struct is kept to 48 bytes, because thousands of them are buffered.
 public struct RawRecord {
     public let offset: Int64
     @usableFromInline let time: Int64
@@ -52,7 +57,8 @@ public struct RawRecord {
     @usableFromInline let valueCount: UInt32
     public let message: OpaquePointer?
 
-    /// `timestamp` is not negative; key and value have less than 4 GiB, and empty ones an address.
+    /// `timestamp` must not be negative. The key and the value must each be smaller than 4 GiB, and must have a base
+    /// address even when they are empty.
     @inlinable
     public init(
         offset: Int64, timestamp: Int64?, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?,
@@ -67,17 +73,17 @@ public struct RawRecord {
         self.message = message
     }
 
-    /// The Kafka timestamp; nil when the broker gave none.
+    /// The Kafka timestamp, or nil if the broker supplied none.
     @inlinable
     public var timestamp: Int64? { time < 0 ? nil : time }
 
-    /// nil for a record without a key.
+    /// The key, or nil if the record has none.
     @inlinable
     public var key: UnsafeRawBufferPointer? {
         keyStart.map { UnsafeRawBufferPointer(start: $0, count: Int(keyCount)) }
     }
 
-    /// nil for a tombstone.
+    /// The value, or nil for a tombstone.
     @inlinable
     public var value: UnsafeRawBufferPointer? {
         valueStart.map { UnsafeRawBufferPointer(start: $0, count: Int(valueCount)) }
@@ -85,13 +91,13 @@ public struct RawRecord {
 }
 
 extension RawRecord {
-    /// Of key and value together.
+    /// The combined size of the key and the value.
     var bytes: Int { Int(keyCount) + Int(valueCount) }
 }
 
 package struct RecordHeader: Equatable, Sendable {
     package var name: String
-    /// nil is a header without a value, which is not an empty one.
+    /// The value, or nil for a null header. A null value is different from an empty one.
     package var value: [UInt8]?
 
     package init(name: String, value: [UInt8]?) {
@@ -113,29 +119,35 @@ package struct TopicPartition: Hashable, Sendable, CustomStringConvertible {
     package var description: String { "\(topic)[\(partition)]" }
 }
 
-/// What the group decided. After `.assigned` nothing is read until `assign` gives the positions.
+/// An event from the consumer group. After `.assigned`, nothing is fetched until the worker calls `assign` with the
+/// start offsets.
 package enum GroupEvent: Sendable {
-    /// These partitions are this member's, whole (eager protocol). `membership` is of this generation, for `TransactionSink.commit`.
+    /// This member's complete assignment (eager protocol). `membership` identifies the generation and is passed to
+    /// `TransactionSink.commit`.
     case assigned([TopicPartition], membership: any Membership)
-    /// All partitions are taken away. `lost`: the group went on without this member, nothing of it can be committed any more.
-    /// The worker stops its shards and calls `unassign`.
+    /// All partitions are revoked. The worker stops its shards and calls `unassign`. If `lost` is true, the group has
+    /// already rebalanced without this member, which can no longer commit.
     case revoked(lost: Bool)
-    /// The brokers cannot be reached, or can again (nil): for logs and the status line.
+    /// The brokers are unreachable, or reachable again if `problem` is nil. This is only used for logs and the status
+    /// line.
     case connection(problem: String?)
-    /// Not recoverable by waiting.
+    /// A failure that waiting will not fix.
     case failed(TransportFailure)
 }
 
-/// The group metadata of one generation, as the broker's fencing needs it. Opaque; may cross threads.
+/// The consumer group metadata of one generation, which the broker uses to fence zombies. It is opaque and may be
+/// passed between threads.
 package protocol Membership: AnyObject, Sendable {}
 
-/// How far one partition was known to reach, in answer to one question.
+/// The end offset of a partition, as returned by one request.
 package struct EndAnswer: Sendable {
-    /// The last stable offset. Of what the intake writes the high watermark: nothing that a transaction hides there may be passed.
+    /// The last stable offset. For the intake's topic it is the high watermark, because a shard must not move past
+    /// records that an open transaction still hides there.
     package var offset: Int64
-    /// The machine's clock before the question was asked.
+    /// The wall-clock time just before the request was sent.
     package var askedAt: Int64
-    /// Of what the intake writes: all that its sources held at this instant, ms, lies before `offset`. nil: the partition is a source itself.
+    /// Set only for the intake's topic. Everything that the intake's sources contained at this time (in ms) has been
+    /// written below `offset`. It is nil for a partition that is read directly.
     package var readUntil: Int64?
 
     package init(offset: Int64, askedAt: Int64, readUntil: Int64? = nil) {
@@ -145,80 +157,90 @@ package struct EndAnswer: Sendable {
     }
 }
 
-/// A member of the consumer group, reading every assigned partition through a queue of its own.
+/// A consumer group member that reads each assigned partition through a separate queue.
 package protocol RecordSource: AnyObject {
-    /// Serves the group for at most `timeout` ms and returns the next thing that happened, or nil.
+    /// Polls the group for at most `timeout` ms and returns the next event, or nil if there is none.
     func poll(timeout: Int32) -> GroupEvent?
 
-    /// Begins to read each partition at its offset, in answer to `.assigned`.
+    /// Starts fetching each partition at the given offset. Call it in response to `.assigned`.
     func assign(_ positions: [TopicPartition: Int64]) throws(TransportFailure)
-    /// Gives up every partition, in answer to `.revoked` or on the way down. Records that were handed out have to be released all the same.
+    /// Gives up all partitions, in response to `.revoked` or during shutdown. Records that `take` returned must still
+    /// be released.
     func unassign()
-    /// Destroys the client. A static member does not leave: its session ends by itself, or it comes back. Idempotent.
+    /// Destroys the client. A static member does not leave the group: it either rejoins or its group session times out.
+    /// Idempotent.
     func close()
 
-    /// Waits at most `timeout` ms until a record or something of the group has arrived, or `wake` is called.
+    /// Blocks for at most `timeout` ms, until a record or a group event arrives or `wake` is called.
     func wait(timeout: Int32)
-    /// Ends a `wait`, the present one or else the next. May be called from any thread, also after `close`.
+    /// Interrupts the current `wait`, or the next one if none is in progress. It may be called from any thread, even
+    /// after `close`.
     var wake: @Sendable () -> Void { get }
-    /// Moves at most `limit` records that have arrived for `partition` to the end of `records`, in offset order, without
-    /// waiting. Returns the position if the end of the partition was reached behind them (control records included).
+    /// Appends at most `limit` fetched records of `partition` to `records`, in offset order, without blocking. If that
+    /// reaches the end of the partition, returns the end offset, which is past any trailing control records.
     func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) throws(TransportFailure)
         -> Int64?
-    /// Records that `take` gave out are not read any more: their memory is freed, now or later, on this thread or another.
+    /// Releases records that `take` returned. The caller must not read them again. Their memory may be freed later, and
+    /// on another thread.
     func release(_ records: ArraySlice<RawRecord>)
-    /// The headers of a record that was not yet released.
+    /// Returns the headers of a record that has not been released yet.
     func headers(of record: RawRecord) -> [RecordHeader]
 
-    /// The intake is at work on this partition of its events, and may not have come to the end of its sources yet.
+    /// Returns true if this is a partition of the intake's topic and the intake is running. The intake may not have
+    /// caught up with its sources yet.
     func isBeingWritten(_ partition: TopicPartition) -> Bool
 
-    /// The newest answer to "where does this partition end", asked at least twice a second in the background for assigned
-    /// partitions; nil before the first answer of this assignment. What the intake writes has no answer while that stands still.
+    /// Returns the latest end offset of an assigned partition, or nil before the first response of this assignment. End
+    /// offsets are requested in the background at least twice a second. The intake's topic gets no sample while the
+    /// intake is stalled.
     func end(of partition: TopicPartition) -> EndAnswer?
 
-    /// Committed positions of the group, without those that were never committed. Waits at most 5 s until they are stable
-    /// (no transaction with positions is open), then fails as retriable.
+    /// Returns the group's committed offsets, omitting partitions that have none. Waits at most 5 s for the offsets to
+    /// become stable, meaning that no open transaction includes them, and then fails as retriable.
     func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
 }
 
-/// A reader of whole partitions with no group: for the journal, the versions, dead letters, and tests.
+/// Reads whole partitions without a consumer group. It is used for the journal, rules versions and dead letters, and in
+/// tests.
 package protocol LogReader: AnyObject {
-    /// First offset kept and the high watermark (behind open transactions, not before them). Waits less than 20 s for the broker. One
-    /// that is not there fails as missing.
+    /// Returns the log start offset and the high watermark. The latter is not the last stable offset, so it lies past
+    /// any open transaction. Waits less than 20 s for the broker, and fails as missing if the partition does not exist.
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64)
-    /// Those in which a transaction is open: their last stable offset lies before the high watermark. Fails as retriable or missing if that is
-    /// not known of one of them. Waits less than 20 s for the brokers.
+    /// Returns the partitions that have an open transaction, meaning that their last stable offset is below the high
+    /// watermark. Fails as retriable or missing if that cannot be determined for one of them. Waits less than 20 s for
+    /// the brokers.
     func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition]
-    /// Calls `body` with each committed record in [from, end), in order; returns when the position reaches `end`. Open transactions
-    /// below `end` are waited for. `from` below the first offset kept begins there. `progress` is called at least every second.
+    /// Calls `body` for each committed record in `from..<end`, in order, and returns once the reader has reached `end`.
+    /// Waits for open transactions below `end` to finish. If `from` is below the log start offset, reading starts there
+    /// instead. `progress` is called at least once a second.
     func read(
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure)
-    /// Takes what the client has to tell, which would pile up in it otherwise. Called now and then by whoever reads nothing at the moment.
+    /// Serves the client's queued callbacks, which would otherwise accumulate. The owner calls it periodically while it
+    /// is not reading.
     func serve()
     func close()
 }
 
 extension LogReader {
-    /// Without a Kafka client there is nothing to tell.
+    /// Does nothing, because a reader without a Kafka client has no callbacks.
     package func serve() {}
 }
 
-/// One message of a transaction; its parts are ranges of `MessageRun.bytes`.
+/// One message of a transaction. Its key and value are ranges of `MessageRun.bytes`.
 package struct OutputMessage: Sendable {
     package var topic: Int
     package var partition: Int32
-    /// nil: no key.
+    /// The key, or nil if the message has none.
     package var key: Range<Int>?
-    /// nil: a tombstone.
+    /// The value, or nil for a tombstone.
     package var value: Range<Int>?
-    /// Index into `MessageRun.headers`.
+    /// An index into `MessageRun.headers`.
     package var headers: Int
-    /// nil: the broker's or the client's clock.
+    /// The timestamp, or nil to let the client or the broker set it.
     package var timestamp: Int64?
-    /// `CommitOutcome.committed` tells its offset.
+    /// If true, `CommitOutcome.committed` includes this message's offset.
     package var isTracked: Bool
 
     package init(
@@ -235,12 +257,12 @@ package struct OutputMessage: Sendable {
     }
 }
 
-/// Messages that follow one another in a transaction.
+/// A group of consecutive messages of one transaction.
 package struct MessageRun {
     package var topics: [String]
     package var bytes: UnsafeRawBufferPointer
     package var messages: [OutputMessage]
-    /// Header lists that messages share.
+    /// The header lists that the messages refer to. Several messages can share one.
     package var headers: [[RecordHeader]]
 
     package init(
@@ -253,11 +275,12 @@ package struct MessageRun {
     }
 }
 
-/// What a transaction commits beside its messages.
+/// The consumer offsets that a transaction commits together with its messages.
 package struct InputPositions: Sendable {
-    /// The next offset to read of every input partition of every shard in the batch; empty for what is no part of a group's reading.
+    /// The next offset to read, for every input partition of every shard in the batch. It is empty if the transaction
+    /// does not consume on behalf of a group.
     package var positions: [(TopicPartition, Int64)]
-    /// nil if there are no positions.
+    /// The group metadata, or nil if there are no offsets.
     package var membership: (any Membership)?
 
     package init(positions: [(TopicPartition, Int64)], membership: (any Membership)?) {
@@ -268,46 +291,56 @@ package struct InputPositions: Sendable {
     package static let none = InputPositions(positions: [], membership: nil)
 }
 
-/// A transactional producer, owned by a committer thread. What becomes visible together, or not at all, comes in runs, so that no side has
-/// to hold the whole.
+/// A transactional producer, owned by a committer thread. The messages of a transaction become visible atomically, but
+/// they are passed in runs so that neither side has to hold all of them in memory.
 package protocol TransactionSink: AnyObject {
-    /// Fences older producers of the same name and ends their transactions. Retried inside while the broker is away,
-    /// until `cancelled` answers true. That holds for as long as the producer lives, wherever it has to begin anew: whoever was given up
-    /// would fence the one after it.
+    /// Fences older producers with the same transactional id and completes their transactions. While the broker is
+    /// unreachable, it retries until `cancelled` returns true.
+    ///
+    /// The sink keeps `cancelled` for its whole lifetime and checks it whenever it has to initialise again. Otherwise
+    /// an abandoned producer would fence its successor.
     func initialize(cancelled: @escaping () -> Bool) throws(TransportFailure)
-    /// Adds messages to the open transaction, or begins one with them. They are copied: the run's memory is the caller's again. The
-    /// messages of a transaction are numbered through its runs, from 0.
-    /// What is wrong with a message may be told here or by `commit`; after any throw the transaction is lost.
+    /// Adds messages to the open transaction, beginning one if necessary. The messages are copied, so the caller can
+    /// reuse the run's memory. They are indexed from 0 across all runs of the transaction.
+    ///
+    /// A problem with a message may be reported here or by `commit`. If this throws, the transaction has failed.
     func produce(_ run: MessageRun) throws(TransportFailure)
-    /// Sends the positions and commits what was produced. Returns only when the commit is certain.
-    /// Any throw leaves it unknown whether it was committed. A message that is larger than the broker takes is told by `.refused`, with
-    /// nothing committed: the caller shortens it and produces everything again.
+    /// Adds the offsets to the transaction and commits it. Returns `.committed` only when the commit is certain. If
+    /// this throws, the outcome is unknown.
+    ///
+    /// If a message exceeds the broker's size limit, nothing is committed and the result is `.refused`. The caller then
+    /// truncates the message and produces everything again.
     func commit(_ inputs: InputPositions) throws(TransportFailure) -> CommitOutcome
-    /// Sends what was produced and the positions, and aborts the transaction once all of it has arrived. What an earlier transaction of
-    /// this name was left without an end in the same partitions ends with it, aborted too.
+    /// Sends the produced messages and the offsets, waits until all have arrived, and aborts the transaction. The abort
+    /// markers also end any hanging transaction that the same transactional id left in those partitions.
     func abort(_ inputs: InputPositions) throws(TransportFailure)
-    /// Called behind a commit: returns when brokers are likely to take the next transaction without refusing it at first. It may return at
-    /// once.
+    /// Called after a commit. Waits until the brokers have probably written the markers, so that they accept the next
+    /// transaction on the first attempt. It may return immediately.
     func rest()
-    /// Takes what its client has to tell, as that no broker answers: it would pile up. Called now and then while nothing else is asked of it.
+    /// Serves the client's queued callbacks, such as connection errors, which would otherwise accumulate. The owner
+    /// calls it periodically while the producer is idle.
     func serve()
-    /// Destroys the producer without waiting for what is in flight. Idempotent.
+    /// Destroys the producer without waiting for messages in flight. Idempotent.
     func close()
 }
 
 package enum CommitOutcome: Equatable, Sendable {
-    /// Offsets of the tracked messages, in their order.
+    /// The transaction was committed. `offsets` are those of the tracked messages, in the order they were produced.
     case committed(offsets: [Int64])
-    /// Nothing was committed: the messages with these numbers are larger than the broker takes, or were refused with one that is.
+    /// Nothing was committed. The messages with these indexes exceed the broker's size limit, or were rejected together
+    /// with one that does.
     case refused(tooLarge: [Int])
-    /// Nothing was committed, and no message need be too large: the sink is made for them by now, and they are to be produced again as they are.
+    /// Nothing was committed, but no message is known to be too large. The sink has adjusted its size limits, and the
+    /// caller should produce the same messages again.
     case again
 }
 
-/// Tidies up behind snapshots: prunes the folder, then trims the journal. Its calls never wait; the work is done by another thread.
+/// Cleans up after a snapshot by deleting old snapshot files and then trimming the journal. Its methods never block,
+/// because another thread does the work.
 package protocol Housekeeper: AnyObject, Sendable {
-    /// Keeps the newest `keep` snapshots of a shard, and the journal from the record of the oldest of them on. `offsets` tells where
-    /// in `journal` the records of the batches lie that the caller knows. Snapshots of another genesis do not count.
+    /// Keeps a shard's newest `keep` snapshots, and trims the journal up to the record of the oldest one kept.
+    /// `offsets` maps the batches that the caller knows to their offsets in `journal`. Snapshots of another genesis do
+    /// not count towards `keep`.
     func tidy(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64])
 }

@@ -1,14 +1,15 @@
-// The place where shards keep their snapshots, as a worker sees it.
+// The interfaces through which a worker stores and loads snapshots.
 import Model
 
-/// What a snapshot is of. `journalRecord` is that batch's whole record, so that it can be compared with the committed journal.
+/// Identifies the shard and the batch that a snapshot captures. `journalRecord` is that batch's complete journal
+/// record, so that recovery can compare it with the committed journal.
 package struct SnapshotIdentity: Equatable, Sendable {
     package var group: String
-    /// The shard's input topics in the order of their names.
+    /// The shard's input topics, sorted by name.
     package var topics: [String]
     package var shard: Int32
     package var batch: UInt64
-    /// The digest chained over all journal records up to this one.
+    /// The hash chain over all journal records up to and including this one.
     package var chain: Digest
     package var journalRecord: [UInt8]
 
@@ -25,14 +26,14 @@ package struct SnapshotIdentity: Equatable, Sendable {
 }
 
 package enum SnapshotFailure: Error, Equatable, Sendable {
-    /// The file cannot be used: `reason` says what is wrong with it and where.
+    /// The file is corrupt. `reason` says what is wrong and where.
     case damaged(file: String, reason: String)
-    /// The file was written by a newer rfmd.
+    /// The file was written by a newer rfmd, in a format version that this one cannot read.
     case tooNew(file: String, version: UInt32)
-    /// The disk said no.
+    /// A file system call failed.
     case io(file: String, reason: String)
 
-    /// The file itself may be whole.
+    /// True if the file itself may be intact, so that a later attempt could read it.
     var mayPass: Bool {
         switch self {
         case .damaged: false
@@ -48,43 +49,54 @@ package enum SnapshotFailure: Error, Equatable, Sendable {
     }
 }
 
-/// A snapshot while it is written: a temporary file behind a thread of its own.
+/// A snapshot that is being written. A background thread writes it to a temporary file.
 package protocol SnapshotSink: AnyObject, Sendable {
-    /// Bytes handed over and not yet written.
+    /// The number of bytes that are queued and not yet written.
     var pending: Int { get }
-    /// The first thing that went wrong, if any; the snapshot is then of no use and is to be dropped.
+    /// The first failure, if any. After a failure the snapshot is unusable and the caller should drop it.
     var failure: SnapshotFailure? { get }
-    /// Hands over one chunk (compressed, checksummed and written in order by the other thread). Never waits. The caller must not touch
-    /// the buffer any more. At most Limits.snapshotChunkBytes; the caller bounds `pending`. After a failure or `drop` it is discarded.
+    /// Queues one chunk without blocking. The background thread compresses, checksums and writes the chunks in order.
+    /// After a failure or `drop`, the chunk is discarded.
+    ///
+    /// A chunk has at most `Limits.snapshotChunkBytes`. The caller must not touch the buffer afterwards, and is
+    /// responsible for limiting `pending`.
     func write(_ chunk: ByteBuffer)
-    /// No chunk follows. Never waits; `isDurable` tells when the file is on disk.
+    /// Marks the end of the chunks without blocking. `isDurable` becomes true once the file is on disk.
     func finish()
-    /// The temporary file is complete and synced.
+    /// True once the temporary file is complete and synced.
     var isDurable: Bool { get }
-    /// Of the file; known when it is durable.
+    /// The size of the file, which is known once it is durable.
     var bytes: Int { get }
-    /// Gives the file its final name (its batch is committed). Only when `isDurable`. Never waits: the other thread renames and syncs
-    /// the folder, and `isPublished` or `failure` tells. Not taken back by `drop` or by letting go of the sink.
+    /// Gives the file its final name. Call it only when `isDurable` is true and the snapshot's batch is committed.
+    ///
+    /// It does not block. The background thread renames the file, syncs the directory, and sets `isPublished` or
+    /// `failure`. Calling `drop` or releasing the sink does not undo it.
     func publish()
-    /// The final name is on disk.
+    /// True once the final name is durable.
     var isPublished: Bool { get }
-    /// Forgets the temporary file: the other thread removes it. So does letting go of the sink.
+    /// Abandons the temporary file, which the background thread then deletes. Releasing the sink has the same effect.
     func drop()
 }
 
 package protocol SnapshotStorage: AnyObject, Sendable {
     func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink
-    /// Identities of the complete snapshots of a shard, newest batch first; files that cannot be read are reported, not hidden.
+    /// Returns the identities of a shard's complete snapshots, newest batch first. Unreadable files are listed in
+    /// `damaged` instead of being skipped.
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure])
-    /// Calls `body` with each chunk in order, after its checksum was verified. A later chunk may still be damaged: what `body` made of
-    /// the ones before is of no use if this throws.
+    /// Calls `body` with each chunk in order, after verifying the chunk's checksum. A later chunk may still be corrupt,
+    /// so if this throws, the caller must discard whatever it built from the earlier ones.
     func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
         throws(SnapshotFailure)
-    /// Keeps the newest `keep` of a shard's snapshots for which `isCurrent` is true and, once there are so many, removes whatever of
-    /// the shard is older. Returns the oldest batch that is kept, behind which the journal may be trimmed; nil while there are fewer,
-    /// so that there are always `keep` ways back. `isCurrent` says whether a snapshot is of this journal: after a rebuild batches are
-    /// counted anew, and those of the genesis before must not push these out.
+    /// Keeps the newest `keep` of a shard's snapshots for which `isCurrent` is true. Once there are that many, deletes
+    /// all older files of the shard.
+    ///
+    /// Returns the oldest batch that is kept, up to which the journal may be trimmed. Returns nil while there are fewer
+    /// than `keep`, so that there are always `keep` recovery points.
+    ///
+    /// `isCurrent` says whether a snapshot belongs to the current journal. Batch numbers restart after a rebuild, and
+    /// snapshots of the previous genesis must not displace the new ones.
     func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64?
-    /// Keeps evidence of a defect beside the snapshots, under a name made of `shard` and `batch`; returns the path.
+    /// Saves diagnostic data about a bug next to the snapshots, in a file named after `shard` and `batch`. Returns the
+    /// file's path.
     func keepEvidence(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) throws(SnapshotFailure) -> String
 }

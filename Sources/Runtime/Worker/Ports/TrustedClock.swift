@@ -1,33 +1,35 @@
-// The machine's clock, as far as it can be believed.
+// A wall clock that is protected against sudden jumps of the system time.
 import Glibc
 import Synchronization
 
-/// Follows the real-time clock as long as it agrees with the monotonic one. After a jump it goes on at the monotonic rate, and
-/// takes the new time over when that has held for `agreement`. May be read from any thread.
+/// Follows the real-time clock as long as it agrees with the monotonic clock. After a jump, it keeps advancing at the
+/// monotonic rate, and adopts the new time only when that has been stable for `settleTime` ms. It may be read from any
+/// thread.
 package final class TrustedClock: Sendable {
     package struct Jump: Sendable, Equatable {
-        /// How far the machine's clock is off, ms; positive: it is ahead.
+        /// The difference between the system time and this clock, in ms. It is positive if the system time is ahead.
         package var by: Int64
     }
 
     private struct State {
-        /// real - monotonic that is believed, ms.
+        /// The trusted difference between real time and monotonic time, in ms.
         var offset: Int64
-        /// Another one that was seen, and since when (monotonic ms).
+        /// A different offset that is not trusted yet, and the monotonic time at which it was first seen, in ms.
         var candidate: (offset: Int64, since: Int64)?
     }
 
-    /// Up to this difference, ms, the machine's clock is only being corrected (drift, slewing), and is followed.
+    /// A change of up to this many ms counts as an ordinary correction (drift or slewing) and is followed immediately.
     private static let tolerance: Int64 = 500
     private let agreement: Int64
-    /// Monotonic ms.
+    /// The monotonic time at which this clock was created, in ms.
     private let startedAt: Int64
     private let state: Mutex<State>
     private let sources: @Sendable () -> (real: Int64, monotonic: Int64)
     private let interval: @Sendable () -> Int64
     private let pause: @Sendable (Int64) -> Void
 
-    /// `interval` is monotonic and stands still while the machine sleeps; `pause` waits for so many ms.
+    /// `interval` is a monotonic clock that stops while the machine is suspended. `pause` sleeps for the given number
+    /// of ms.
     package init(
         agreement: Int64 = 30_000,
         sources: @escaping @Sendable () -> (real: Int64, monotonic: Int64) = TrustedClock.machine,
@@ -53,7 +55,7 @@ package final class TrustedClock: Sendable {
         return Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000
     }
 
-    /// ms since 1970.
+    /// Returns the trusted wall-clock time, in ms since the Unix epoch.
     package func now() -> Int64 {
         let (real, monotonic) = sources()
         return state.withLock { state in
@@ -73,23 +75,24 @@ package final class TrustedClock: Sendable {
         }
     }
 
-    /// A jump that is not believed (yet).
+    /// The jump of the system time that has not been adopted yet, if there is one.
     package var jump: Jump? {
         state.withLock { state in state.candidate.map { Jump(by: $0.offset - state.offset) } }
     }
 
-    /// False while a jump is in doubt, and at first: a machine without a battery is told the time when it has reached a time server.
+    /// False while a jump has not been adopted, and for twice `settleTime` after startup. A machine without a
+    /// battery-backed clock only learns the time once it reaches a time server.
     package var isSteady: Bool {
         let monotonic = sources().monotonic
         return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * agreement
     }
 
-    /// ms for waiting and intervals; their beginning means nothing.
+    /// Returns a monotonic time in ms, for timeouts and durations. Its origin is arbitrary.
     package func elapsed() -> Int64 { interval() }
 
-    /// Waits on the calling thread.
+    /// Blocks the calling thread.
     package func sleep(_ milliseconds: Int64) { pause(milliseconds) }
 
-    /// The machine's own: ms for waiting and intervals, for code that is never simulated.
+    /// Returns the system's monotonic time in ms, for timeouts and durations in code that is never simulated.
     package static func monotonic() -> Int64 { milliseconds(CLOCK_MONOTONIC) }
 }

@@ -1,20 +1,30 @@
-// Before anything is recovered, what a broker left open of an earlier life of this worker is ended (docs/development/decisions/0010).
+// Aborts hanging transactions from this worker's earlier sessions before recovery starts
+// (docs/development/decisions/0010).
 import Model
 import Rules
 
 extension AssignmentRecovery {
-    /// Markers are written within moments; a transaction that is open for so many ms may have lost its own.
+    /// Brokers normally write markers almost immediately. A transaction that stays open for this many ms may have lost
+    /// its markers.
     private static let leftOpenMilliseconds: Int64 = 5_000
-    /// The abort that is to end the open transaction may be left without its markers, too.
+    /// The abort that should end a hanging transaction can lose its markers too, so it is attempted up to this many
+    /// times.
     private static let mostAborts = 3
 
-    /// Committed positions of the inputs, as soon as they are stable and no transaction is open where these shards write.
+    /// Returns the committed input offsets, once they are stable and no transaction is open in the partitions that
+    /// these shards write to.
     ///
-    /// This producer is initialized, so its coordinator knows of no open transaction of its name. What stays open all the same is either
-    /// another member's, who has yet to end it, or it is this producer's own, completed without its markers: then no recovery could read
-    /// on behind it, and the next commit would show it. An aborted transaction in the same places ends the latter and does nothing to the former.
-    /// When it is not known whether something is open, or some still is after a few tries, the recovery goes on: it waits for the end of its
-    /// journal in any case.
+    /// The producer is already initialised, so the coordinator knows of no open transaction with its transactional id.
+    /// A transaction that stays open anyway is one of two kinds:
+    ///
+    /// - It belongs to another member, which has not finished it yet.
+    /// - It belongs to this transactional id, and the coordinator completed it without writing its markers. Recovery
+    ///   could never read past it, and this producer's next commit would make its records visible.
+    ///
+    /// Aborting a new transaction in the same partitions ends the second kind and does not affect the first.
+    ///
+    /// Once the offsets are stable, recovery also proceeds if the brokers cannot say whether a transaction is open, or
+    /// if one is still open after the last abort. Reading the journal waits for its open transactions in any case.
     func stablePositions() throws(WorkerFailure) -> [TopicPartition: Int64] {
         if inputs.isEmpty { return [:] }
         let ladders = life.current.rules.ladders.map(\.source.name)
@@ -32,7 +42,8 @@ extension AssignmentRecovery {
             } catch { throw .transport(error) }
             if let committed, open?.isEmpty == true { return committed }
             looks += 1
-            // Two looks at least: a single question may take these seconds by itself, and says how things were when it was asked.
+            // Require at least two checks. A single request can take the whole timeout, and its response describes the
+            // state at the time it was sent.
             let isLate = looks > 1 && clock.elapsed() - since >= AssignmentRecovery.leftOpenMilliseconds
             if isLate, let committed, open == nil || abortsLeft == 0 { return committed }
             if isLate && abortsLeft > 0 {
@@ -44,7 +55,7 @@ extension AssignmentRecovery {
         }
     }
 
-    /// nil if the brokers cannot say it now: they are asked again.
+    /// Returns the result of `request`, or nil if the brokers cannot provide it now and the caller should try again.
     private func known<Answer>(_ ask: () throws(TransportFailure) -> Answer) throws(TransportFailure) -> Answer? {
         do throws(TransportFailure) { return try ask() } catch {
             switch error {
@@ -54,8 +65,8 @@ extension AssignmentRecovery {
         }
     }
 
-    /// Aborts a transaction with a message in each of the `open` partitions, and with any positions of `inputs`: with it ends the one that was left
-    /// open in the same places.
+    /// Ends a hanging transaction by aborting a new one that covers the same partitions. The new transaction writes a
+    /// message to each `open` partition and includes dummy offsets for `inputs`.
     private func abortLeftOpen(_ open: [TopicPartition], _ inputs: [TopicPartition]) throws(WorkerFailure) {
         life.observe(.leftOpen(open))
         life.committer.abort(in: open, InputPositions(positions: inputs.map { ($0, 0) }, membership: membership))

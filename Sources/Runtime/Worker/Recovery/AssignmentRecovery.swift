@@ -1,4 +1,5 @@
-// Recovers the shards of one assignment: first what is committed is read for all of them, and then each is made again from it.
+// Recovers the shards of one assignment. It first reads the committed offsets, journals and rules versions for all of
+// them, and then restores each shard.
 import Codec
 import Model
 
@@ -10,7 +11,7 @@ struct AssignmentRecovery {
     let context: RecoveryContext
     private let options: WorkerOptions
 
-    /// How long the journal's topic may be unknown, ms.
+    /// How long the brokers may report the journal topic as unknown before it counts as deleted, in ms.
     private static let missingMilliseconds: Int64 = 10_000
 
     init(_ life: SessionContext, _ assignment: Assignment) {
@@ -20,7 +21,8 @@ struct AssignmentRecovery {
         self.shards = shards
         inputs = shards.flatMap { index in life.topics.map { TopicPartition(topic: $0, partition: index) } }
         var options = life.options
-        // A loss that comes later than the first recovery of this process was accepted by nobody.
+        // `--rebuild` only applies to the worker's first recovery in this process. The operator has not accepted any
+        // loss that happens later.
         options.rebuilds = options.rebuilds && !life.control.hasRecovered
         self.options = options
         let (member, reader) = (life.member, life.reader)
@@ -36,7 +38,8 @@ struct AssignmentRecovery {
             }, tick: { life.control.board.tick() })
     }
 
-    /// `kept` are shards that are here since an earlier assignment.
+    /// Recovers every assigned shard. `retained` holds the shards that are still in memory from the previous
+    /// assignment.
     func recover(_ kept: [Int32: Shard]) throws(WorkerFailure) -> [RecoveredShard] {
         let committed = try stablePositions()
         var journals: [JournalHistory] = []
@@ -62,7 +65,8 @@ struct AssignmentRecovery {
         return recovered
     }
 
-    /// A broker that has just started does not know every topic at once; a journal that stays away was deleted.
+    /// Reads a shard's journal. A broker that has just started may not know every topic yet, so a missing journal only
+    /// counts as deleted after a timeout.
     private func journal(of index: Int32) throws(WorkerFailure) -> JournalHistory {
         let journal = life.journal(of: index)
         let until = life.ports.clock.elapsed() + AssignmentRecovery.missingMilliseconds
@@ -82,8 +86,11 @@ struct AssignmentRecovery {
         }
     }
 
-    /// A refusal is final, so it must not come of what was read at different times: if this member stood still for long enough, another
-    /// has the shard by now, and goes on.
+    /// Checks that the journal and the committed offsets have not changed since they were read, and throws `.abort` if
+    /// they have.
+    ///
+    /// A refusal stops the worker for good, so it must not result from reads that were made at different times. If this
+    /// member was paused for long enough, another member owns the shard by now and has kept committing.
     private func checkStillTrue(
         _ index: Int32, _ journal: JournalHistory, _ committed: [TopicPartition: Int64]
     ) throws(WorkerFailure) {

@@ -1,7 +1,7 @@
-// The index of a state that comes back is made on a lane, while the worker places the next customers.
+// Builds the customer index on a background executor while the worker restores further customers from a snapshot.
 import Engine
 
-/// Used by one thread, and its lane counts what it has done with `lock` held.
+/// Only one thread may call this class. The executor shares nothing with it but `completed`, which `lock` guards.
 final class BackgroundIndexer: @unchecked Sendable {
     private let lanes: any ExecutorFactory
     private let lane: any BackgroundExecutor
@@ -16,7 +16,7 @@ final class BackgroundIndexer: @unchecked Sendable {
 
     deinit { lane.end() }
 
-    /// To be called again and again while customers are placed.
+    /// Submits the customers restored since the last call for indexing. Call it repeatedly during the restore.
     func index(_ engine: Engine) {
         guard let work = engine.takeIndexing() else { return }
         given += 1
@@ -26,6 +26,7 @@ final class BackgroundIndexer: @unchecked Sendable {
         }
     }
 
-    /// Until all that was given is done. False if it never will be: the process is dead.
+    /// Blocks until all submitted jobs have finished. Returns false if they never will, because a simulated process was
+    /// killed.
     func wait() -> Bool { lanes.wait { lock.withLock { done == given } } }
 }

@@ -1,8 +1,8 @@
-// The committed journal of one shard, as recovery reads it.
+// Reads and validates the committed journal of one shard for recovery.
 import Codec
 import Model
 
-/// Records of the newest genesis, in order, and where they lie.
+/// The journal records that belong to a shard's latest genesis, in order and with their offsets.
 struct JournalHistory {
     struct Entry {
         var record: JournalRecord
@@ -10,19 +10,23 @@ struct JournalHistory {
         var offset: Int64
     }
 
-    /// Nothing was ever committed: what was written was aborted, and nothing was deleted.
+    /// True if nothing was ever committed to this journal: it has no committed record, and no record has been deleted
+    /// from it.
     private(set) var wasNeverCommitted = false
     private(set) var entries: [Entry] = []
-    /// The high watermark up to which it was read.
+    /// The high watermark up to which the journal was read.
     private(set) var end: Int64 = 0
 
     var last: Entry? { entries.last }
 
-    /// Where its records lie, by batch.
+    /// The offset of each record, by batch.
     var offsets: [UInt64: Int64] { Dictionary(entries.map { ($0.record.batch, $0.offset) }) { $1 } }
 
-    /// Reads everything up to the high watermark: all that was ever committed, also what is only just becoming visible. Refuses the journal
-    /// of another group. Two that begin at once both write a genesis: the first one has the journal, and the other's is passed over.
+    /// Reads the journal up to its high watermark. That includes everything ever committed, even a transaction whose
+    /// markers are still being written.
+    ///
+    /// Refuses a journal that belongs to another consumer group. If two groups start at the same time, both write a
+    /// genesis. The first one owns the journal, and the other group's genesis is ignored.
     static func read(
         _ partition: TopicPartition, of group: String, _ reader: any LogReader,
         progress: () throws(TransportFailure) -> Void
@@ -49,7 +53,8 @@ struct JournalHistory {
                 if record.genesis.id != history.last?.record.genesis.id { history.entries = [] }
                 history.entries.append(Entry(record: record, bytes: [UInt8](value), offset: raw.offset))
             }
-            // A first genesis may have been aborted: its records and markers lie there, and nobody can read them.
+            // The high watermark need not be 0. If the first genesis was aborted, its record and marker take up offsets
+            // but cannot be read.
             history.wasNeverCommitted = isEmpty && first == 0
         } catch { throw .transport(error) }
         if let damaged {
@@ -74,7 +79,8 @@ struct JournalHistory {
         }
     }
 
-    /// The record that a snapshot names, if the committed journal holds the same one.
+    /// Returns the index of the entry that a snapshot was taken at, or nil if the committed journal has no identical
+    /// record.
     func index(of identity: SnapshotIdentity) -> Int? {
         entries.firstIndex {
             $0.record.batch == identity.batch && $0.record.chain == identity.chain && $0.bytes == identity.journalRecord

@@ -1,10 +1,12 @@
-// What is kept when a batch that was applied again came out differently: the one thing that must never happen.
+// Saves diagnostic data when a replayed batch differs from the committed one. Replay must be deterministic, so this
+// always indicates a bug.
 import Codec
 import Engine
 import Model
 
 enum MismatchReport {
-    /// Writes both records down beside the snapshots, and returns the sentence for people.
+    /// Saves both journal records and the replayed effects next to the snapshots, and returns the error message for the
+    /// operator.
     static func keep(
         expected: JournalRecord, made: JournalRecord, _ shard: Shard, _ vault: any SnapshotStorage, group: String
     ) -> String {

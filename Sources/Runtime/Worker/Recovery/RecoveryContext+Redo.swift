@@ -1,16 +1,17 @@
-// Which batches of the journal a shard is to redo, and whether this program can.
+// Queues journal batches for replay, after checking that this build of rfmd can reproduce them.
 import Codec
 import Engine
 import Model
 
 extension RecoveryContext {
-    /// Gives the shard these batches, and the places where inputs begin that their versions add; these are returned. `last` is the last that is known of
-    /// its journal.
+    /// Queues `records` for replay on the shard. If their rules versions add inputs, sets the start offsets of those
+    /// inputs on the shard. Returns the known start offsets of those versions' inputs. `last` is the latest known
+    /// record of the journal.
     func planRedo(
         _ shard: Shard, _ records: ArraySlice<JournalRecord>, upTo last: JournalRecord
     ) throws(RecoveryError) -> [String: Int64] {
         try checkMaker(of: records, upTo: last)
-        // Inputs of versions that come into force on the way: what is to be read again of them.
+        // The offsets from which replay reads the inputs that are added by rules versions along the way.
         var added: [String: Int64] = [:]
         for record in records {
             for (number, slice) in record.slices.enumerated() where slice.installs {
@@ -25,7 +26,8 @@ extension RecoveryContext {
         return added
     }
 
-    /// Throws unless this program decides as the one did that made these batches. `last` is the last that is known of their journal.
+    /// Throws unless this build makes the same decisions as the build that wrote these batches. `last` is the latest
+    /// known record of their journal.
     func checkMaker(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(RecoveryError) {
         for record in records {
             for slice in record.slices {
@@ -35,8 +37,11 @@ extension RecoveryContext {
         }
     }
 
-    /// Another rfmd can redo its batches, and leave a snapshot. It cannot if this one has gone on since: then the state is lost with the snapshot that
-    /// this one began from.
+    /// Returns the error for a batch that was written by an incompatible engine.
+    ///
+    /// Normally the operator can run the other build again, which replays its batches and writes a snapshot. That is
+    /// impossible if this build has committed batches since. The state then depended on the snapshot that this build
+    /// started from, and is lost with it.
     private func madeByAnother(_ record: JournalRecord, _ version: Version, upTo last: JournalRecord)
         throws(RecoveryError)
         -> RecoveryError
@@ -53,17 +58,19 @@ extension RecoveryContext {
 }
 
 extension Version {
-    /// True if this program decides as the one did that made this version: then it can redo that one's batches.
+    /// True if this build makes the same decisions as the build that created this rules version, and can therefore
+    /// replay its batches.
     var isDecidedAlike: Bool { engineNumber == Engine.number && programLimits == Version.ownLimits }
 
-    /// Of the program that made it.
+    /// Describes the engine of the build that created this rules version, for error messages.
     var engine: String {
         "engine \(engineNumber)\(programLimits == Version.ownLimits ? "" : " and other limits")"
     }
 }
 
 extension JournalRecord {
-    /// Where an input begins that slice `number` adds: where the next slice reads it, or where the batch leaves it.
+    /// Returns the start offset of an input that was added by the slice at `sliceIndex`. That is the start of its range
+    /// in the next slice, or else its offset at the end of the batch.
     fileprivate func start(of topic: String, after number: Int, _ version: Version) -> Int64? {
         guard let input = version.mappings.firstIndex(where: { $0.topic == topic }) else { return nil }
         let next = slices[(number + 1)...].first

@@ -1,14 +1,15 @@
-// What a recovery works with, and its questions to the brokers, each asked until it is answered.
+// The dependencies of a recovery, and the broker requests that it makes, with their retries.
 import Codec
 import Engine
 import Model
 import Rules
 
-/// What stands between a shard and its state.
+/// The reason why a shard's state cannot be restored.
 enum RecoveryError: Error {
-    /// The state is lost; `--rebuild` accepts that.
+    /// The state is lost. The operator can accept the loss with `--rebuild`.
     case lost(String)
-    /// An rfmd with another engine must do what is left to do. `wayOut` is for whoever wants to go on here.
+    /// A build of rfmd with a different engine has to finish the remaining work. `remedy` tells the operator of a
+    /// worker how to proceed.
     case otherEngine(String, wayOut: String)
     case failure(WorkerFailure)
 }
@@ -17,7 +18,7 @@ struct RecoveryContext {
     let group: String
     let topics: OutputTopics
     let bounds: BatchBounds
-    /// Inputs of the version that is to be in force. Whoever only follows has none.
+    /// The input topics of the configured rules version. The set is empty for a follower.
     let inputs: Set<String>
     let clock: TrustedClock
     let vault: any SnapshotStorage
@@ -25,24 +26,26 @@ struct RecoveryContext {
     let observe: (WorkerEvent) -> Void
     let reader: any LogReader
     let versions: VersionCache
-    /// Called between steps; throws if the recovery is to be given up, as when its assignment is gone.
+    /// Called between steps. It throws to cancel the recovery, for example when the assignment has been revoked.
     let progress: () throws(TransportFailure) -> Void
-    /// The same, after a little wait: between two tries.
+    /// Like `progress`, but also waits briefly. It is called between retries.
     let pause: () throws(TransportFailure) -> Void
-    /// Tells that the thread is alive, where nothing may be thrown.
+    /// Tells the watchdog that the thread is alive, in code that cannot throw.
     let tick: () -> Void
 
-    /// How long an end may lie before what was read, ms.
+    /// How long a broker may report a missing topic, or an end offset below what was already read, before recovery
+    /// believes it, in ms.
     private static let endMilliseconds: Int64 = 10_000
 
-    /// First offset kept and high watermark.
+    /// Returns the log start offset and the high watermark of a partition.
     func range(of partition: TopicPartition) throws(RecoveryError) -> (first: Int64, end: Int64) {
         let until = clock.elapsed() + RecoveryContext.endMilliseconds
         while true {
             do throws(TransportFailure) {
                 return try retrying(pause) { () throws(TransportFailure) in try reader.range(of: partition) }
             } catch {
-                // Whoever took an input out may have deleted it. Some brokers hear late of one that is there.
+                // The operator may have deleted a topic after removing it from the inputs. Retry for a while first,
+                // because a broker's metadata can be stale.
                 guard case .missing = error, !inputs.contains(partition.topic) else {
                     throw .failure(.transport(error))
                 }
@@ -56,7 +59,8 @@ struct RecoveryContext {
         }
     }
 
-    /// The latest instant of the events that were sent of a shard, with these ladders.
+    /// Returns the latest decision time among the events that a shard has sent to the warnings topic and to these
+    /// ladders' topics.
     func sentUpTo(_ shard: Int32, ladders: [String]) throws(RecoveryError) -> Int64? {
         let topics = topics.eventTopics(ladders: ladders)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }
@@ -65,9 +69,11 @@ struct RecoveryContext {
         }
     }
 
-    /// First offset kept and high watermark of an input that was read up to `position`, which must be the same topic still. A new leader of a
-    /// partition does not know at once how far its followers have come, and names an earlier end for a while: so an end before `position` is asked
-    /// for again.
+    /// Returns the log start offset and the high watermark of an input that was read up to `offset`. Refuses to
+    /// continue if the partition ends before that offset, because it is then no longer the log that was read.
+    ///
+    /// A newly elected leader reports a lower high watermark until it knows how far its replicas have got, so the
+    /// request is retried for a while first.
     func range(of partition: TopicPartition, readUpTo position: Int64) throws(RecoveryError) -> (
         first: Int64, end: Int64
     ) {
@@ -86,7 +92,8 @@ struct RecoveryContext {
         }
     }
 
-    /// A version that a journal names, from the book or from rfm.versions as it was read.
+    /// Returns a rules version that a journal refers to, either from the cache or from the records last read from
+    /// rfm.versions.
     func version(_ digest: Digest) throws(RecoveryError) -> KnownVersion {
         if let known = versions[digest] { return known }
         guard let bytes = versions.stored[digest] else {
@@ -108,7 +115,7 @@ struct RecoveryContext {
         }
     }
 
-    /// A shard without customers, at the point of this journal record.
+    /// Creates a shard that has no customers and is positioned at this journal record.
     func shard(_ record: JournalRecord, _ version: KnownVersion, sealed: JournalPosition, versionBefore: Digest? = nil)
         -> Shard
     {

@@ -1,14 +1,16 @@
-// Until when events were sent, as their topics tell: for a rebuild that has no journal to ask.
+// Finds the time up to which events were already sent, by reading the output topics. A rebuild needs this when the
+// journal is lost.
 import Model
 
 enum SentEvents {
-    /// How many of the newest offsets of a partition are looked at: events come nearly in the order of their instants.
+    /// How many offsets at the end of each partition are scanned. The tail is enough, because events are written almost
+    /// in order of decision time.
     private static let offsets: Int64 = 10_000
     private static let mark = Array("\"decided_at\":\"".utf8)
-    /// `2026-11-23T10:00:00.123Z`
+    /// The length of a timestamp such as `2026-11-23T10:00:00.123Z`.
     private static let instantLength = 24
 
-    /// The latest `decided_at` among the newest events of these partitions, ms; nil if there is none.
+    /// Returns the latest `decided_at` among the newest events of these partitions, in ms, or nil if there is none.
     static func latest(
         in partitions: [TopicPartition], _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
     ) throws(TransportFailure) -> Int64? {
@@ -24,7 +26,8 @@ enum SentEvents {
         return latest
     }
 
-    /// It stands near the end. Quotes inside of texts are escaped, so the mark stands nowhere else.
+    /// Extracts `decided_at` from an event. The field is near the end, so the search runs backwards. Quotes inside JSON
+    /// strings are escaped, so the prefix cannot match anywhere else.
     private static func decidedAt(_ event: UnsafeRawBufferPointer) -> Int64? {
         var start = event.endIndex - mark.count - instantLength
         while start >= event.startIndex {

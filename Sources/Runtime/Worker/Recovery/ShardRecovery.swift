@@ -1,19 +1,28 @@
-// How a worker gets each of its shards: made again as it was last committed, or begun with a new genesis. Nothing else makes one.
+// Recovers one shard, either by restoring its last committed state or by starting it from a new genesis. This is the
+// only way in which a worker obtains a shard.
 //
-// The order matters. The producer was initialized before (it ends what an older producer of this name had open). Then: committed
-// positions, until they are stable; the journal up to a high watermark taken after that; then the versions. Whoever owned the shard
-// before can commit nothing any more that this does not see: the broker refuses positions of an older generation.
+// Correctness depends on the order of the steps that come before:
+//
+// 1. Initialise the producer. This completes any transaction that an older producer with the same transactional id left
+//    open.
+// 2. Read the committed offsets, waiting until they are stable.
+// 3. Read the journal, up to a high watermark that is requested after step 2.
+// 4. Read the rules versions.
+//
+// The shard's previous owner cannot commit anything that these reads miss, because the broker rejects offsets from an
+// older group generation.
 import Codec
 import Model
 import Rules
 
-/// What one attempt to recover a shard knows when it begins, read in the order above.
+/// The inputs to one attempt at recovering a shard, read in the order described above.
 struct ShardFacts {
     let index: Int32
-    /// The group's committed positions of its inputs; none of what was never committed, or has expired.
+    /// The group's committed offsets for the shard's inputs. An input is absent if its offset was never committed or
+    /// has expired.
     let committed: [TopicPartition: Int64]
     let journal: JournalHistory
-    /// The shard itself, if it was taken from this worker and has come back.
+    /// The shard's in-memory state, if it was revoked from this worker and has now been assigned to it again.
     let kept: Shard?
 
     init(index: Int32, committed: [TopicPartition: Int64], journal: JournalHistory, kept: Shard?) {
@@ -27,16 +36,16 @@ struct ShardFacts {
 struct RecoveredShard {
     var shard: Shard
     var point: RecoveryPoint
-    /// Offsets of the journal's records, by batch.
+    /// The offsets of the journal records, by batch.
     var journalOffsets: [UInt64: Int64] = [:]
-    /// Why state was given up, if it was.
+    /// The reason why the previous state was discarded, if the shard was rebuilt.
     var lost: String?
 }
 
 struct ShardRecovery {
     private let context: RecoveryContext
     private let options: WorkerOptions
-    /// Names a genesis.
+    /// Generates the id of a new genesis.
     private let randomID: () -> Digest
     private let facts: ShardFacts
     private var restore: ShardRestore
@@ -67,7 +76,7 @@ struct ShardRecovery {
         }
     }
 
-    // MARK: From what was committed
+    // MARK: Restoring committed state
 
     private mutating func fromWhatWasCommitted() throws(RecoveryError) -> (Shard, RecoveryPoint) {
         guard let last = facts.journal.last?.record else {
@@ -85,7 +94,7 @@ struct ShardRecovery {
         } else {
             (shard, point) = try restore.restore(upTo: last)
         }
-        // Inputs that the configured version adds begin at their log start.
+        // Inputs that the configured rules version adds are read from their log start offset.
         for topic in context.versions.current.version.mappings.map(\.topic)
         where last.positions[topic] == nil && shard.starts[topic] == nil {
             shard.starts[topic] = try context.range(of: input(topic)).first
@@ -95,7 +104,8 @@ struct ShardRecovery {
 
     private func input(_ topic: String) -> TopicPartition { TopicPartition(topic: topic, partition: facts.index) }
 
-    /// The last journal record is the truth. A position that differs was set by somebody else.
+    /// Refuses to continue if a committed offset differs from the last journal record. The journal is the source of
+    /// truth, so a different offset means that something other than rfmd changed it.
     private func comparePositions(_ last: JournalRecord) throws(RecoveryError) {
         for (topic, position) in last.positions.sorted(by: { $0.key < $1.key }) {
             let partition = input(topic)
@@ -110,7 +120,7 @@ struct ShardRecovery {
         }
     }
 
-    /// Every input is still the topic that was read, and the records that were not read yet are there.
+    /// Checks that no input was recreated, and that retention has not deleted any record that is still unread.
     private func checkUnread(_ last: JournalRecord) throws(RecoveryError) {
         var lost: String?
         for topic in context.versions.current.version.mappings.map(\.topic) {
@@ -123,11 +133,13 @@ struct ShardRecovery {
         if let lost { throw .lost(lost) }
     }
 
-    // MARK: A new genesis
+    // MARK: Starting from a new genesis
 
-    /// Begins anew after a loss that was accepted, and refuses otherwise.
+    /// Starts the shard from a new genesis if the operator accepted the loss with `--rebuild`, and refuses to continue
+    /// otherwise.
     private func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
-        // What a disk does not give now it may give the next time: there is no loss to accept yet.
+        // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
+        // yet.
         if let unread = restore.unread {
             throw .refused(
                 "shard \(facts.index) cannot be recovered: \(reason). A snapshot that may hold what is missing cannot be read: \(unread.text). "
@@ -136,13 +148,15 @@ struct ShardRecovery {
         guard options.rebuilds else {
             throw .refused("shard \(facts.index) cannot be recovered: \(reason). \(Worker.howToAcceptALoss)")
         }
-        // Of several snapshots the one of the latest genesis tells most: batches are counted anew by each.
+        // Without a journal, use the newest snapshot. Compare by genesis first, because batch numbers restart with each
+        // genesis.
         let before =
             facts.journal.last?.record
             ?? restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
             .max { ($0.genesis.at, $0.batch) < ($1.genesis.at, $1.batch) }
         do throws(RecoveryError) {
-            // A journal that is lost does not tell how far the clock had come, and the newest snapshot is older than the last events.
+            // Without a journal, only the output topics show how far the shard's clock had advanced. Even the newest
+            // snapshot is older than the last events.
             let sentUpTo =
                 try facts.journal.last == nil
                 ? context.sentUpTo(facts.index, ladders: context.versions.current.version.ladders.map(\.name)) : nil
@@ -154,8 +168,9 @@ struct ShardRecovery {
         }
     }
 
-    /// `before` is the last that is known of a state that was given up, and `sentUpTo` the latest instant that its events tell, where it is not known
-    /// otherwise.
+    /// Creates a shard with a new genesis. For a rebuild, `previous` is the last known journal record of the discarded
+    /// state. `latestSentAt` is the latest decision time found in the output topics, and is only given when the journal
+    /// is lost.
     private func newShard(after before: JournalRecord?, sentUpTo: Int64? = nil) throws(RecoveryError) -> Shard {
         let version = context.versions.current
         var starts: [String: Int64] = [:]
@@ -173,7 +188,8 @@ struct ShardRecovery {
             genesis.rebuiltUpTo = max(before.clock ?? .min, before.genesis.rebuiltUpTo)
         }
         if let sentUpTo { genesis.rebuiltUpTo = max(genesis.rebuiltUpTo, sentUpTo) }
-        // A topic that was made anew ends before these positions: its records were never sent, and must not be muted as if they had been.
+        // Refuse a topic that was recreated and ends before these offsets. No events were ever sent for its records, so
+        // they must not be muted as if they had been.
         for (topic, position) in genesis.rebuiltPositions.sorted(by: { $0.key < $1.key }) where starts[topic] != nil {
             _ = try context.range(of: input(topic), readUpTo: position)
         }

@@ -1,6 +1,8 @@
-// Makes a shard's state again from what was committed: the newest usable snapshot, or else the genesis, and what the journal holds behind it.
+// Restores a shard from committed data. It loads the newest usable snapshot, or falls back to the genesis, and queues
+// the later journal batches for replay.
 //
-// Nothing here asks the consumer group or commits anything: whoever can read the journal, the inputs and the folder of snapshots can do this.
+// Nothing here uses the consumer group or commits anything. Any process that can read the journal, the inputs and the
+// snapshot directory can restore a shard.
 import Codec
 import Engine
 import Model
@@ -9,12 +11,13 @@ struct ShardRestore {
     let context: RecoveryContext
     let index: Int32
     let journal: JournalHistory
-    /// Snapshots of this shard that look whole, the newest first.
+    /// The shard's snapshots that appear to be complete, newest first.
     let snapshots: [SnapshotIdentity]
-    /// A snapshot that the disk does not give now, and may give the next time. As long as there is one, nothing counts as lost.
+    /// The failure of a snapshot that is unreadable now but may be readable later. While there is one, the state does
+    /// not count as lost.
     private(set) var unread: SnapshotFailure?
 
-    /// `found` is what lies in the folder of this shard.
+    /// `found` is the listing of this shard's snapshot directory.
     init(
         _ context: RecoveryContext, shard index: Int32, _ journal: JournalHistory,
         _ found: (usable: [SnapshotIdentity], damaged: [SnapshotFailure])
@@ -27,7 +30,8 @@ struct ShardRestore {
 
     private func tellUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
 
-    /// The shard as of its newest usable snapshot, or of its genesis, with all that is to be redone up to `last`, the journal's last record.
+    /// Returns the shard as of its newest usable snapshot, or else its genesis. The batches from there to `last`, the
+    /// journal's last record, are queued for replay.
     mutating func restore(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
         for identity in snapshots {
             guard let place = journal.index(of: identity) else {
@@ -35,7 +39,8 @@ struct ShardRestore {
                 continue
             }
             let record = journal.entries[place].record
-            // Before the file is read, which takes its time: whoever follows tries again and again.
+            // Run these checks before the slow load of the file, because a follower retries a failed restore
+            // repeatedly.
             try checkRetained(record.positions, after: record.batch, to: last)
             try context.checkMaker(of: ArraySlice(journal.entries[(place + 1)...].map(\.record)), upTo: last)
             guard let shard = try load(identity, record) else { continue }
@@ -53,9 +58,9 @@ struct ShardRestore {
         return (shard, .genesis)
     }
 
-    // MARK: What is to be redone
+    // MARK: Planning the replay
 
-    /// Gives the shard the batches of the journal that it is to redo.
+    /// Queues these journal entries for replay, and checks that the replay is possible.
     func planRedo(
         _ shard: Shard, _ entries: ArraySlice<JournalHistory.Entry>, upTo last: JournalRecord
     ) throws(RecoveryError) {
@@ -64,7 +69,8 @@ struct ShardRestore {
         try checkRetained(added, after: shard.sealed.batch, to: last)
     }
 
-    /// What another engine left undone comes before any new version, and would be done by this one in the name of the other's.
+    /// Throws if an incompatible engine left work unfinished, such as timers that were due. That work has to finish
+    /// before a new rules version can be installed, so this engine would do it under the other engine's rules version.
     private func checkSettled(_ shard: Shard) throws(RecoveryError) {
         guard let other = context.versions[shard.versionDigest]?.version, !other.isDecidedAlike,
             !shard.engine.isSettled
@@ -75,13 +81,13 @@ struct ShardRestore {
         )
     }
 
-    /// Records that must be read again, from `positions` to those of `last`, are there.
+    /// Checks that the inputs still hold the records that replay needs, from `offsets` up to the offsets in `last`.
     private func checkRetained(
         _ positions: [String: Int64], after batch: UInt64, to last: JournalRecord
     ) throws(RecoveryError) {
         for (topic, position) in positions.sorted(by: { $0.key < $1.key }) where last.positions[topic] != position {
             let partition = TopicPartition(topic: topic, partition: index)
-            // Also of an input that the rules of today do not name.
+            // This includes inputs that are no longer configured.
             let first = try context.range(of: partition, readUpTo: last.positions[topic] ?? position).first
             if first > position {
                 throw .lost(
@@ -91,9 +97,10 @@ struct ShardRestore {
         }
     }
 
-    // MARK: From a snapshot
+    // MARK: Loading a snapshot
 
-    /// nil if the file turns out to be of no use: then the next one is tried.
+    /// Loads a snapshot into a new shard. Returns nil if the file turns out to be unusable, so that the caller tries
+    /// the next one.
     private mutating func load(_ identity: SnapshotIdentity, _ record: JournalRecord) throws(RecoveryError) -> Shard? {
         let context = context
         let version = try context.version(record.version)
@@ -131,7 +138,8 @@ struct ShardRestore {
                 throw .damaged(file: file, reason: error.reason)
             }
         } catch {
-            // The lane may still be at work for this state, and would keep its memory while the next snapshot is loaded.
+            // Wait for the indexer. It may still be working on this state, and would keep its memory alive while the
+            // next snapshot loads.
             _ = index.wait()
             if let obstacle { throw obstacle }
             tellUnusable(error.text)

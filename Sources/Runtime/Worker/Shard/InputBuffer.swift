@@ -1,15 +1,15 @@
-// The records of one input of a shard, between the client that read them and the engine.
+// Buffers the records of one input partition between the Kafka client and the engine.
 import Model
 
-/// Records of one input that were read and not yet applied.
+/// The records of one input partition that have been fetched but not applied yet.
 struct InputBuffer {
     let partition: TopicPartition
     var records: [RawRecord] = []
-    /// Records before it are applied.
+    /// The index in `records` of the first record that has not been applied.
     var head = 0
     /// The next offset to apply.
     var position: Int64
-    /// Where reading has come to, control records included.
+    /// The offset just past everything that has been fetched, including control records.
     var readUpTo: Int64
 
     init(_ partition: TopicPartition, from position: Int64) {
@@ -20,22 +20,23 @@ struct InputBuffer {
 
     var waiting: Int { records.count - head }
 
-    /// The timestamp of the next record, if one is in hand; ms.
+    /// The timestamp of the next buffered record in ms, or nil if the buffer is empty.
     var waitsSince: Int64? { waiting > 0 ? records[head].timestamp : nil }
 
-    /// What is not applied yet; nil if it is not known where the partition ends.
+    /// Returns the lag between the applied offset and the end of the partition, or nil if the end offset is unknown.
     func lag(_ source: any RecordSource) -> PartitionLag? {
         guard let end = source.end(of: partition) else { return nil }
-        // Behind the last record there may be control records, which would look like a lag for ever.
+        // Control records after the last data record would otherwise look like a permanent lag.
         let isDone = readUpTo >= end.offset && waiting == 0
         return PartitionLag(
             partition: partition, records: isDone ? 0 : max(0, end.offset - position), since: waitsSince)
     }
 
-    /// Keys and values of what waits.
+    /// The total size of the buffered keys and values.
     var waitingBytes: Int { records[head...].reduce(0) { $0 + $1.bytes } }
 
-    /// How many of the next records go into one slice: at most `most`, and none behind those that have `bytes`.
+    /// Returns how many of the next records fit into one slice. It counts at most `maxRecords`, and stops after the
+    /// record that brings their size to `maxBytes`.
     func count(most: Int, bytes: Int) -> Int {
         var (count, left) = (0, bytes)
         while count < min(most, waiting) && left > 0 {
@@ -45,28 +46,33 @@ struct InputBuffer {
         return count
     }
 
-    /// Where a slice ends that takes the next `taken` records. With all of them it also takes the markers of transactions behind the last one: a
-    /// position before a marker that was deleted looks as if a record had been lost. Not so a slice of `most` records: whoever applies it again
-    /// has no room for the next record, which shows that the markers are passed.
+    /// Returns the end offset of a slice that takes the next `taken` records.
+    ///
+    /// A slice that empties the buffer also covers the transaction markers after its last record. If the offset stayed
+    /// before a marker and retention deleted that marker, it would look as if a record had been lost.
+    ///
+    /// A slice of `maxRecords` records is the exception. On replay it may fill the buffer, which leaves no room for the
+    /// next record, and only that record would show that the markers have been passed.
     func end(taking taken: Int, most: Int) -> Int64 {
         if taken == waiting && taken < most { return readUpTo }
         return taken == 0 ? position : records[head + taken - 1].offset + 1
     }
 
-    /// After more was read: `end` is the end of the partition if that was reached.
+    /// Updates `readUpTo` after records were appended. `end` is the partition's end offset, if the read reached it.
     mutating func noteRead(end: Int64?) {
         if waiting > 0, let last = records.last { readUpTo = max(readUpTo, last.offset + 1) }
         if let end { readUpTo = max(readUpTo, end) }
     }
 
-    /// Forgets what was read and not applied: reading is to go on from `position`.
+    /// Releases the records that have not been applied. Fetching must resume at `nextOffset`.
     mutating func forgetRecords(_ release: (ArraySlice<RawRecord>) -> Void) {
         release(records[head...])
         self = InputBuffer(partition, from: position)
     }
 
-    /// Everything that was read is applied, and that is all there was when the broker was last asked, shortly before `reading`. nil: not so.
-    /// Of what the intake writes: all that there was in its sources.
+    /// Returns the time as of which this input is known to be completely fetched. Returns nil if fetching has not
+    /// reached the sampled end offset, or if the sample is too old at `wallTime`. For the intake's topic, the result is
+    /// limited to the time up to which the intake has read its sources.
     func endedAt(_ answer: EndAnswer?, reading: Int64) -> Int64? {
         guard let answer, readUpTo >= answer.offset, reading - answer.askedAt <= Limits.endAnswerMilliseconds else {
             return nil
@@ -76,7 +82,8 @@ struct InputBuffer {
 }
 
 extension [InputBuffer] {
-    /// What is not applied yet: of each whose end is known, and the records of all; nil if it is not known where one ends.
+    /// Returns the lag of each input whose end offset is known, and the total in records. The total is nil if any end
+    /// offset is unknown.
     func lag(_ source: any RecordSource) -> (each: [PartitionLag], records: Int64?) {
         let known = compactMap { $0.lag(source) }
         return (known, known.count == count ? known.reduce(0) { $0 + $1.records } : nil)

@@ -1,26 +1,29 @@
-// Takes the records of one shard through decoder and engine: the same way for live work, recovery and files.
+// Decodes and validates a shard's records and applies them to the engine. Live processing, journal replay and file
+// input all use this code.
 import Codec
 import Engine
 import Model
 
-/// What is known of a record besides its value.
+/// Everything about a record except its value.
 package struct RecordContext {
-    /// Index of the input in the version's mappings.
+    /// The index of the record's input in the mappings of the rules version.
     package var input: Int
     package var key: UnsafeRawBufferPointer?
-    /// The Kafka timestamp, ms; nil if the broker gave none.
+    /// The Kafka timestamp in ms, or nil if the broker supplied none.
     package var timestamp: Int64?
-    /// The machine's clock as the slice read it, ms.
+    /// The wall-clock time at which the record's slice was cut, in ms.
     package var reading: Int64
-    /// It lies below what was committed before a rebuild.
+    /// True if the record is below the offset that had been committed before a rebuild, so its events were already
+    /// sent.
     package var wasSentBefore = false
-    /// Header `rfm-backfill`.
+    /// True if the record has the `rfm-backfill` header.
     package var isBackfill = false
-    /// The same with the value `told`: an import found that the order may have been told before.
+    /// True if that header has the value `told`. The import sets it on an order that rfmd may have received before.
     package var isToldAgain = false
-    /// Header `rfm-adds-to-order`: a purchase is a further line of an order that is known, whatever its input says of others.
+    /// True if the record has the `rfm-adds-to-order` header. The purchase is then another line of a known order,
+    /// regardless of how its input is configured.
     package var addsToOrder = false
-    /// CloudEvents' headers, if the input is read for them and the record has any.
+    /// The CloudEvents attributes from the record's headers, if it has any and its input is configured to read them.
     package var attributes: CloudEventAttributes?
 
     package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, reading: Int64) {
@@ -30,7 +33,7 @@ package struct RecordContext {
         self.reading = reading
     }
 
-    /// What the record's headers say, as far as its input is read for them.
+    /// Sets the fields that come from headers. CloudEvents headers are only read if `mapping` asks for them.
     package mutating func take(_ headers: [RecordHeader], _ mapping: Mapping) {
         for header in headers {
             switch header.name {
@@ -48,15 +51,17 @@ package struct RecordContext {
     }
 }
 
-/// One shard's decoders and engine under one version: another one is made when a version was installed in the engine.
+/// The decoders and the engine of one shard under one rules version. Installing another version in the engine requires
+/// a new applier.
 package final class RecordApplier {
     package let engine: Engine
     package let version: Version
-    /// Of each input.
+    /// One decoder per input.
     package let decoders: [RecordDecoder]
     private let followsTheWall: Bool
     private let maxFuture: Int64
-    /// How far the machine's clock may be behind before it costs a record, ms: whole time zones and more.
+    /// How far the local clock may be behind before it causes a record to be rejected, in ms. One day is more than any
+    /// time zone error.
     static let clockTolerance: Int64 = 86_400_000
 
     package init(engine: Engine, version: Version) {
@@ -67,13 +72,13 @@ package final class RecordApplier {
         maxFuture = version.maxFuture
     }
 
-    /// Applies one record of Kafka.
+    /// Applies one Kafka record.
     package func apply(_ value: UnsafeRawBufferPointer?, _ context: RecordContext) -> Disposition {
         apply(value, context, decoders[context.input])
     }
 
-    /// `decoder` is that of the record's input. The loop over a slice has it at hand: looking it up for each record would count a reference each
-    /// time.
+    /// Applies one Kafka record with the decoder of its input. The loop over a slice passes the decoder in, because
+    /// looking it up would cost a retain and release per record.
     func apply(_ value: UnsafeRawBufferPointer?, _ context: RecordContext, _ decoder: RecordDecoder) -> Disposition {
         switch decoder.decode(value, headers: context.attributes) {
         case .skipped: return .skipped
@@ -85,7 +90,8 @@ package final class RecordApplier {
             }
             let timestamp = context.timestamp ?? context.reading
             let known = followsTheWall ? min(timestamp, context.reading) : timestamp
-            // Who is ahead of this machine by minutes is most likely right, and the machine behind (docs/development/decisions/0026).
+            // If a timestamp is minutes ahead of the local clock, it is most likely the local clock that is wrong
+            // (docs/development/decisions/0026).
             let latest =
                 followsTheWall ? min(timestamp, context.reading + RecordApplier.clockTolerance) : timestamp
             if event.pointee.occurredAt > latest + maxFuture {
@@ -101,8 +107,10 @@ package final class RecordApplier {
         }
     }
 
-    /// Applies one record for who only wants to see what follows: event clock, nothing muted. What lies too far ahead of the machine's clock is
-    /// rejected: else one device with a wrong clock would lead everybody's. `isKeyed`: the record's key must be its customer.
+    /// Applies one record outside a worker, to preview its effects. It uses event time and mutes nothing.
+    ///
+    /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
+    /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
     package func applyAlone(
         _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool
     ) -> Disposition {
@@ -127,7 +135,8 @@ package final class RecordApplier {
     private static let updatedInFuture = Rejection(
         .tooFarInFuture, field: Field.updatedAt.name, expected: "a time that is not in the future")
 
-    /// An order that was changed in the future would hold against all that is told of it until then.
+    /// Returns true if the decoded record is an order update dated after `latest`. Such an update must be rejected,
+    /// because it would override every other update of the order until that time.
     @inline(__always)
     private func isUpdated(_ decoder: RecordDecoder, after latest: Int64) -> Bool {
         guard decoder.event.pointee.kind == .order, let updated = decoder.standing.pointee.updatedAt else {
@@ -136,7 +145,7 @@ package final class RecordApplier {
         return updated > latest
     }
 
-    /// Applies what `decoder` has decoded.
+    /// Applies the event that `decoder` has just decoded.
     private func apply(
         _ decoder: RecordDecoder, at instant: Int64, mute: Mute, _ context: RecordContext
     ) -> Disposition {

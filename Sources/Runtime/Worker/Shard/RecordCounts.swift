@@ -1,25 +1,25 @@
-// What became of records, and how many of each: accepted + duplicates + rejected + skipped = consumed.
+// The outcomes of records, and their counters: accepted + duplicates + rejected + skipped = consumed.
 import Codec
 
-/// What became of a record.
+/// The outcome of applying one record.
 package enum Disposition: Equatable {
     case accepted
-    /// Accepted; its refund waits for an order.
+    /// The record was accepted, but it is a refund whose order has not arrived yet.
     case unmatchedRefund
     case duplicate
     case skipped
     case rejected(Rejection)
 }
 
-/// How many records came to each end.
+/// The number of records with each outcome.
 package struct RecordCounts: Sendable, Equatable {
     package var accepted: UInt64 = 0
     package var duplicates: UInt64 = 0
     package var skipped: UInt64 = 0
     package var rejected: UInt64 = 0
-    /// Among the accepted: refunds whose order is not known yet.
+    /// The accepted records that are refunds for an order that was not known yet.
     package var unmatchedRefunds: UInt64 = 0
-    /// By RejectionReason.
+    /// The rejected records, indexed by the raw value of `RejectionReason`.
     package var reasons = [UInt64](repeating: 0, count: 32)
 
     package init() {}
@@ -52,14 +52,14 @@ package struct RecordCounts: Sendable, Equatable {
     }
 }
 
-/// The same of one topic, and what its events were.
+/// The record counts of one topic, with a breakdown by event kind.
 package struct TopicRecordCounts: Sendable, Equatable {
     package var records = RecordCounts()
     private var kinds = SIMD4<UInt64>.zero
 
     package init() {}
 
-    /// Of those that were accepted, or duplicates.
+    /// The number of accepted or duplicate events of this kind.
     @inline(__always)
     package subscript(kind: Mapping.Kind) -> UInt64 {
         get { kinds[kind.rawValue] }
@@ -73,7 +73,7 @@ package struct TopicRecordCounts: Sendable, Equatable {
 }
 
 extension [String: TopicRecordCounts] {
-    /// Of all topics.
+    /// The sum over all topics.
     package var total: RecordCounts { values.reduce(into: RecordCounts()) { $0.add($1.records) } }
 
     package mutating func add(_ other: Self) {

@@ -1,17 +1,18 @@
-// How a shard applies a slice: its records in their order, then what is due.
+// Applies a slice to a shard: first its records in order, and then the timers that are due.
 import CMemory
 import Codec
 import Engine
 import Model
 
 extension Shard {
-    /// Applies a slice that `cut` made or the journal names, and adds it to the pending batch. `headers` reads a record's headers.
-    /// What could not be used becomes a dead letter of that batch. Applied records are handed to `release`.
+    /// Applies a slice and adds it to the pending batch. The slice comes from `cutSlice` or from the journal. Rejected
+    /// records become dead letters of the batch. `headers` returns a record's headers, and `release` receives the
+    /// records once they have been applied.
     func apply(_ slice: Slice, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void) {
         beginSection()
         var counts = RecordCounts()
         let starts = inputs.map(\.head)
-        // Records are in offset order; those of the slice come first.
+        // Each buffer is in offset order, so the slice's records are a prefix of it.
         let ends = zip(inputs, slice.ranges).map { input, range in
             range.isEmpty
                 ? input.head : input.head + input.records[input.head...].prefix { $0.offset < range.upperBound }.count
@@ -41,7 +42,8 @@ extension Shard {
                 inputs[index].records.removeAll(keepingCapacity: true)
                 inputs[index].head = 0
             } else if inputs[index].head > inputs[index].waiting {
-                // Only when more are applied than wait: if it were done after each slice, all that wait would be moved each time.
+                // Compact the buffer only once more than half of it has been applied. Doing so after every slice would
+                // move all remaining records each time.
                 inputs[index].records.removeSubrange(..<inputs[index].head)
                 inputs[index].head = 0
             }
@@ -49,13 +51,13 @@ extension Shard {
         finish(slice, counts)
     }
 
-    /// How far a slice has come in the records of an input.
+    /// The progress of a slice through the buffered records of one input.
     private struct Place {
         var at: Int
         let end: Int
-        /// Records before this offset were committed before a rebuild.
+        /// Records below this offset were committed before a rebuild.
         let sentUpTo: Int64
-        /// Records before it were announced to the engine, and read ahead by the decoder.
+        /// The indexes up to which records have been announced to the engine and parsed ahead by the decoder.
         var announced: Int
         var readAhead: Int
         var counts = TopicRecordCounts()
@@ -66,7 +68,7 @@ extension Shard {
         }
     }
 
-    /// Applies the next records of an input, those before `last`.
+    /// Applies the next records of one input, stopping before the buffer index `last`.
     private func apply(
         upTo last: Int, of input: Int, _ place: inout Place, _ reading: Int64,
         _ headers: (RawRecord) -> [RecordHeader]
@@ -92,7 +94,8 @@ extension Shard {
                 switch disposition {
                 case .accepted, .unmatchedRefund, .duplicate:
                     place.counts[decoder.event.pointee.kind] &+= 1
-                    // One of each slice costs nothing, and in a quiet shop that is every one.
+                    // Sample only the input's last record in each slice. That costs almost nothing, and at low traffic
+                    // it covers every record.
                     if place.at == place.end && !context.isBackfill {
                         noteLateness(decoder, record.timestamp ?? reading)
                     }
@@ -103,14 +106,16 @@ extension Shard {
         }
     }
 
-    /// How long the event that was just decoded took to reach Kafka. Of an order as it stands the change is what happened.
+    /// Measures how long the event that was just decoded took to reach Kafka. For an order update, the delay counts
+    /// from the time of the update.
     private func noteLateness(_ decoder: RecordDecoder, _ timestamp: Int64) {
         let event = decoder.event.pointee
         let happened = event.kind == .order ? decoder.standing.pointee.updatedAt : event.occurredAt
         if let happened, !event.isBackfill { lateness.add(max(0, timestamp - max(0, happened))) }
     }
 
-    /// The key of a usable record is its customer's id.
+    /// Tells the engine which customers are coming up, so that it can prefetch their state. This needs no decoding,
+    /// because the key of a valid record is the customer id.
     @inline(__always)
     private func announce(
         to engine: Engine, _ records: UnsafeBufferPointer<RawRecord>, _ announced: inout Int, upTo end: Int
@@ -124,9 +129,10 @@ extension Shard {
         }
     }
 
-    /// How many records before it is announced a record is best prefetched: another thread wrote it, some time ago.
+    /// How many records ahead of its announcement a record's bytes are prefetched. Another thread wrote them some time
+    /// ago, so they are unlikely to be in this CPU's cache.
     private static let prefetchedAhead = 8
-    /// Of a record's value.
+    /// The maximum number of cache lines to prefetch from a record's value.
     private static let mostLinesAhead = 4
 
     @inline(__always)
@@ -136,7 +142,7 @@ extension Shard {
         rfmd_prefetch_lines_to_read(value.baseAddress, value.count, mostLinesAhead)
     }
 
-    /// Where the records of an input end that were committed before a rebuild.
+    /// Returns the offset up to which an input had been committed before a rebuild.
     private func sentUpTo(_ input: InputBuffer) -> Int64 { genesis.rebuiltPositions[input.partition.topic] ?? .min }
 
     private func reject(
@@ -146,7 +152,8 @@ extension Shard {
         pending.marks.append(UInt8(input))
         pending.marks.append(record.offset)
         pending.marks.append(rejection.reason.rawValue)
-        // Letters are sent for backfill too; what was committed before a rebuild has its letter.
+        // A record that was committed before a rebuild already has its dead letter. Backfill records do get one,
+        // although they emit no events.
         if record.offset < sentUpTo(inputs[input]) { return }
         if isRedoing { return }
         pending.add(

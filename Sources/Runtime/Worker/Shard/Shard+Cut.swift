@@ -1,17 +1,18 @@
-// How a shard fixes its next slice, from what is in hand and what is known of its inputs' ends.
+// Decides what goes into a shard's next slice, based on the buffered records and the end offsets of its inputs.
 import Codec
 import Engine
 import Model
 
 extension Shard {
-    /// Fixes the next slice from what is in hand, or nil if there is nothing to do. `answers` tell per input where it ends.
+    /// Returns the next slice, or nil if no record can be applied and no timer is due. `endOffsets` has the latest
+    /// sample for each input.
     func cut(reading: Int64, answers: [EndAnswer?]) -> Slice? {
         let ended = zip(inputs, answers).map { $0.endedAt($1, reading: reading) }
         let taken = available(reading: reading, ended: ended)
         let ranges = zip(inputs, taken).map { $0.position..<$0.end(taking: $1, most: bounds.recordsPerSlice) }
         var endedAt: Int64?
         let isAtEnd = inputs.indices.allSatisfy { inputs[$0].waiting == taken[$0] && ended[$0] != nil }
-        // In event mode only records move the clock.
+        // In event-time mode, only records advance the clock.
         if isAtEnd && applier.version.clockMode == .wall { endedAt = ended.compactMap { $0 }.min() }
         let slice = Slice(version: versionDigest, reading: reading, endedAt: endedAt, ranges: ranges)
         if taken.contains(where: { $0 > 0 }) { return slice }
@@ -19,13 +20,16 @@ extension Shard {
         return engine.hasDue(at: max(clock, endedAt ?? clock)) ? slice : nil
     }
 
-    /// Whoever was known from history alone stands at its last record, and new rules would call nobody: time passes first, up to where history ends.
+    /// Returns true if the shard has only seen backfill, so that its clock is still before `emitFrom` although the wall
+    /// clock has passed it. A rules version installed now would emit no events, so the clock must first advance to the
+    /// end of the backfill period.
     func isInHistory(reading: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
         return clock < engine.emitFrom && engine.emitFrom <= reading && inputs.allSatisfy { $0.waiting == 0 }
     }
 
-    /// nil as long as it is not known that the inputs hold no more.
+    /// Returns an empty slice that advances the clock to the end of the backfill period or beyond. Returns nil until
+    /// all inputs are known to be completely read up to that time.
     func leaveHistory(reading: Int64, answers: [EndAnswer?]) -> Slice? {
         let ended = zip(inputs, answers).compactMap { $0.endedAt($1, reading: reading) }
         guard ended.count == inputs.count, let endedAt = ended.min(), endedAt >= engine.emitFrom else { return nil }
@@ -34,24 +38,25 @@ extension Shard {
         return slice
     }
 
-    /// Markers of transactions were read behind the last record, and the positions stand before them.
+    /// True if transaction markers were fetched after an input's last record, and its next offset is still before them.
     var hasPassedMarkers: Bool { inputs.contains { $0.waiting == 0 && $0.readUpTo > $0.position } }
 
-    /// A slice without a record, which only moves the positions behind what was read.
+    /// Returns a slice without records, which only moves the offsets past trailing transaction markers.
     func emptySlice(reading: Int64) -> Slice {
         Slice(
             version: versionDigest, reading: reading, endedAt: nil,
             ranges: inputs.map { $0.position..<$0.end(taking: 0, most: bounds.recordsPerSlice) })
     }
 
-    /// A record is waiting that would be rejected because it lies so far ahead of the machine's clock.
+    /// Returns true if a buffered record is so far ahead of `wallTime` that it would be rejected.
     func isAhead(of reading: Int64) -> Bool {
         guard applier.version.clockMode == .wall else { return false }
         let latest = reading + RecordApplier.clockTolerance
         return inputs.contains { input in input.records[input.head...].contains { ($0.timestamp ?? .min) > latest } }
     }
 
-    /// How many records of each input may be applied now: a record waits until every other input has one in hand or is at its end.
+    /// Returns how many records of each input can be applied now. To merge the inputs by timestamp, a record has to
+    /// wait until every other input either has a buffered record or is known to be at its end.
     private func available(reading: Int64, ended: [Int64?]) -> [Int] {
         let isDue = engine.clock.map { engine.hasDue(at: $0) } ?? false
         let most = isDue ? min(bounds.recordsPerSlice, Limits.recordsPerSliceWhileDue) : bounds.recordsPerSlice
@@ -69,7 +74,8 @@ extension Shard {
         return inputs.indices.map { at[$0] - inputs[$0].head }
     }
 
-    /// The input whose head is applied next: by Kafka timestamp, ties by topic name. nil if none has a record.
+    /// Returns the input whose next record has the earliest Kafka timestamp, or nil if no input has a record left. Ties
+    /// are broken by topic name.
     func next(_ at: [Int], _ ends: [Int], _ reading: Int64) -> Int? {
         var first: Int?
         var earliest = Int64.max

@@ -1,19 +1,20 @@
-// How a shard redoes committed batches: it applies the journal's slices again, sends nothing, and compares what came out.
+// Replays committed batches. The shard applies the journal's slices again without producing anything, and checks that
+// each batch has the same result as before.
 import Codec
 import Model
 
 extension Shard {
     enum Redone {
-        /// Records that the next slice names are not in hand yet.
+        /// The records of the next slice have not all been fetched yet.
         case waits
         case applied
-        /// That was the last batch of the journal: the shard is where it was when it was last committed.
+        /// The last batch has been replayed, so the shard is back in its last committed state.
         case done
-        /// The batch came out otherwise than it was committed; it is still pending, as evidence.
+        /// The replayed batch differs from the committed one. It stays in `pending` for diagnosis.
         case differs(committed: JournalRecord, made: JournalRecord)
     }
 
-    /// Applies the next slice of the journal.
+    /// Applies the next slice of the journal, and verifies the batch if that was its last slice.
     func redo(
         _ versions: VersionCache, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void
     ) -> Redone {
@@ -33,15 +34,15 @@ extension Shard {
         return isRedoing ? .applied : .done
     }
 
-    /// True if everything that the slice names was read.
+    /// Returns true if every offset range of the slice has been fetched.
     private func holds(_ slice: Slice) -> Bool {
         zip(inputs, slice.ranges).allSatisfy { input, range in
             range.isEmpty || input.readUpTo >= range.upperBound
         }
     }
 
-    /// Where reading begins, of each of the inputs `today` and of those that are read no more but have records to redo. Of the latter nothing else is
-    /// read: their other records may be gone.
+    /// Returns the offsets at which fetching starts. They cover the configured inputs, and any removed input that still
+    /// has records to replay. Other removed inputs are not fetched, because their records may no longer exist.
     func readPositions(_ today: Set<String>, _ versions: VersionCache) -> [TopicPartition: Int64] {
         var (named, needed) = (today, today)
         for slice in toRedo.flatMap(\.slices) {

@@ -1,15 +1,17 @@
-// A new version in a shard: whether it can follow the one in force, and how it is put in force.
+// Checks a new rules version against a shard's active one, and installs it.
 import Codec
 import Engine
 import Model
 
 extension Shard {
-    /// The version that the next one follows. While batches are applied again it is the one in force behind them.
+    /// The rules version that a new one must be compatible with. During replay, this is the version that will be active
+    /// when the replay ends.
     var versionToFollow: Digest { toRedo.last?.version ?? versionDigest }
 
-    /// Refuses a version that cannot follow, and says the way out.
+    /// Throws if `next` is incompatible with the shard's state. The error says how to resolve the problem.
     func check(_ next: KnownVersion, _ versions: VersionCache) throws(WorkerFailure) {
-        // A clock begins with the first customer.
+        // The clock starts with the first customer, so a journal record that has a clock implies that there are
+        // customers.
         let hasCustomers = engine.customerCount > 0 || toRedo.last?.clock != nil
         guard hasCustomers, let before = versions[versionToFollow] else { return }
         let problem = VersionSuccession.problem(
@@ -17,7 +19,8 @@ extension Shard {
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 
-    /// Puts a version in force, as a slice of its own. Inputs that it adds begin where `removed` or `starts` says.
+    /// Installs a rules version, which takes a slice of its own. An input that the version adds resumes from
+    /// `removedInputs` if it was read before, and otherwise starts at its offset in `startOffsets`.
     func install(_ known: KnownVersion, slice: Slice) {
         engine.install(known.rules, limits: known.version.limits)
         applier = RecordApplier(engine: engine, version: known.version)

@@ -1,10 +1,11 @@
-// One shard: the state of one partition index across all input topics, and the records that wait for it.
+// A shard holds the state for one partition index across all input topics, and the records that are waiting to be
+// applied to it.
 import Codec
 import Engine
 import Model
 import Rules
 
-/// Where a shard stands in its journal: a batch, the chain up to it and its record.
+/// A shard's position in its journal: a batch number, the hash chain up to that batch, and the batch's encoded record.
 struct JournalPosition {
     var batch: UInt64
     var chain: Digest
@@ -14,31 +15,34 @@ struct JournalPosition {
 final class Shard {
     let index: Int32
     let genesis: Genesis
-    /// Of the version in force.
+    /// The applier for the active rules version.
     var applier: RecordApplier
     let bounds: BatchBounds
     var versionDigest: Digest
-    /// The version before: a new one that has not yet reached every customer needs it.
+    /// The previous rules version. It is needed until the active one has been applied to every customer.
     var versionBefore: Digest?
-    /// In the order of the topics' names, as the version's mappings.
+    /// The input buffers, sorted by topic name like the mappings of the rules version.
     var inputs: [InputBuffer]
-    /// Inputs that an earlier version named and the one in force does not: where they would go on, by topic.
+    /// The inputs that an earlier rules version had and the active one does not, by topic. They keep the offset at
+    /// which they would resume.
     var removed: [String: InputBuffer] = [:]
-    /// Those that are read; nil: all. One that was taken out may be deleted, and brokers take no position of it, before the new version is in force.
+    /// The topics that are being fetched, or nil for all inputs. Only their offsets are committed. A topic that was
+    /// removed from the configuration may be deleted before the new rules version is installed, and the brokers would
+    /// then reject an offset for it.
     var topicsRead: Set<String>?
-    /// Where inputs begin that a later version adds.
+    /// The start offsets of inputs that a later rules version adds.
     var starts: [String: Int64] = [:]
-    /// The last batch that was sealed; committed unless one is in flight.
+    /// The last sealed batch. It is committed unless it is still in flight.
     private(set) var sealed: JournalPosition
     /// The newest batch that has a snapshot, as far as this process knows.
     var lastSnapshot: UInt64?
-    /// Batches of the journal that are still to be redone: committed, and not in this state yet.
+    /// The journal batches that still have to be replayed. They are committed, but not yet part of this state.
     var toRedo: ArraySlice<JournalRecord> = []
     var pending = ShardBatch()
-    /// Since they were last published, by topic.
+    /// The record counts since the status was last published, by topic.
     var counts: [String: TopicRecordCounts] = [:]
     var lateness = DurationHistogram(bounds: DurationHistogram.long)
-    /// Deadlines of the engine that are counted already.
+    /// How many of the engine's fired timers have already been added to the metrics.
     var toldDeadlines: UInt64 = 0
 
     var engine: Engine { applier.engine }
@@ -65,14 +69,14 @@ final class Shard {
         }
     }
 
-    /// The next offset of every input, by topic, as the journal keeps it.
+    /// The next offset of every current or removed input, by topic, as stored in the journal.
     var positions: [String: Int64] {
         removed.mapValues(\.position).merging(inputs.map { ($0.partition.topic, $0.position) }) { $1 }
     }
 
     // MARK: Reading
 
-    /// Takes what has arrived, as far as there is room; false if that is nothing.
+    /// Moves fetched records into the input buffers, as far as they have room. Returns false if no input advanced.
     func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
         var didRead = false
         for index in inputs.indices {
@@ -87,13 +91,14 @@ final class Shard {
         return didRead
     }
 
-    /// Kafka's timestamp of the oldest record that waits, ms. Where none is in hand yet, the shard is as far behind as its clock.
+    /// The Kafka timestamp of the oldest buffered record, in ms. If no record is buffered yet, the shard's clock serves
+    /// as the estimate of how far behind it is.
     var waitsSince: Int64? {
         let known = inputs.compactMap(\.waitsSince).min()
         return known ?? engine.clock
     }
 
-    /// Forgets what was read and not applied; reading goes on from `position`.
+    /// Releases the records that have not been applied. Fetching must resume at each input's `nextOffset`.
     func forgetRecords(release: (ArraySlice<RawRecord>) -> Void) {
         for index in inputs.indices { inputs[index].forgetRecords(release) }
         for topic in removed.keys { removed[topic]?.forgetRecords(release) }
@@ -101,7 +106,7 @@ final class Shard {
 
     // MARK: Sealing
 
-    /// The journal record of the pending batch, and its bytes.
+    /// Returns the journal record of the pending batch, and its encoding.
     func journalRecord() -> (record: JournalRecord, bytes: [UInt8]) {
         var record = JournalRecord(
             genesis: genesis, shard: index, batch: sealed.batch + 1, slices: pending.slices, positions: positions,
@@ -110,7 +115,7 @@ final class Shard {
         return (record, bytes)
     }
 
-    /// Ends the pending batch: what is to be committed of it.
+    /// Seals the pending batch and returns this shard's part of the transaction.
     func seal() -> SealedBatch.Part {
         let (record, bytes) = journalRecord()
         sealed = JournalPosition(batch: record.batch, chain: record.chain, record: bytes)
@@ -121,7 +126,9 @@ final class Shard {
             letters: pending.letters, journal: bytes, positions: groupPositions)
     }
 
-    /// What the group is told of its reading. Some position goes with every batch, or the group could not refuse that of a zombie.
+    /// The offsets to commit for the consumer group. Every batch must include at least one, because the offset commit
+    /// is how the group fences a zombie. If none of the active inputs is being fetched, this uses the offsets of the
+    /// topics that are.
     private var groupPositions: [(TopicPartition, Int64)] {
         guard let topicsRead else { return inputs.map { ($0.partition, $0.position) } }
         let read = inputs.filter { topicsRead.contains($0.partition.topic) }.map { ($0.partition, $0.position) }
@@ -132,14 +139,16 @@ final class Shard {
         }
     }
 
-    /// Batch 0, which is committed by itself: it was sealed when the shard was made.
+    /// The shard's part for batch 0, which is committed in a separate transaction. It was sealed when the shard was
+    /// created.
     var genesisPart: SealedBatch.Part {
         SealedBatch.Part(
             shard: index, genesis: genesis.id, batch: 0, effects: ByteBuffer(capacity: 16), sections: [], letters: [],
             journal: sealed.record, positions: inputs.map { ($0.partition, $0.position) })
     }
 
-    /// Ends a batch that was redone: it is committed already. If it came out differently, nothing is changed, and what came out is returned.
+    /// Seals a replayed batch, which is already committed, and returns nil. If the batch differs from the committed
+    /// one, returns its journal record instead and changes nothing.
     func sealRedone() -> JournalRecord? {
         guard let expected = toRedo.first else { preconditionFailure("no batch is redone") }
         let (record, bytes) = journalRecord()

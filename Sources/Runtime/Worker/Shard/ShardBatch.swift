@@ -1,10 +1,10 @@
-// What one shard has applied since it was last sealed: its part of the batch to come.
+// The work that one shard has applied since it was last sealed, which becomes its part of the next batch.
 import Codec
 import Model
 
-/// A letter for a record that could not be used, copied before the record is released.
+/// A copy of a rejected record for the dead letter topic. It is made before the record is released.
 package struct DeadLetter {
-    /// Of the headers that rfmd adds to a record: after Kafka Connect's `__connect.errors.`.
+    /// The prefix of the headers that rfmd adds to a dead letter, modelled on Kafka Connect's `__connect.errors.`.
     package static let headerPrefix = "__rfmd.errors."
 
     var source: TopicPartition
@@ -15,28 +15,29 @@ package struct DeadLetter {
     var headers: [RecordHeader]
     var rejection: Rejection
 
-    /// Of what came with the record: a broker refuses a letter for any of it.
+    /// The size of the original key, value and headers. Any of them can make the dead letter too large for the broker.
     var recordBytes: Int {
         headers.reduce((key?.count ?? 0) + (value?.count ?? 0)) { $0 + $1.name.utf8.count + ($1.value?.count ?? 0) }
     }
 }
 
-/// What a batch holds of one shard.
+/// One shard's share of the pending batch.
 struct ShardBatch {
     var slices: [Slice] = []
-    /// Effects of the engine, and which version's they are from each place on.
+    /// The engine's encoded effects. Each entry of `sections` gives the byte offset from which a rules version applies
+    /// to them.
     var effects = ByteBuffer(capacity: 1 << 14)
     var sections: [(from: Int, version: Digest)] = []
     var letters: [DeadLetter] = []
-    /// What else the digest of the effects covers: rejections and counts.
+    /// The rejections and record counts, which the batch digest covers in addition to the effects.
     var marks = ByteBuffer(capacity: 256)
     var records = 0
-    /// The Kafka timestamp of the oldest of them, ms.
+    /// The Kafka timestamp of the batch's oldest record, in ms.
     var oldestRecord: Int64?
 
     var isEmpty: Bool { slices.isEmpty }
 
-    /// Bytes that are held for the committer.
+    /// The memory that the effects and dead letters hold until they are committed, in bytes.
     var bytes: Int { effects.count + letterBytes }
     private(set) var letterBytes = 0
 

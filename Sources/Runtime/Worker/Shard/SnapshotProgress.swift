@@ -1,12 +1,12 @@
-// One snapshot of one shard on its way to disk, in parts between slices.
+// Writes one snapshot of one shard incrementally, in short steps between slices.
 import Engine
 import Model
 
 final class SnapshotProgress {
-    /// What one part may take, ms.
+    /// The time budget of one step, in ms.
     private static let partMilliseconds: Int64 = 2
-    /// A slice that fires so many deadlines takes some ms by itself, in which no record is applied. So that the pause does not get longer still, only
-    /// one chunk is encoded behind it.
+    /// A slice that fires this many timers takes several ms, during which no record is applied. To avoid making that
+    /// pause longer, the step after it encodes only one chunk.
     private static let manyDeadlines: UInt64 = 500
 
     let batch: UInt64
@@ -15,19 +15,19 @@ final class SnapshotProgress {
     private let bounds: BatchBounds
     private let clock: TrustedClock
     private let startedAt: Int64
-    /// Deadlines that the engine had fired when the last part was written.
+    /// The number of timers that the engine had fired at the previous step.
     private var fired: UInt64
     private var isEncoded = false
     private var isPublishing = false
 
     enum State: Equatable {
         case writing
-        /// It has its final name.
+        /// The file has its final name.
         case published(WorkerStatus.Snapshot)
         case failed(SnapshotFailure)
     }
 
-    /// Begins at the state as it is: `shard` was just sealed, and nothing was applied since.
+    /// Starts a snapshot of the current state. `shard` must have just been sealed, with nothing applied since.
     init(_ shard: Shard, group: String, vault: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
         precondition(shard.pending.isEmpty, "a snapshot's point is the end of a batch")
         batch = shard.sealed.batch
@@ -47,7 +47,8 @@ final class SnapshotProgress {
         sink.write(header)
     }
 
-    /// Takes the first chunk apart: the version before, if one is needed, and the engine's own header.
+    /// Splits a snapshot's first chunk into the digest of the previous rules version, if there is one, and the engine's
+    /// own header.
     static func split(header: UnsafeRawBufferPointer) throws(Engine.DamagedState) -> (
         versionBefore: Digest?, engine: UnsafeRawBufferPointer
     ) {
@@ -58,13 +59,15 @@ final class SnapshotProgress {
         } catch { throw Engine.DamagedState(reason: "the header is cut off") }
     }
 
-    /// True if no slice may be applied before the writer has caught up.
+    /// Returns true if the snapshot buffer is full. No slice may then be applied until the writer has caught up.
     func isFull(_ engine: Engine) -> Bool { engine.snapshotHeld + sink.pending > bounds.snapshotBufferBytes }
 
-    /// Hands over the next part, and gives the file its name when it is on disk and its batch is committed.
+    /// Encodes the next chunks and queues them for writing. Publishes the file once it is on disk and its batch is
+    /// committed.
     func step(_ engine: Engine, isCommitted: Bool) -> State {
         if let failure = sink.failure { return .failed(failure) }
-        // But not while much is held back: then the snapshot must go on, or it would fill its buffer and stop the worker.
+        // Shorten the step after many timers, unless the engine is holding many copies of changed customers. The
+        // snapshot must then keep going, or its buffer would fill up and block the worker.
         let isLate =
             engine.firedDeadlines - fired >= SnapshotProgress.manyDeadlines
             && engine.snapshotHeld < bounds.snapshotBufferBytes / 8

@@ -1,9 +1,10 @@
-// The versions that a worker knows: the configured one, those that its journals name, and which of them rfm.versions has from it.
+// Caches the configured rules version and those that the journals refer to, and tracks which of them this session has
+// written to rfm.versions.
 import Codec
 import Model
 import Rules
 
-/// A version that can be put in force.
+/// A rules version that has been compiled and can be installed.
 struct KnownVersion {
     let digest: Digest
     let version: Version
@@ -12,21 +13,21 @@ struct KnownVersion {
     let encoder: EventEncoder
 }
 
-/// Begun anew with every life of a worker, and used by its thread alone.
+/// Each session has its own cache, which only the session's thread uses.
 final class VersionCache {
     private let source: String
     private var known: [Digest: KnownVersion] = [:]
-    /// What rfm.versions held when it was last read, by digest: bytes that nobody needed yet.
+    /// The contents of rfm.versions when it was last read, by digest. An entry is only decoded when it is needed.
     var stored: [Digest: [UInt8]] = [:]
     private var written: Set<Digest> = []
     private var wanted: KnownVersion?
 
-    /// `source` is CloudEvents'.
+    /// `source` is the CloudEvents `source` attribute.
     init(source: String) { self.source = source }
 
     subscript(digest: Digest) -> KnownVersion? { known[digest] }
 
-    /// The version that is to be in force.
+    /// The configured rules version, which every shard should be running.
     var current: KnownVersion {
         guard let wanted else { preconditionFailure("whoever only follows takes versions from journals alone") }
         return wanted
@@ -34,7 +35,8 @@ final class VersionCache {
 
     func makeCurrent(_ version: Version) throws(RulesetProblem) { wanted = try add(version, bytes: version.encoded) }
 
-    /// Adds a version and returns it. Throws if its rules are not accepted (they were, by the program that wrote them).
+    /// Compiles and caches a rules version, and returns it. Throws if this build rejects its rules, even though the
+    /// build that wrote them accepted them.
     @discardableResult
     func add(_ version: Version, bytes: [UInt8]) throws(RulesetProblem) -> KnownVersion {
         let digest = Digest(of: bytes)
@@ -47,7 +49,7 @@ final class VersionCache {
         return entry
     }
 
-    /// Reads everything in rfm.versions, up to the high watermark.
+    /// Reads all of rfm.versions, up to the high watermark.
     func readStored(
         _ topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
@@ -64,8 +66,9 @@ final class VersionCache {
         }
     }
 
-    /// Of these versions, those that go to rfm.versions with the next batch: each with the first batch of a life that names it. If that batch does
-    /// not commit, this life ends, and the next one writes it again.
+    /// Returns those of `digests` that the next batch must write to rfm.versions, and marks them as written. A session
+    /// writes each version with the first batch that uses it. If that batch fails to commit, the session ends and the
+    /// next session writes the version again.
     func takeUnwritten(_ digests: Set<Digest>) -> [KnownVersion] {
         let new = digests.subtracting(written).sorted { ($0.high, $0.low) < ($1.high, $1.low) }
         written.formUnion(digests)

@@ -1,4 +1,5 @@
-// Whether one version can follow another where there are customers: their history was kept for the one before.
+// Checks whether one rules version can replace another in a shard that has customers. Their stored history only has
+// what the old version needed.
 import Codec
 import Engine
 import Rules
@@ -6,7 +7,8 @@ import Rules
 package enum VersionSuccession {
     package typealias Rulebook = (version: Version, rules: Ruleset)
 
-    /// What stands in the way, and the way out; nil if nothing does.
+    /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are
+    /// compatible.
     package static func problem(of next: Rulebook, after before: Rulebook) -> String? {
         let (old, new) = (before.version.money.currency, next.version.money.currency)
         if old != new {

@@ -1,18 +1,19 @@
-// How long something took, of many times: counted by length, so that a few numbers tell of all of them.
+// A histogram of durations with fixed buckets.
 
 package struct DurationHistogram: Sendable, Equatable {
-    /// Bounds for what rfmd does, and for what may have lain in a telephone for a day; ms.
+    /// Bucket bounds in ms. `short` is for rfmd's own operations. `long` is for event delays, since an event may sit on
+    /// a phone for a day before it is sent.
     package static let short: [Int64] = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000]
     package static let long: [Int64] = [
         100, 1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000, 604_800_000,
     ]
 
-    /// Whatever took longer than the last is counted in `count` alone.
+    /// The inclusive upper bound of each bucket. A duration above the last bound is only included in `count` and `sum`.
     package let bounds: [Int64]
-    /// How many took at most so long as the bound of the same place, and longer than the one before.
+    /// The number of durations in each bucket. The counts are not cumulative.
     package private(set) var counts: [UInt64]
     package private(set) var count: UInt64 = 0
-    /// ms.
+    /// The sum of all durations, in ms.
     package private(set) var sum = 0.0
 
     package init(bounds: [Int64] = DurationHistogram.short) {

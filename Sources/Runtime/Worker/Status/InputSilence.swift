@@ -1,15 +1,17 @@
-// Inputs whose ends nobody tells: their shards' clocks stand still. Noticed after a while, and told less and less often.
+// Detects inputs whose end offset requests get no response, which stops their shards' clocks. The problem is reported
+// after a grace period, and then at growing intervals.
 import Model
 
 struct InputSilence {
-    /// How long an input's end may stay unknown before it is told, ms.
+    /// How long an input may go without a fresh end offset before that is reported, in ms.
     private static let patience: Int64 = 15_000
 
-    /// Inputs that have never answered, and since when that is known.
+    /// The inputs that have no end offset sample, and when that was first noticed.
     private var unanswered: [TopicPartition: Int64] = [:]
     private var reminder = Reminder()
 
-    /// What is to be told of these inputs now. `now` is the elapsed time, `reading` the machine's clock, both in ms.
+    /// Returns the event to report about these inputs now, if any. `now` is monotonic time and `wallTime` is wall-clock
+    /// time, both in ms.
     mutating func event(
         of partitions: [TopicPartition], at now: Int64, reading: Int64, end: (TopicPartition) -> EndAnswer?
     ) -> WorkerEvent? {

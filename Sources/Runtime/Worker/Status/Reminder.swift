@@ -1,4 +1,4 @@
-// When to say again that something is still so: at once, and then less and less often.
+// Rate-limits the reports of an ongoing condition. The first is due immediately, and the rest at growing intervals.
 
 package struct Reminder: Sendable {
     private static let first: Int64 = 30_000
@@ -9,7 +9,7 @@ package struct Reminder: Sendable {
 
     package init() {}
 
-    /// True if it is to be said now, which is on a clock in ms that never goes back.
+    /// Returns true if a report is due. `now` is a monotonic time in ms.
     package mutating func isDue(at now: Int64) -> Bool {
         if let nextAt, now < nextAt { return false }
         if nextAt != nil { interval = min(interval * 2, Reminder.longest) }
@@ -17,7 +17,7 @@ package struct Reminder: Sendable {
         return true
     }
 
-    /// It is over. True if it was ever said.
+    /// Resets the reminder because the condition has ended. Returns true if the condition was ever reported.
     package mutating func end() -> Bool {
         let wasSaid = nextAt != nil
         self = Reminder()

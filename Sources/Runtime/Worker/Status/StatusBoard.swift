@@ -1,18 +1,18 @@
-// What can be read about a worker from outside, published by its thread a few times a second: never the live state itself.
+// The status that a worker publishes a few times a second. Other threads read this copy and never the live state.
 import Codec
 import Model
 import Synchronization
 
-/// Records of a partition that wait to be read.
+/// The consumer lag of one partition.
 package struct PartitionLag: Sendable, Equatable {
     package var partition: TopicPartition
     package var records: Int64
-    /// The timestamp of the oldest, ms; nil if it is not in hand.
+    /// The timestamp of the oldest waiting record in ms, or nil if it has not been fetched.
     package var since: Int64?
 }
 
 package struct WorkerStatus: Sendable, Equatable {
-    /// The ladder whose rungs are told.
+    /// The ladder whose customer counts per rung appear in the status.
     package static let tierLadder = "tier"
 
     package enum Phase: String, Sendable {
@@ -28,59 +28,61 @@ package struct WorkerStatus: Sendable, Equatable {
         package var index: Int32
         /// The last committed batch.
         package var batch: UInt64
-        /// ms; nil before the first accepted record.
+        /// The shard's clock in ms, or nil before the first accepted record.
         package var clock: Int64?
         package var customers: Int
         package var stateBytes: Int
-        /// Records between what is committed and the end of the inputs; nil when an end is not known.
+        /// The number of input records that are unapplied or in the pending batch, or nil if an end offset is unknown.
         package var lag: Int64?
-        /// Kafka's timestamp of the oldest record that is not committed, ms; nil if none waits, or that is not known.
+        /// The Kafka timestamp of the oldest waiting record in ms, or the shard's clock if none is buffered. It is nil if
+        /// there is no lag or the time is unknown.
         package var waitsSince: Int64?
         package var isRedoing: Bool
-        /// The last one that this process wrote of it.
+        /// The last snapshot of this shard that the worker wrote.
         package var snapshot: Snapshot?
-        /// When the first batch was committed that no snapshot holds, in ms of `TrustedClock.elapsed`; nil if the newest holds everything.
+        /// When the oldest batch that no snapshot covers was committed, in ms of `TrustedClock.elapsed`. It is nil if
+        /// the newest snapshot covers everything.
         package var unsavedSince: Int64?
-        /// Those of which it is known where they end.
+        /// The lag of each input whose end offset is known.
         package var inputs: [PartitionLag] = []
-        /// Customers by their tier; nil while that is not known.
+        /// The number of customers in each tier, or nil while that is unknown.
         package var tiers: [String: Int]?
-        /// Customers who have one.
+        /// The number of customers who have a pending timer.
         package var deadlines = 0
     }
 
     package struct Snapshot: Sendable, Equatable {
-        /// ms of `TrustedClock.elapsed`.
+        /// When the snapshot was published, in ms of `TrustedClock.elapsed`.
         package var writtenAt: Int64
         package var milliseconds: Int64
         package var bytes: Int
     }
 
-    /// Since the process began.
+    /// Counters and histograms that accumulate from the start of the process.
     package struct Totals: Sendable, Equatable {
         package var batches: UInt64 = 0
-        /// Events and dead letters that were committed.
+        /// The number of committed events and dead letters.
         package var events: UInt64 = 0
         package var letters: UInt64 = 0
-        /// How often the worker began a new life.
+        /// How often the worker started a new session after a failure.
         package var recoveries: UInt64 = 0
-        /// How often it waited for a slow snapshot before it applied more.
+        /// How often a shard had to wait for a slow snapshot before applying more records.
         package var snapshotWaits: UInt64 = 0
         package var snapshotFailures: UInt64 = 0
-        /// Customers who were judged anew because time alone had passed.
+        /// The number of timers that fired. Each re-evaluates a customer only because time has passed.
         package var deadlines: UInt64 = 0
-        /// From the end of a batch to the certainty that it is committed.
+        /// The time from sealing a batch until its commit is confirmed.
         package var commits = DurationHistogram()
-        /// From the Kafka timestamp of a batch's oldest record to the certainty that its events are sent.
+        /// The time from the Kafka timestamp of a batch's oldest record until the commit of its events is confirmed.
         package var emissions = DurationHistogram()
-        /// From when a batch's first slice was fixed to the certainty that its records are committed.
+        /// The time from cutting a batch's first slice until the commit of its records is confirmed.
         package var processing = DurationHistogram()
-        /// From when an event happened to the Kafka timestamp of its record.
+        /// The time from when an event occurred until the Kafka timestamp of its record.
         package var lateness = DurationHistogram(bounds: DurationHistogram.long)
         package var sent = SentCounts()
-        /// Transactions that failed, by `TransportFailure.kind`.
+        /// The number of failed transactions, by `TransportFailure.kind`.
         package var failures: [String: UInt64] = [:]
-        /// How often the group dealt out shards.
+        /// The number of assignments received from the group.
         package var rebalances: UInt64 = 0
 
         package init() {}
@@ -105,20 +107,20 @@ package struct WorkerStatus: Sendable, Equatable {
 
     package var phase = Phase.starting
     package var shards: [Shard] = []
-    /// Since the process began; what is applied again after a recovery counts again.
+    /// The record counts since the process started, by topic. Records that are replayed after a recovery count again.
     package var topics: [String: TopicRecordCounts] = [:]
     package var counts: RecordCounts { topics.total }
     package var totals = Totals()
     package var connectionProblem: String?
-    /// How long the last recovery took, until every shard worked on new records, ms.
+    /// How long the last recovery took until every shard was processing new records, in ms.
     package var recoveryMilliseconds: Int64?
-    /// Limits of the state at which a record was refused, since the process began.
+    /// The state limits that have caused a record to be rejected since the process started.
     package var limitsReached: Set<LimitReached> = []
 
-    /// Kinds of records that no mapping names, by topic, as they were told: the first few.
+    /// The unmapped record kinds that have already been reported, by topic. Only the first few are kept.
     package var skippedKinds: [String: Set<[UInt8]>] = [:]
 
-    /// Inputs whose records need the intake, and why, as it was told.
+    /// The inputs that have already been reported as needing the intake, with the reasons.
     package var intakeNeeds: [String: Set<IntakeNeed>] = [:]
 
     package struct LimitReached: Sendable, Hashable {
@@ -126,13 +128,13 @@ package struct WorkerStatus: Sendable, Equatable {
         package var reason: RejectionReason
     }
 
-    /// Of the intake alone.
+    /// Set only in the status of the intake.
     package var intake: IntakeStatus?
 
     package init() {}
 }
 
-/// Written by one worker's thread, read by any.
+/// Holds a worker's published status. Only the worker's thread writes it, and any thread may read it.
 package final class StatusBoard: Sendable {
     private let state = Mutex(WorkerStatus())
     private let tickedAt = Atomic<Int64>(0)
@@ -147,9 +149,9 @@ package final class StatusBoard: Sendable {
 
     func update(_ body: (inout WorkerStatus) -> Void) { state.withLock { body(&$0) } }
 
-    /// The worker's loop went round.
+    /// Tells the watchdog that the worker's thread is still making progress.
     func tick() { tickedAt.store(clock.elapsed(), ordering: .relaxed) }
 
-    /// ms since the loop last went round.
+    /// The time since the last `tick`, in ms.
     package var sinceTick: Int64 { clock.elapsed() - tickedAt.load(ordering: .relaxed) }
 }

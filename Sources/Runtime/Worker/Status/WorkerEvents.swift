@@ -1,67 +1,71 @@
-// What a worker tells the people who run it: each thing once, when it happens; a healthy worker at work says nothing.
+// The events that a worker reports to the operator. Each is reported once, when it happens. A healthy worker reports
+// nothing about routine processing.
 import Codec
 
 package enum WorkerEvent: Sendable, Equatable {
     case assigned(shards: [Int32])
     case revoked(lost: Bool)
-    /// Other members have other inputs, or had: waiting until the group deals out anew.
+    /// The assignment lacks a partition, because other members have or had different inputs. The worker waits for the
+    /// next rebalance.
     case assignmentUnusable(missing: TopicPartition)
-    /// The group has given this worker nothing yet, not even an empty share. Told again, less and less often.
+    /// The worker has not received an assignment yet, not even an empty one. This is repeated at growing intervals.
     case waitingForGroup
-    /// `batches` of the journal are applied again from there.
+    /// The shard was restored to the point `from`, and has `batches` journal batches to replay.
     case recovered(shard: Int32, from: RecoveryPoint, batches: Int)
-    /// Everything committed before is applied: the shard works on new records.
+    /// The replay has finished, and the shard is processing new records.
     case live(shard: Int32, batch: UInt64)
-    /// State that could not be recovered was given up; `lost` says why.
+    /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
     case versionInForce(shard: Int32, version: String)
     case snapshotUnusable(shard: Int32, reason: String)
     case snapshotFailed(shard: Int32, reason: String)
     case snapshotWritten(shard: Int32, batch: UInt64, customers: Int, milliseconds: Int64)
-    /// Transactions are open in these output partitions and do not end, or the group's positions do not become stable: what this worker may have left
-    /// there is aborted.
+    /// Transactions are hanging in these output partitions, or the group's offsets are not becoming stable. The worker
+    /// aborts any transaction that it may have left there.
     case leftOpen([TopicPartition])
-    /// The brokers cannot be reached, or can again (nil).
+    /// The brokers are unreachable, or reachable again if `problem` is nil.
     case connection(problem: String?)
-    /// The worker gives up its shards and clients and recovers; it begins after `delay` ms.
+    /// The worker has discarded its shards and clients, and starts a new session after `delay` ms.
     case reset(reason: String, delay: Int64)
-    /// Rejected records since the last such event, by reason.
+    /// The number of records rejected since the last such event, by reason.
     case rejected([RejectionReason: UInt64])
-    /// Records of this topic are skipped because their kind is none that its mapping names: each such kind once, and the first few alone.
+    /// Records of this topic are skipped because its mapping does not cover their kind. Each kind is reported once, and
+    /// only the first few are reported.
     case kindsSkipped(topic: String, kinds: [String])
-    /// Records of this topic are read right by the intake alone: told once.
+    /// Only the intake can read this topic's records correctly. This is reported once.
     case needsIntake(topic: String, IntakeNeed)
-    /// These shards hold as much as they may, and refuse what would add to it: told when it is met first.
+    /// These shards have reached a state limit and reject records that would exceed it. This is reported the first time
+    /// it happens.
     case limitReached(RejectionReason, shards: [Int32])
-    /// Dead letters that had to be cut short.
+    /// Dead letters were truncated because they were too large.
     case truncated(letters: Int)
-    /// The machine's clock jumped by so many ms, and is not believed.
+    /// The system time jumped by this many ms, and the new time is not trusted yet.
     case clockJumped(by: Int64)
-    /// Records of this shard are more than a day ahead of the machine's clock: they wait until it has been steady.
+    /// This shard has records that are more than a day ahead of the local clock. They wait until the clock is steady.
     case waitingForClock(shard: Int32)
-    /// Nobody answers where these partitions end, the first of them for so many ms: their shards' clocks stand still. Told again, less and
-    /// less often.
+    /// End offset requests for these partitions get no response, so their shards' clocks have stopped. `milliseconds`
+    /// is the longest wait. This is repeated at growing intervals.
     case inputsSilent([TopicPartition], milliseconds: Int64)
-    /// All inputs can be read again.
+    /// All inputs are responding again.
     case inputsAnswer
-    /// The intake is run by this process from here on.
+    /// This process now runs the intake.
     case intakeBegun
-    /// Many records of a source were read, and none of them is an event.
+    /// Many records of a source were read, and none of them produced an event.
     case sourceWithoutEvents(topic: String, records: UInt64)
-    /// A source that shards read until now: the intake goes on where they left off.
+    /// The intake has taken over a source that the shards used to read directly, and continues from their offsets.
     case sourceTakenOver(topic: String)
-    /// A record of a source cannot be read yet, and those behind it wait. Told again, less and less often.
+    /// A source record cannot be decoded yet and blocks the records after it. This is repeated at growing intervals.
     case intakeWaits(TopicPartition, offset: Int64, reason: String)
-    /// What a source lost was accepted: it goes on at another place.
+    /// The operator accepted the loss of source records, and the intake continues at another offset.
     case sourceLost(TopicPartition, from: Int64, to: Int64)
 }
 
 package enum RecoveryPoint: Sendable, Equatable {
-    /// Begun just now.
+    /// The shard starts from a genesis that was just created.
     case newGenesis
     case genesis
     case snapshot(batch: UInt64)
-    /// It was not given away: its state is still here.
+    /// The shard was still in memory, and no other member had committed to it in the meantime.
     case memory(batch: UInt64)
 }
 
@@ -69,18 +73,19 @@ package protocol WorkerObserver: Sendable {
     func observe(_ event: WorkerEvent, worker: Int)
 }
 
-/// How a worker's life ended.
+/// The reason why a worker ended.
 package enum WorkerEnding: Sendable, Equatable {
-    /// It was asked to, and everything in hand is committed.
+    /// A stop was requested, and all applied work is committed.
     case stopped
-    /// It was asked to, and could not commit what was in hand: that is applied again at the next start.
+    /// A stop was requested, but some applied work could not be committed. The next start processes those records
+    /// again.
     case stoppedUncommitted(String)
     /// Another process with the same instance name has taken over.
     case fenced(String)
-    /// Starting would lose or mix up something; the text says what, and the way out.
+    /// Continuing would lose or corrupt data. The message describes the problem and how to resolve it.
     case refused(String)
-    /// The configuration cannot follow the one in force; the text says why, and the way out.
+    /// The configured rules are incompatible with the active ones. The message says why, and how to resolve it.
     case misconfigured(String)
-    /// What was applied again differs from what was committed.
+    /// A replayed batch differs from the committed one, which is a bug.
     case defect(String)
 }

@@ -1,4 +1,4 @@
-// Publishes a worker's status, and tells what went on for a while as one event instead of many.
+// Publishes a worker's status, and aggregates recurring conditions into occasional events.
 import Codec
 import Engine
 import Model
@@ -6,7 +6,7 @@ import Model
 struct WorkerReporter {
     private static let statusMilliseconds: Int64 = 200
     private static let summaryMilliseconds: Int64 = 10_000
-    /// How long the group may deal out shards before it is told, ms.
+    /// How long the worker may wait for an assignment before that is reported, in ms.
     private static let groupMilliseconds: Int64 = 5_000
 
     private var nextStatusAt: Int64 = 0
@@ -16,12 +16,13 @@ struct WorkerReporter {
     private var silence = InputSilence()
     private var withoutGroupSince: Int64?
     private var groupWait = Reminder()
-    /// Since when shards are recovered, ms; nil once all work on new records.
+    /// When the current recovery started, in ms, or nil once all shards are processing new records.
     private var recoversSince: Int64?
 
     mutating func noteRecovery(at now: Int64) { recoversSince = now }
 
-    /// Called once a round; does something a few times a second.
+    /// Publishes the status and reports any events that are due. It is called in every loop iteration, but only acts a
+    /// few times a second.
     mutating func tell(_ life: WorkerSession) {
         let now = life.context.ports.clock.elapsed()
         guard now >= nextStatusAt else { return }
@@ -39,7 +40,7 @@ struct WorkerReporter {
         tellNeeds(life)
     }
 
-    /// At the end of a life: what was counted is not lost.
+    /// Publishes the remaining counts at the end of a session, so that they are not lost.
     mutating func tellLast(_ life: WorkerSession) {
         publish(life)
         tellRejected(life)
@@ -147,7 +148,8 @@ struct WorkerReporter {
     }
 
     private mutating func tellGroupWait(_ life: WorkerSession, _ now: Int64) {
-        // Without brokers there is no group either, and that they are away has been told.
+        // Stay quiet while the brokers are unreachable. That explains the missing assignment and has already been
+        // reported.
         guard life.stage.isJoining, life.context.control.board.status.connectionProblem == nil else {
             withoutGroupSince = nil
             _ = groupWait.end()
@@ -160,7 +162,8 @@ struct WorkerReporter {
         }
     }
 
-    /// While the intake works off what its sources hold, nobody can say where its events end, and nothing is wrong.
+    /// Reports inputs whose end offsets are unavailable. The intake's topic is exempt while the intake is running,
+    /// because it is normal for it to have no end offset until the intake has caught up with its sources.
     private mutating func tellSilence(_ life: WorkerSession, _ now: Int64) {
         let (source, clock) = (life.context.member.source, life.context.ports.clock)
         let partitions = life.shards.flatMap { $0.shard.inputs.map(\.partition) }.filter { !source.isBeingWritten($0) }

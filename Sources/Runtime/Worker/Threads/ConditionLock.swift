@@ -1,9 +1,10 @@
-// A mutex and its condition variable: for threads that wait until another one has changed something.
+// A mutex with a condition variable, for threads that wait until another thread changes shared state.
 import Glibc
 
-/// Its owner says what it guards. The standard library's `Mutex` is enough where nobody waits.
+/// Each owner documents which state its lock guards. Use the standard library's `Mutex` if no thread needs to wait for
+/// a condition.
 package final class ConditionLock: @unchecked Sendable {
-    // Both lie at one address from init to deinit, as pthreads want it.
+    // Both are allocated on the heap, because pthreads requires their addresses to stay fixed.
     private let mutex: UnsafeMutablePointer<pthread_mutex_t> = .allocate(capacity: 1)
     private let changed: UnsafeMutablePointer<pthread_cond_t> = .allocate(capacity: 1)
 
@@ -25,9 +26,9 @@ package final class ConditionLock: @unchecked Sendable {
         return body()
     }
 
-    /// Waits until somebody calls `broadcast`. Only inside `withLock`.
+    /// Blocks until another thread calls `broadcast`. Call it only inside `withLock`.
     package func wait() { pthread_cond_wait(changed, mutex) }
 
-    /// Wakes all who wait. Only inside `withLock`.
+    /// Wakes all waiting threads. Call it only inside `withLock`.
     package func broadcast() { pthread_cond_broadcast(changed) }
 }

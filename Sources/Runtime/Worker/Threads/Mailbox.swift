@@ -1,7 +1,7 @@
-// A place where one thread leaves a value for another, who takes it when it has time.
+// Passes a value to another thread, which collects it when convenient.
 import Synchronization
 
-/// What one thread leaves for another: what was not taken yet gives way to what comes later.
+/// Holds at most one value. A new value replaces one that has not been taken yet.
 final class Mailbox<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
 

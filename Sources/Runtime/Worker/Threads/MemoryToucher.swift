@@ -1,7 +1,8 @@
-// Memory that states will grow into is touched on a lane, so that no worker waits until the system has given it.
+// Pre-faults the memory that a shard's state will grow into on a background executor, so that the worker does not stall
+// on page faults.
 import Engine
 
-/// Used by one thread. The lane is begun when there is something for it the first time: small states never need one.
+/// Only one thread may call this class. The executor is created on first use, so a small state never needs one.
 final class MemoryToucher {
     private let lanes: any ExecutorFactory
     private let priority: ExecutorPriority
@@ -14,7 +15,8 @@ final class MemoryToucher {
 
     deinit { lane?.end() }
 
-    /// To be called again and again while a state grows; takes next to no time when there is nothing to do.
+    /// Submits any pages that the engine will need soon. Call it repeatedly while the state grows. It costs almost
+    /// nothing when there are none.
     func touch(aheadOf engine: Engine) {
         guard let ahead = engine.takeMemoryAhead() else { return }
         let lane = lane ?? lanes.lane("page-toucher", priority)

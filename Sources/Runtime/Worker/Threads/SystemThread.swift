@@ -1,13 +1,14 @@
-// Threads of the operating system.
+// A wrapper around POSIX threads.
 import CThread
 import Glibc
 
-/// Starts threads that hear no signal but those of their own faults: signals are for the thread that expects them, and a file size
-/// limit (SIGXFSZ) is to be an error of the call and not the end.
+/// A thread that blocks all signals except those caused by its own faults. Signals therefore reach the thread that
+/// expects them, and exceeding the file size limit (SIGXFSZ) fails the call instead of killing the process.
 package struct SystemThread: Sendable {
     private let handle: pthread_t
 
-    /// Runs `body` on a thread of its own. `join` must be called once. `name`, of 15 bytes at most, is what `top -H` and a debugger show.
+    /// Runs `body` on a new thread. The caller must call `join` exactly once. `name` has at most 15 bytes and appears
+    /// in `top -H` and in debuggers.
     package init(_ name: String, _ body: @escaping @Sendable () -> Void) {
         var thread = pthread_t()
         let failure = pthread_create(
@@ -16,15 +17,16 @@ package struct SystemThread: Sendable {
         handle = thread
     }
 
-    /// Runs `body` on a thread of its own that nobody waits for.
+    /// Runs `body` on a new thread that is never joined.
     package static func detached(_ name: String, _ body: @escaping @Sendable () -> Void) {
         pthread_detach(SystemThread(name, body).handle)
     }
 
-    /// The calling thread gets a tenth of the processor where a usual one wants it too. On Linux a thread has a nice value of its own.
+    /// Lowers the calling thread's priority, so that it gets about a tenth of a CPU when it competes with a normal
+    /// thread. On Linux, each thread has its own nice value.
     package static func giveWay() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
 
-    /// Waits until it has ended.
+    /// Blocks until the thread has ended.
     package func join() { pthread_join(handle, nil) }
 
     private final class Body: Sendable {
@@ -41,7 +43,7 @@ package struct SystemThread: Sendable {
         guard let opaque else { preconditionFailure("a thread is started with its body") }
         var signals = sigset_t()
         sigfillset(&signals)
-        // A fault of the thread itself is to be told with its backtrace.
+        // Leave fault signals unblocked, so that a crash in this thread is reported with its backtrace.
         for fault in [SIGILL, SIGTRAP, SIGABRT, SIGFPE, SIGBUS, SIGSEGV] { sigdelset(&signals, fault) }
         pthread_sigmask(SIG_BLOCK, &signals, nil)
         let body = Unmanaged<Body>.fromOpaque(opaque).takeRetainedValue()
