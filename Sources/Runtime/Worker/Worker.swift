@@ -47,12 +47,12 @@ package final class Worker: Sendable {
     /// Tells the operator how to reset all state. A journal topic belongs to one consumer group, so a new group also
     /// needs new output topics.
     static let howToBeginAnew =
-        "stop every rfmd of the group, run 'rfmd recount', which forgets what was counted, and start again; or take another kafka.group with other "
+        "stop every rfmd of the group, run 'rfmd recount', which deletes all state, and start again; or use a new kafka.group with new "
         + "outputs.topics"
     /// Tells the operator how to continue after data was lost.
     static let howToAcceptALoss =
-        "Bring that back, or accept the loss: 'rfmd run --rebuild' begins anew from what the inputs still hold, and sends nothing again that "
-        + "was sent before"
+        "Restore the missing data, or accept the loss: 'rfmd run --rebuild' rebuilds the state from the records that the inputs still "
+        + "contain, and does not resend anything that was already sent"
 
     package init(_ options: WorkerOptions, _ ports: WorkerPorts) {
         self.options = Mutex(options)
@@ -91,7 +91,7 @@ package final class Worker: Sendable {
                 return
             }
             guard case .transport(let reason)? = failure else {
-                preconditionFailure("any other failure ends the worker")
+                preconditionFailure("only a transport failure can lead to a new session")
             }
             let delay = delays.next(afterLifeOf: ports.clock.elapsed() - began)
             control.board.update {

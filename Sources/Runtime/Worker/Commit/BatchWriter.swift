@@ -48,11 +48,11 @@ final class BatchWriter: TransactionWriter {
             case .refused(let messages):
                 guard letterWriter.shorten(messages) else {
                     throw .fatal(
-                        "the broker refuses an event or a journal record for its size: raise max.message.bytes")
+                        "the broker rejected an event or a journal record as too large: raise max.message.bytes")
                 }
             case .again: break
             }
-            if isGivenUp() { throw .abort("given up") }
+            if isGivenUp() { throw .abort("cancelled") }
         }
     }
 
@@ -115,7 +115,7 @@ final class BatchWriter: TransactionWriter {
             let end = number + 1 < part.sections.count ? part.sections[number + 1].from : part.effects.count
             if written.effects.offset >= end { continue }
             guard let encoder = encoders[section.version] else {
-                preconditionFailure("a batch knows the versions of its effects")
+                preconditionFailure("the batch has no encoder for the rules version of its effects")
             }
             // Caches the topic index of each subject (a ladder or a warning).
             var topicNumbers = [Int?](repeating: nil, count: encoder.subjects)
@@ -125,7 +125,7 @@ final class BatchWriter: TransactionWriter {
                 if written.count == last { return }
                 let effect: Effect
                 do throws(ByteReader.Damaged) { effect = try written.effects.readEffect() } catch {
-                    preconditionFailure("the engine's own effects are whole")
+                    preconditionFailure("the engine produced a corrupt effect")
                 }
                 let subject = encoder.subject(of: effect)
                 let topic = topicNumbers[subject] ?? run.topicNumber(topic(of: effect))

@@ -80,7 +80,7 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
 
     private func submit(_ job: Job) {
         state.withLock {
-            precondition(!$0.isBusy && $0.result == nil, "one batch at a time")
+            precondition(!$0.isBusy && $0.result == nil, "the committer's previous job is not finished")
             $0.isBusy = true
         }
         lane.run { [self] in
@@ -129,7 +129,7 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         let now = clock.elapsed()
         waited = before + min(now - lookedAt, 1_000)
         lookedAt = now
-        if before > limit { throw .abort("the Kafka client did not end a transaction in \(limit / 1_000) s") }
+        if before > limit { throw .abort("the Kafka client did not complete a transaction within \(limit / 1_000) s") }
     }
 
     /// Closes the producer and ends the executor, without waiting for either. `hasEnded` becomes true when that is

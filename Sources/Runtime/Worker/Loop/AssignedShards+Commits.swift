@@ -77,7 +77,7 @@ extension AssignedShards {
             if life.committer.isIdle && !holdsWork { return }
             if ports.clock.elapsed() > until {
                 throw .transport(
-                    .abort("what is in hand could not be committed in \(Limits.drainMilliseconds / 1_000) s"))
+                    .abort("the pending work could not be committed within \(Limits.drainMilliseconds / 1_000) s"))
             }
             source.wait(timeout: 20)
         }

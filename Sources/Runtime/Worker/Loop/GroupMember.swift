@@ -68,7 +68,7 @@ final class GroupMember {
     func serveWhileBusy() throws(TransportFailure) {
         control.board.tick()
         if control.stopRequested { throw .abort("stopping") }
-        if try nextChange(timeout: 0) != nil { throw .abort("the group changed while shards were recovered") }
+        if try nextChange(timeout: 0) != nil { throw .abort("the group rebalanced during recovery") }
     }
 
     /// Waits briefly and then calls `pollWhileBusy`. Use it between retries.

@@ -28,7 +28,7 @@ extension SessionContext {
             if isLast { break }
             pause(min(until, ports.clock.elapsed() + 1_000))
         }
-        return .abort("\(text): by a request of its own that came late")
+        return .abort("\(text): caused by a delayed request from this same process")
     }
 
     /// Probes the producer with a transaction that it aborts, and returns true if that fails as fenced. Returns false

@@ -20,7 +20,7 @@ struct SessionContext {
         versions = VersionCache(source: options.source)
         do throws(RulesetProblem) {
             try versions.makeCurrent(options.version)
-        } catch { preconditionFailure("the configured rules were checked: \(error)") }
+        } catch { preconditionFailure("the configured rules passed validation but do not compile: \(error)") }
         let source = try ports.source()
         member = GroupMember(source, control, ports.clock) { event in
             ports.observer.observe(event, worker: options.number)
@@ -51,7 +51,7 @@ struct SessionContext {
     func takeNextVersion() {
         guard let version = control.nextVersion.take() else { return }
         do throws(RulesetProblem) { try versions.makeCurrent(version) } catch {
-            preconditionFailure("the configured rules were checked: \(error)")
+            preconditionFailure("the configured rules passed validation but do not compile: \(error)")
         }
     }
 

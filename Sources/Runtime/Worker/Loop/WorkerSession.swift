@@ -4,7 +4,7 @@
 final class WorkerSession {
     let context: SessionContext
     private(set) var stage = SessionStage.joining(kept: [:]) {
-        willSet { precondition(stage.mayBecome(newValue), "no such step in a worker's life") }
+        willSet { precondition(stage.mayBecome(newValue), "invalid transition between session stages") }
         didSet { showPhase() }
     }
     private var telling = WorkerReporter()
@@ -96,7 +96,7 @@ final class WorkerSession {
         switch stage {
         case .joining(let kept), .assigned(_, let kept): stage = .assigned(assignment, kept: kept)
         case .recovering, .running, .stopping, .ended:
-            throw .transport(.abort("the group dealt out partitions before it took the old ones away"))
+            throw .transport(.abort("the group assigned partitions before revoking the old ones"))
         }
     }
 
@@ -104,7 +104,7 @@ final class WorkerSession {
         switch stage {
         case .running(let shards):
             context.observe(.revoked(lost: lost))
-            if lost { throw .transport(.abort("the group went on without this member")) }
+            if lost { throw .transport(.abort("the group rebalanced without this member")) }
             stage = .joining(kept: try shards.giveBack())
         case .assigned(_, let kept): stage = .joining(kept: kept)
         // No partitions are held, but the client still expects the revocation to be acknowledged.
@@ -142,8 +142,8 @@ final class WorkerSession {
         let most = context.options.partitions
         guard let added = partitions.filter({ $0.partition >= most }).map(\.topic).min() else { return }
         throw .refused(
-            "the input topic '\(added)' has more than \(most) partitions now: since some were added, customers go to other "
-                + "partitions than those that hold their state. Kafka takes none back: give all inputs the same number, and begin anew from "
-                + "them with another kafka.group and other outputs.topics")
+            "the input topic '\(added)' now has more than \(most) partitions, so customers no longer map to the "
+                + "partitions that hold their state. Kafka cannot remove partitions: give all inputs the same partition count, "
+                + "then rebuild the state from them with a new kafka.group and new outputs.topics")
     }
 }

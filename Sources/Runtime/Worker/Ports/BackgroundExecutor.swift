@@ -60,7 +60,7 @@ private final class ThreadExecutor: BackgroundExecutor, @unchecked Sendable {
 
     func run(_ work: @escaping @Sendable () -> Void) {
         lock.withLock {
-            precondition(!ends, "nothing is given after the end")
+            precondition(!ends, "a job was submitted after the executor was ended")
             queue.append(work)
             lock.broadcast()
         }

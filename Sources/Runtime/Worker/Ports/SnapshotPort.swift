@@ -44,7 +44,7 @@ package enum SnapshotFailure: Error, Equatable, Sendable {
     package var text: String {
         switch self {
         case .damaged(let file, let reason), .io(let file, let reason): "\(file): \(reason)"
-        case .tooNew(let file, let version): "\(file): its format \(version) is newer than this rfmd reads"
+        case .tooNew(let file, let version): "\(file): its format version \(version) is newer than this rfmd supports"
         }
     }
 }

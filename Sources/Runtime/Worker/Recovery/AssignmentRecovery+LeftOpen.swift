@@ -74,7 +74,8 @@ extension AssignmentRecovery {
         do throws(TransportFailure) {
             while try life.committer.takeReport() == nil {
                 if life.ports.clock.elapsed() > until {
-                    throw .abort("what was left open could not be aborted in \(Limits.drainMilliseconds / 1_000) s")
+                    throw .abort(
+                        "a hanging transaction could not be aborted within \(Limits.drainMilliseconds / 1_000) s")
                 }
                 try context.pause()
             }

@@ -78,7 +78,7 @@ struct AssignmentRecovery {
                 guard case .transport(.missing) = error else { throw error }
                 if life.ports.clock.elapsed() > until {
                     throw .refused(
-                        "the journal '\(journal.topic)' does not exist any more, and without it no shard can be recovered. "
+                        "the journal '\(journal.topic)' no longer exists, and no shard can be recovered without it. "
                             + Worker.howToAcceptALoss)
                 }
             }
@@ -102,7 +102,7 @@ struct AssignmentRecovery {
                 try life.member.source.committed(inputs)
             }
             guard end == journal.end, positions == committed else {
-                throw .abort("another member works on shard \(index)")
+                throw .abort("another member has taken over shard \(index)")
             }
         } catch { throw .transport(error) }
     }

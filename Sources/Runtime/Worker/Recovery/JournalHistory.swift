@@ -59,12 +59,14 @@ struct JournalHistory {
         } catch { throw .transport(error) }
         if let damaged {
             throw .refused(
-                "\(partition), offset \(damaged): this is no journal record of this rfmd; the topic must be rfmd's own")
+                "\(partition), offset \(damaged): not a valid journal record for this rfmd; only rfmd may write to this topic"
+            )
         }
         if let otherGroup {
             throw .refused(
-                "\(partition) is the journal of the group '\(otherGroup)', and this is the group '\(group)': give each group a journal of its own "
-                    + "(outputs.topics.journal), or set kafka.group to '\(otherGroup)' to go on with its state")
+                "\(partition) is the journal of the group '\(otherGroup)', but this rfmd uses the group '\(group)': give each group its own journal "
+                    + "(outputs.topics.journal), or set kafka.group to '\(otherGroup)' to continue with that group's state"
+            )
         }
         try history.checkChain(partition)
         return history
@@ -75,7 +77,8 @@ struct JournalHistory {
             if entry.record.batch == before.record.batch + 1 && entry.record.follows(before.record.chain) { continue }
             throw .refused(
                 "\(partition), offset \(entry.offset): batch \(entry.record.batch) does not follow batch \(before.record.batch): "
-                    + "somebody else wrote to the journal or deleted from it. \(Worker.howToBeginAnew)")
+                    + "another client wrote to the journal or deleted records from it. To rebuild the state from the inputs, \(Worker.howToBeginAnew)"
+            )
         }
     }
 

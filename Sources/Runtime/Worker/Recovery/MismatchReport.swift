@@ -13,19 +13,19 @@ enum MismatchReport {
         let text = """
             shard \(expected.shard), batch \(expected.batch), genesis \(expected.genesis.id)
             committed: \(expected)
-            made now:  \(made)
+            replayed:  \(made)
             state now: \(shard.engine.stateDigest())
-            effects made now follow, as bytes:
+            the replayed effects follow as raw bytes:
 
             """
         let bytes = Array(text.utf8) + shard.pending.effects.array
         var sentence =
-            "shard \(expected.shard): batch \(expected.batch) was applied again and differs from what was committed (effects "
-            + "\(made.effects), committed \(expected.effects)). This is a defect of rfmd; nothing was sent. Keep the snapshots and report it"
+            "shard \(expected.shard): the replay of batch \(expected.batch) differs from what was committed (effects digest "
+            + "\(made.effects), committed \(expected.effects)). This is a bug in rfmd; nothing was sent. Keep the snapshots and report it"
         do throws(SnapshotFailure) {
             let path = try vault.keepEvidence(group: group, shard: expected.shard, batch: expected.batch, bytes: bytes)
             sentence += " with \(path)"
-        } catch { sentence += " (the evidence could not be written: \(error.text))" }
+        } catch { sentence += " (the diagnostic file could not be written: \(error.text))" }
         return sentence
     }
 }

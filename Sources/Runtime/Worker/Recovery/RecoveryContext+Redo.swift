@@ -47,13 +47,13 @@ extension RecoveryContext {
         -> RecoveryError
     {
         let reason =
-            "batch \(record.batch) was made by an rfmd with \(version.engine), and this one has engine \(Engine.number)"
+            "batch \(record.batch) was written by an rfmd with \(version.engine), but this one has engine \(Engine.number)"
         if try self.version(last.version).version.isDecidedAlike {
             return .lost("there is no usable snapshot since the upgrade: \(reason)")
         }
         return .otherEngine(
             "shard \(record.shard): \(reason)",
-            wayOut: "start that one once more and stop it in order, so that it leaves a snapshot")
+            wayOut: "start that rfmd again and stop it gracefully, so that it writes a snapshot")
     }
 }
 
@@ -64,7 +64,7 @@ extension Version {
 
     /// Describes the engine of the build that created this rules version, for error messages.
     var engine: String {
-        "engine \(engineNumber)\(programLimits == Version.ownLimits ? "" : " and other limits")"
+        "engine \(engineNumber)\(programLimits == Version.ownLimits ? "" : " and different limits")"
     }
 }
 

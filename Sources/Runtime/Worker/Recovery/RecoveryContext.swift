@@ -51,8 +51,8 @@ struct RecoveryContext {
                 }
                 if clock.elapsed() > until {
                     throw .lost(
-                        "the topic '\(partition.topic)', which was taken out of inputs, does not exist any more, and records of it are to be "
-                            + "applied again")
+                        "the topic '\(partition.topic)' was removed from inputs and no longer exists, but the journal replay "
+                            + "needs its records")
                 }
             }
             do throws(TransportFailure) { try pause() } catch { throw .failure(.transport(error)) }
@@ -84,8 +84,8 @@ struct RecoveryContext {
             if clock.elapsed() > until {
                 throw .failure(
                     .refused(
-                        "\(partition) ends at \(range.end), but was read up to \(position): it was deleted and made anew, or lost records, and "
-                            + "what it holds now would be mixed with what it held. Begin anew from the inputs: \(Worker.howToBeginAnew)"
+                        "\(partition) ends at offset \(range.end), but was read up to \(position): it was deleted and made anew, or lost records. "
+                            + "Continuing would mix its new records with the old ones. To rebuild the state from the inputs, \(Worker.howToBeginAnew)"
                     ))
             }
             do throws(TransportFailure) { try pause() } catch { throw .failure(.transport(error)) }
@@ -98,19 +98,19 @@ struct RecoveryContext {
         if let known = versions[digest] { return known }
         guard let bytes = versions.stored[digest] else {
             throw .lost(
-                "the topic \(topics.versions) does not hold the version \(digest.short), which its journal names"
+                "the topic \(topics.versions) does not contain the rules version \(digest.short), which the shard's journal refers to"
             )
         }
         guard Digest(of: bytes) == digest, let version = bytes.withUnsafeBytes({ Version(encoded: $0) }) else {
             throw .failure(
                 .refused(
-                    "the version \(digest.short) in \(topics.versions) was written by another rfmd: start that one, and stop it"
+                    "the rules version \(digest.short) in \(topics.versions) was written by a different build of rfmd: start that build, then stop it"
                 ))
         }
         do throws(RulesetProblem) { return try versions.add(version, bytes: bytes) } catch {
             throw .failure(
                 .refused(
-                    "the rules of version \(digest.short) are not accepted by this rfmd: start the one that wrote it, and stop it"
+                    "this rfmd does not accept the rules version \(digest.short): start the build that wrote it, then stop it"
                 ))
         }
     }

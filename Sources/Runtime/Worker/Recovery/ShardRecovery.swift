@@ -82,8 +82,8 @@ struct ShardRecovery {
         guard let last = facts.journal.last?.record else {
             throw .lost(
                 facts.journal.wasNeverCommitted
-                    ? "its journal is empty, and yet it was at work before (there are committed positions or snapshots)"
-                    : "its journal holds no record any more")
+                    ? "its journal is empty, although it has run before (there are committed offsets or snapshots)"
+                    : "its journal no longer contains any records")
         }
         try comparePositions(last)
         try checkUnread(last)
@@ -112,9 +112,10 @@ struct ShardRecovery {
             guard let other = facts.committed[partition], other != position else { continue }
             throw .failure(
                 .refused(
-                    "\(partition): the group's committed position is \(other), but the journal's is \(position) (batch \(last.batch)): somebody "
-                        + "moved it, or, if it is ahead, the brokers lost the end of the journal, and what came of the records in between is sent once "
-                        + "more. Stop every rfmd of this group, wait until its members are gone (session.timeout.ms, 45 s by default), and set it back: "
+                    "\(partition): the group's committed offset is \(other), but the journal's is \(position) (batch \(last.batch)). Someone "
+                        + "may have moved the offset. If it is ahead, the brokers may instead have lost the end of the journal, and the output "
+                        + "for the records in between will be sent again. Stop every rfmd of this group, wait until its members are gone "
+                        + "(session.timeout.ms, 45 s by default), and reset the offset: "
                         + "kafka-consumer-groups.sh --bootstrap-server \(options.bootstrap) --group \(options.group) "
                         + "--topic \(topic):\(last.shard) --reset-offsets --to-offset \(position) --execute"))
         }
@@ -142,8 +143,8 @@ struct ShardRecovery {
         // yet.
         if let unread = restore.unread {
             throw .refused(
-                "shard \(facts.index) cannot be recovered: \(reason). A snapshot that may hold what is missing cannot be read: \(unread.text). "
-                    + "Mend that, or delete the file, and start again")
+                "shard \(facts.index) cannot be recovered: \(reason). A snapshot that may contain the missing state cannot be read: \(unread.text). "
+                    + "Fix that problem or delete the file, then start rfmd again")
         }
         guard options.rebuilds else {
             throw .refused("shard \(facts.index) cannot be recovered: \(reason). \(Worker.howToAcceptALoss)")
@@ -163,7 +164,9 @@ struct ShardRecovery {
             return RecoveredShard(
                 shard: try newShard(after: before, sentUpTo: sentUpTo), point: .newGenesis, lost: reason)
         } catch {
-            guard case .failure(let failure) = error else { preconditionFailure("a new genesis loses nothing more") }
+            guard case .failure(let failure) = error else {
+                preconditionFailure("creating a new genesis failed with an unexpected error")
+            }
             throw failure
         }
     }

@@ -35,7 +35,7 @@ struct ShardRestore {
     mutating func restore(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
         for identity in snapshots {
             guard let place = journal.index(of: identity) else {
-                tellUnusable("batch \(identity.batch): the committed journal does not hold this batch")
+                tellUnusable("batch \(identity.batch): the committed journal does not contain this batch")
                 continue
             }
             let record = journal.entries[place].record
@@ -48,7 +48,7 @@ struct ShardRestore {
             return (shard, .snapshot(batch: identity.batch))
         }
         guard let first = journal.entries.first, first.record.batch == 0 else {
-            throw .lost("there is no usable snapshot, and its journal does not begin with its genesis any more")
+            throw .lost("there is no usable snapshot, and its journal no longer starts with its genesis")
         }
         try checkRetained(first.record.positions, after: 0, to: last)
         let version = try context.version(first.record.version)
@@ -76,8 +76,8 @@ struct ShardRestore {
             !shard.engine.isSettled
         else { return }
         throw .otherEngine(
-            "shard \(index): an rfmd with \(other.engine) was stopped while deadlines were due, and this one has engine \(Engine.number)",
-            wayOut: "start that one once more, let it work them off, and stop it in order, so that it leaves a snapshot"
+            "shard \(index): an rfmd with \(other.engine) was stopped while timers were due, but this one has engine \(Engine.number)",
+            wayOut: "start that rfmd again, let it process them, and stop it gracefully, so that it writes a snapshot"
         )
     }
 
@@ -124,7 +124,7 @@ struct ShardRestore {
                     if let digest {
                         do throws(RecoveryError) { before = try context.version(digest) } catch {
                             obstacle = error
-                            throw Engine.DamagedState(reason: "the version before is not known")
+                            throw Engine.DamagedState(reason: "the previous rules version is unknown")
                         }
                     }
                     let new = context.shard(record, version, sealed: place, versionBefore: before?.digest)
@@ -132,8 +132,8 @@ struct ShardRestore {
                     shard = new
                 } catch { throw .damaged(file: file, reason: error.reason) }
             }
-            guard let shard else { throw .damaged(file: file, reason: "there is no state in it") }
-            guard index.wait() else { throw .io(file: file, reason: "the load was given up") }
+            guard let shard else { throw .damaged(file: file, reason: "the snapshot contains no state") }
+            guard index.wait() else { throw .io(file: file, reason: "loading was cancelled") }
             do throws(Engine.DamagedState) { try shard.engine.finishRestore() } catch {
                 throw .damaged(file: file, reason: error.reason)
             }

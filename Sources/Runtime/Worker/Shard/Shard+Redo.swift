@@ -22,7 +22,7 @@ extension Shard {
         let slice = record.slices[pending.slices.count]
         if slice.installs {
             guard let version = versions[slice.version] else {
-                preconditionFailure("recovery knows every version that the journal names")
+                preconditionFailure("the journal refers to a rules version that recovery did not load")
             }
             install(version, slice: slice)
         } else {

@@ -29,7 +29,7 @@ extension Shard {
         inputs = known.version.mappings.map { mapping in
             if let input = removed.removeValue(forKey: mapping.topic) { return input }
             guard let start = starts[mapping.topic] else {
-                preconditionFailure("an input that is added has a place where it begins")
+                preconditionFailure("an added input has no start offset")
             }
             return InputBuffer(TopicPartition(topic: mapping.topic, partition: index), from: start)
         }

@@ -61,7 +61,9 @@ final class Shard {
         self.versionBefore = versionBefore
         self.sealed = sealed
         inputs = applier.version.mappings.map { mapping in
-            guard let position = positions[mapping.topic] else { preconditionFailure("the journal names every input") }
+            guard let position = positions[mapping.topic] else {
+                preconditionFailure("the journal has no offset for an input")
+            }
             return InputBuffer(TopicPartition(topic: mapping.topic, partition: index), from: position)
         }
         for (topic, position) in positions where !inputs.contains(where: { $0.partition.topic == topic }) {
@@ -150,7 +152,7 @@ final class Shard {
     /// Seals a replayed batch, which is already committed, and returns nil. If the batch differs from the committed
     /// one, returns its journal record instead and changes nothing.
     func sealRedone() -> JournalRecord? {
-        guard let expected = toRedo.first else { preconditionFailure("no batch is redone") }
+        guard let expected = toRedo.first else { preconditionFailure("no batch is being replayed") }
         let (record, bytes) = journalRecord()
         guard record.chain == expected.chain else { return record }
         sealed = JournalPosition(batch: record.batch, chain: record.chain, record: bytes)

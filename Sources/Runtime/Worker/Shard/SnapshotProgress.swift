@@ -29,7 +29,7 @@ final class SnapshotProgress {
 
     /// Starts a snapshot of the current state. `shard` must have just been sealed, with nothing applied since.
     init(_ shard: Shard, group: String, vault: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
-        precondition(shard.pending.isEmpty, "a snapshot's point is the end of a batch")
+        precondition(shard.pending.isEmpty, "a snapshot must start at the end of a batch")
         batch = shard.sealed.batch
         bounds = shard.bounds
         self.clock = clock
@@ -56,7 +56,7 @@ final class SnapshotProgress {
             var reader = ByteReader(header)
             let digest = try reader.readDigest()
             return (digest == .zero ? nil : digest, try reader.readBytes(reader.remaining))
-        } catch { throw Engine.DamagedState(reason: "the header is cut off") }
+        } catch { throw Engine.DamagedState(reason: "the header is truncated") }
     }
 
     /// Returns true if the snapshot buffer is full. No slice may then be applied until the writer has caught up.

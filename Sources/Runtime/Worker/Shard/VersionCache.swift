@@ -29,7 +29,7 @@ final class VersionCache {
 
     /// The configured rules version, which every shard should be running.
     var current: KnownVersion {
-        guard let wanted else { preconditionFailure("whoever only follows takes versions from journals alone") }
+        guard let wanted else { preconditionFailure("a follower has no configured rules version") }
         return wanted
     }
 

@@ -13,18 +13,18 @@ package enum VersionSuccession {
         let (old, new) = (before.version.money.currency, next.version.money.currency)
         if old != new {
             return
-                "money.currency cannot change from \(old) to \(new) while sums are kept in \(old). Put it back, or begin anew from the inputs: "
+                "money.currency cannot change from \(old) to \(new) while amounts are stored in \(old). Change it back, or rebuild the state from the inputs: "
                 + Worker.howToBeginAnew
         }
         do throws(Engine.VersionRefusal) { try Engine.check(next.rules, after: before.rules) } catch {
             switch error {
             case .longerWindow(let days, let rules):
                 return
-                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "wants" : "want") a window longer than the \(days) days of history that are kept. Keep to \(days) days, or "
-                    + "begin anew from the inputs: \(Worker.howToBeginAnew)"
+                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of history that are kept. Use at most \(days) days, or "
+                    + "rebuild the state from the inputs: \(Worker.howToBeginAnew)"
             case .otherHalfLives:
                 return
-                    "activity.half_lives cannot change while clicks are counted by the old ones. Put them back, or begin anew from the inputs: "
+                    "activity.half_lives cannot change while stored click counts use the old values. Change them back, or rebuild the state from the inputs: "
                     + Worker.howToBeginAnew
             }
         }

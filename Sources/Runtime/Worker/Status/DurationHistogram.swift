@@ -27,7 +27,7 @@ package struct DurationHistogram: Sendable, Equatable {
     }
 
     package mutating func add(_ other: DurationHistogram) {
-        precondition(bounds == other.bounds, "counts of other lengths cannot be added")
+        precondition(bounds == other.bounds, "histograms with different buckets cannot be added")
         for place in counts.indices { counts[place] += other.counts[place] }
         (count, sum) = (count + other.count, sum + other.sum)
     }

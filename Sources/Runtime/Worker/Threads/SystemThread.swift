@@ -13,7 +13,7 @@ package struct SystemThread: Sendable {
         var thread = pthread_t()
         let failure = pthread_create(
             &thread, nil, SystemThread.entry, Unmanaged.passRetained(Body(name, body)).toOpaque())
-        precondition(failure == 0, "a thread cannot be started")
+        precondition(failure == 0, "cannot start a thread")
         handle = thread
     }
 
@@ -40,7 +40,7 @@ package struct SystemThread: Sendable {
     }
 
     private static let entry: @convention(c) (UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? = { opaque in
-        guard let opaque else { preconditionFailure("a thread is started with its body") }
+        guard let opaque else { preconditionFailure("a thread was started without a body") }
         var signals = sigset_t()
         sigfillset(&signals)
         // Leave fault signals unblocked, so that a crash in this thread is reported with its backtrace.
