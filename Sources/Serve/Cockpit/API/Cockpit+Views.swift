@@ -183,9 +183,6 @@ extension Cockpit {
     }
 
     func preview(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
-        guard question.method == "POST" else {
-            throw Problem(405, "a draft is wanted", "send the changed rules by POST")
-        }
         let draft = try RuleDraft(question.body, of: try version())
         let search = WhatIfSearch(try draft.rules(), isGone: question.isGone)
         let standpoint = try search.run(shards)
@@ -193,6 +190,21 @@ extension Cockpit {
             standpoint.write(to: json)
             search.write(to: json, areNamed: true)
             json.text("configuration", draft.configuration)
+        }
+    }
+
+    func whatIf(_ question: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let wanted: VersionSuccession.Rulebook
+        do throws(Options.Refusal) { wanted = try options.rules(question.body).get() } catch {
+            throw Problem(422, "invalid configuration", error.text)
+        }
+        let search = WhatIfSearch(
+            wanted.rules, currency: wanted.version.money.currency, isGone: question.isGone)
+        let standpoint = try search.run(shards)
+        if question.parameters["as"] == "text" { return HTTPResponse(200, search.text()) }
+        return json { json in
+            standpoint.write(to: json)
+            search.write(to: json)
         }
     }
 

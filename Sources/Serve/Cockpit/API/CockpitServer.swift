@@ -5,7 +5,7 @@ import Intake
 
 package struct CockpitServer: Sendable {
     private let cockpit: Cockpit
-    private let gate: Authenticator
+    let gate: Authenticator
     private let people: UserStore
 
     package init(_ cockpit: Cockpit, _ gate: Authenticator, _ people: UserStore) {
@@ -15,30 +15,13 @@ package struct CockpitServer: Sendable {
     /// Handles a request that arrived over TCP.
     package func answer(_ question: HTTPRequest) -> HTTPResponse {
         if let refusal = gate.refusal(question) { return refusal.answer }
-        switch question.path {
-        case "/enter": return gate.enter(question)
-        case "/v1/session" where question.method == "POST": return signIn(question)
-        case let path where !path.hasPrefix("/v1/"): return PageFiles.answer(question)
-        default: break
-        }
-        guard let visitor = gate.visitor(question) else {
-            let way =
-                people.isEmpty
-                ? "run 'rfmd cockpit link' on the server and open the link in this browser"
-                : "sign in with your name and password"
-            return Problem(401, "authentication required", way) { [isKnown = !people.isEmpty] in
-                $0.flag("people", isKnown)
-            }
-            .answer
-        }
-        if question.path == "/v1/session/end" {
-            gate.end(question)
-            return HTTPResponse(204, "")
-        }
-        return cockpit.answer(question, visitor, hasPeople: !people.isEmpty)
+        return cockpit.dispatch(question, over: .tcp(self))
     }
 
-    private func signIn(_ question: HTTPRequest) -> HTTPResponse {
+    /// Whether any user can sign in with a name and password.
+    var hasUsers: Bool { !people.isEmpty }
+
+    func signIn(_ question: HTTPRequest) -> HTTPResponse {
         guard let (name, password) = CockpitServer.credentials(question), let password else {
             return Problem(400, "name and password are required", "{\"name\": \"…\", \"password\": \"…\"}").answer
         }
@@ -65,20 +48,16 @@ package struct CockpitServer: Sendable {
 
     /// Handles a request that arrived on the Unix socket. `address` is the base URL that browsers use.
     package func answerLocally(_ question: HTTPRequest, address: String) -> HTTPResponse {
-        switch question.path {
-        case "/link": return HTTPResponse(200, address + gate.newLink() + "\n")
-        case "/people": return change(question)
-        default: return cockpit.answer(question, .local, hasPeople: !people.isEmpty)
-        }
+        cockpit.dispatch(question, over: .socket(self, address: address))
     }
 
-    /// Lists the users. A POST with a password creates the user or changes their password, and a POST without one
-    /// removes the user.
-    private func change(_ question: HTTPRequest) -> HTTPResponse {
-        if question.method != "POST" {
-            let lines = people.all.map { "\($0.name ?? "")\t\($0.mayWork ? "work" : "look")\n" }
-            return HTTPResponse(200, lines.joined())
-        }
+    func listUsers() -> HTTPResponse {
+        let lines = people.all.map { "\($0.name ?? "")\t\($0.mayWork ? "work" : "look")\n" }
+        return HTTPResponse(200, lines.joined())
+    }
+
+    /// Creates a user or changes their password. A request without a password removes the user.
+    func changeUser(_ question: HTTPRequest) -> HTTPResponse {
         guard let (name, password) = CockpitServer.credentials(question) else {
             return HTTPResponse(400, "a user name is required\n")
         }

@@ -1,0 +1,135 @@
+// Finds the route of a request, checks the request against it and calls its handler.
+import HTTPServer
+
+extension Cockpit {
+    /// Checks the session (401), the role (403), the parameters (400) and the method (405), in that order.
+    func dispatch(_ request: HTTPRequest, over transport: RouteCall.Transport) -> HTTPResponse {
+        let route = Route.find(request, on: transport.listener)
+        let (principal, role) = transport.authenticate(request)
+        let required = route.requiredRole(for: request)
+        if role == .anyone && required != .anyone {
+            return Problem.authenticationRequired(hasUsers: transport.hasUsers).answer
+        }
+        do throws(Problem) {
+            if role < required {
+                throw Problem(403, "your account is read-only", "an operator can change that with 'rfmd cockpit user'")
+            }
+            try route.validate(request)
+            let id = route.pathID(in: request.path) ?? request.parameters["id"] ?? ""
+            let call = RouteCall(cockpit: self, request: request, transport: transport, principal: principal, id: id)
+            return try route.handler(call)
+        } catch {
+            let isForTerminal = request.path.hasSuffix(".txt") || request.parameters["as"] == "text"
+            return isForTerminal ? error.text(asked: request.parameters) : error.answer
+        }
+    }
+}
+
+extension Route {
+    /// Returns the route that is responsible for a request. If only the path matches, `validate` decides whether the
+    /// route accepts the method.
+    static func find(_ request: HTTPRequest, on listener: Listener) -> Route {
+        let method = Method(of: request)
+        let candidates = table.filter { $0.matches(request.path, on: listener) }
+        if let route = candidates.first(where: { $0.method == method }) { return route }
+        if let route = candidates.first(where: { $0.compatibility != .legacyParametersOr404 }) { return route }
+        return listener == .tcp && !request.path.hasPrefix("/v1/") ? pageFile : notFound
+    }
+
+    /// Throws if the request has a parameter or a method that the route does not accept. Unknown parameters are
+    /// rejected because a misspelled filter would otherwise select all customers.
+    func validate(_ request: HTTPRequest) throws(Problem) {
+        if let name = request.parameters.keys.sorted().first(where: { !accepts(parameter: $0) }) {
+            throw Problem(
+                400, "unknown parameter", "'\(name)' is not accepted here; to filter a list, use 'where'",
+                parameter: name)
+        }
+        guard accepts(method: Method(of: request)) else {
+            throw Problem(405, "method not allowed", "use \(method.rawValue), as described in /v1/openapi.json")
+        }
+    }
+}
+
+/// A request that has passed the checks of its route, and everything that the handler needs.
+struct RouteCall {
+    /// How a request reached the cockpit.
+    enum Transport {
+        case tcp(CockpitServer)
+        /// `address` is the base URL that browsers use.
+        case socket(CockpitServer, address: String)
+        /// A direct call from a command or benchmark that runs without a server.
+        case inProcess
+
+        var listener: Route.Listener {
+            switch self {
+            case .tcp: .tcp
+            case .socket, .inProcess: .socket
+            }
+        }
+
+        var server: CockpitServer? {
+            switch self {
+            case .tcp(let server), .socket(let server, _): server
+            case .inProcess: nil
+            }
+        }
+
+        var hasUsers: Bool { server?.hasUsers ?? false }
+
+        /// Returns the sender and their role. A TCP client without a session gets a principal without permissions.
+        func authenticate(_ request: HTTPRequest) -> (Principal, Route.Role) {
+            switch self {
+            case .socket, .inProcess: return (Principal.local, .administrator)
+            case .tcp(let server):
+                guard let principal = server.gate.visitor(request) else {
+                    return (Principal(name: nil, mayWork: false), .anyone)
+                }
+                return (principal, principal.mayWork ? .editor : .viewer)
+            }
+        }
+    }
+
+    let cockpit: Cockpit
+    let request: HTTPRequest
+    let transport: Transport
+    let principal: Principal
+    /// The `{id}` in the route's path if it has one, and otherwise the parameter `id`. It is empty if there is neither.
+    let id: String
+
+    /// Returns the server. Without one, the routes that manage users and links do not exist.
+    func requireServer() throws(Problem) -> CockpitServer {
+        guard let server = transport.server else { throw Problem.unknownPath(request.path) }
+        return server
+    }
+
+    func createLink() throws(Problem) -> HTTPResponse {
+        guard case .socket(let server, let address) = transport else { throw Problem.unknownPath(request.path) }
+        return HTTPResponse(200, address + server.gate.newLink() + "\n")
+    }
+
+    /// Starts a session. Local clients need none, so for them it succeeds without doing anything.
+    func signIn() -> HTTPResponse {
+        guard case .tcp(let server) = transport else { return HTTPResponse(204, "") }
+        return server.signIn(request)
+    }
+
+    func signOut() -> HTTPResponse {
+        if case .tcp(let server) = transport { server.gate.end(request) }
+        return HTTPResponse(204, "")
+    }
+}
+
+extension Problem {
+    static func unknownPath(_ path: String) -> Problem {
+        Problem(404, "unknown path \(path)", "the API is described in /v1/openapi.json")
+    }
+
+    /// The member `people` tells the page whether to show the sign-in form.
+    static func authenticationRequired(hasUsers: Bool) -> Problem {
+        let advice =
+            hasUsers
+            ? "sign in with your name and password"
+            : "run 'rfmd cockpit link' on the server and open the link in this browser"
+        return Problem(401, "authentication required", advice, more: { $0.flag("people", hasUsers) })
+    }
+}

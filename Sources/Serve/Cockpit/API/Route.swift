@@ -1,0 +1,121 @@
+// The description of one HTTP route: what it accepts, who may call it and what handles it. RouteTable.swift lists all
+// routes.
+import HTTPServer
+
+struct Route: Sendable {
+    typealias Handler = @Sendable (RouteCall) throws(Problem) -> HTTPResponse
+
+    enum Method: String, Sendable {
+        case get = "GET"
+        case post = "POST"
+
+        /// Treats HEAD as GET. The HTTP server rejects all other methods before they get here.
+        init(of request: HTTPRequest) { self = request.method == "POST" ? .post : .get }
+    }
+
+    /// The roles in ascending order. Each role includes the permissions of those before it.
+    enum Role: Comparable, Sendable {
+        /// A client without a session.
+        case anyone
+        /// A read-only user.
+        case viewer
+        /// A user who may also export lists and mark follow-ups as done.
+        case editor
+        /// A client of the Unix socket, or the cockpit's own process. No session has this role.
+        case administrator
+    }
+
+    enum Listener: Sendable {
+        case tcp, socket
+    }
+
+    /// A property of a request, such as the value of a parameter, on which the required role depends.
+    struct RequestCondition: Sendable {
+        let holds: @Sendable (HTTPRequest) -> Bool
+    }
+
+    /// What a route accepts beyond its declaration. Version 1 of the API promises not to break clients, so routes that
+    /// were published with looser checks keep them. New routes must be `strict`.
+    enum Compatibility: Sendable {
+        /// Accepts only the declared method and parameters.
+        case strict
+        /// Also accepts `legacyParameters`, and the other method unless that has a route of its own.
+        case legacy
+        /// Also accepts `legacyParameters`. The other method gets 405.
+        case legacyParametersOnly
+        /// Also accepts `legacyParameters`. The other method gets 404.
+        case legacyParametersOr404
+        /// Also accepts any parameter, and the other method unless that has a route of its own.
+        case unchecked
+    }
+
+    /// The parameters that all legacy routes accept, even those that ignore them. Do not add to this set.
+    static let legacyParameters: Set<String> = [
+        "where", "q", "sort", "sum", "page", "limit", "moved", "on", "from", "to", "offsets", "period", "compare",
+        "ladder", "days", "customer", "warning", "reason", "due", "id", "as", "token",
+    ]
+
+    let method: Method
+    /// The exact path. If it ends with `{id}`, that placeholder matches the rest of the request's path.
+    let path: String
+    /// The names of the query parameters.
+    let parameters: [String]
+    let role: Role
+    /// A request that meets any of these conditions requires at least the editor role.
+    let editorConditions: [RequestCondition]
+    /// The only listener on which the route exists, or nil if it exists on both.
+    let listener: Listener?
+    let compatibility: Compatibility
+    let handler: Handler
+
+    /// `role` deliberately has no default, so that the author of every route has to choose one.
+    init(
+        _ method: Method, _ path: String, parameters: [String], role: Role,
+        editorIf editorConditions: [RequestCondition] = [], only listener: Listener? = nil,
+        compatibility: Compatibility = .strict, handler: @escaping Handler
+    ) {
+        self.method = method
+        self.path = path
+        self.parameters = parameters
+        self.role = role
+        self.editorConditions = editorConditions
+        self.listener = listener
+        self.compatibility = compatibility
+        self.handler = handler
+    }
+
+    private static let placeholder = "{id}"
+
+    /// Returns the part of `requestPath` that `{id}` matches, or nil if there is no such part.
+    func pathID(in requestPath: String) -> String? {
+        guard path.hasSuffix(Route.placeholder) else { return nil }
+        let prefix = String(path.dropLast(Route.placeholder.count))
+        return requestPath.hasPrefix(prefix) ? String(requestPath.dropFirst(prefix.count)) : nil
+    }
+
+    func matches(_ requestPath: String, on requestListener: Listener) -> Bool {
+        guard listener == nil || listener == requestListener else { return false }
+        return requestPath == path || pathID(in: requestPath) != nil
+    }
+
+    func requiredRole(for request: HTTPRequest) -> Role {
+        let needsEditor = editorConditions.contains { $0.holds(request) }
+        return needsEditor ? max(role, Role.editor) : role
+    }
+
+    func accepts(method requestMethod: Method) -> Bool {
+        switch compatibility {
+        case .legacy, .unchecked: true
+        case .strict, .legacyParametersOnly, .legacyParametersOr404: requestMethod == method
+        }
+    }
+
+    func accepts(parameter name: String) -> Bool {
+        switch compatibility {
+        case .strict: parameters.contains(name)
+        case .legacy, .legacyParametersOnly, .legacyParametersOr404:
+            parameters.contains(name) || Route.legacyParameters.contains(name)
+        case .unchecked: true
+        }
+    }
+}

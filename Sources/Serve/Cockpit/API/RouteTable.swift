@@ -1,0 +1,163 @@
+// The table of the cockpit's routes. Dispatch, authorisation and the checks of methods and parameters all use it.
+//
+// To add a route, add it here without `compatibility`, describe it in openapi.json, and state its role in
+// Tests/CockpitTests/RouteTests.swift. The daemon serves /metrics and /readyz before a request reaches this table.
+import HTTPServer
+
+extension Route {
+    /// The first route that matches the path and the method handles a request.
+    static let table: [Route] = [
+        // Sessions.
+        Route(.get, "/enter", parameters: ["token"], role: .anyone, only: .tcp, compatibility: .unchecked) {
+            call throws(Problem) in try call.requireServer().gate.enter(call.request)
+        },
+        Route(.post, "/v1/session", parameters: [], role: .anyone, compatibility: .unchecked) {
+            call in call.signIn()
+        },
+        Route(.get, "/v1/session", parameters: [], role: .viewer, compatibility: .unchecked) {
+            call in call.cockpit.session(call.principal, hasPeople: call.transport.hasUsers)
+        },
+        Route(.post, "/v1/session/end", parameters: [], role: .viewer, compatibility: .unchecked) {
+            call in call.signOut()
+        },
+
+        // Administration, for `rfmd cockpit link` and `rfmd cockpit user`.
+        Route(.get, "/link", parameters: [], role: .administrator, only: .socket, compatibility: .unchecked) {
+            call throws(Problem) in try call.createLink()
+        },
+        Route(.get, "/people", parameters: [], role: .administrator, only: .socket, compatibility: .unchecked) {
+            call throws(Problem) in try call.requireServer().listUsers()
+        },
+        Route(.post, "/people", parameters: ["may"], role: .administrator, only: .socket, compatibility: .unchecked) {
+            call throws(Problem) in try call.requireServer().changeUser(call.request)
+        },
+
+        // Reports.
+        Route(.get, "/v1/overview", parameters: ["period", "compare"], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.overview(call.request)
+        },
+        Route(.get, "/v1/tiers", parameters: ["period", "ladder"], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.tiers(call.request)
+        },
+        Route(.get, "/v1/trend", parameters: ["ladder", "days"], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.trend(call.request)
+        },
+        Route(.get, "/v1/changes", parameters: Parameters.changes, role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.changes(call.request)
+        },
+
+        // Customers.
+        Route(.get, "/v1/customers", parameters: Parameters.customerPage, role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.customers(call.request, call.principal, .json)
+        },
+        Route(.get, "/v1/customers.csv", parameters: Parameters.customers, role: .editor, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.customers(call.request, call.principal, .csv)
+        },
+        Route(.get, "/v1/customers.ndjson", parameters: Parameters.lines, role: .editor, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.customerLines(call.request, call.principal)
+        },
+        Route(.get, "/v1/customers.txt", parameters: Parameters.customers, role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.customers(call.request, call.principal, .table)
+        },
+        Route(
+            .get, "/v1/customers/{id}", parameters: ["as"], role: .viewer, editorIf: [.hasExportSuffix],
+            compatibility: .legacy
+        ) {
+            call throws(Problem) in try call.cockpit.customer(call.id, call.request)
+        },
+        // The id is a query parameter here because browsers remove `..` from a path.
+        Route(.get, "/v1/customer", parameters: ["id", "as"], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.customer(call.id, call.request)
+        },
+        Route(.get, "/v1/count", parameters: Parameters.count, role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.count(call.request, isText: false)
+        },
+        Route(.get, "/v1/count.txt", parameters: Parameters.count, role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.count(call.request, isText: true)
+        },
+
+        // Follow-ups.
+        Route(.get, "/v1/follow-up", parameters: Parameters.followUpPage, role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .json)
+        },
+        Route(.get, "/v1/follow-up.csv", parameters: Parameters.followUps, role: .editor, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .csv)
+        },
+        Route(
+            .get, "/v1/follow-up.txt", parameters: Parameters.followUps, role: .viewer, editorIf: [.postsToFollowUp],
+            compatibility: .legacy
+        ) {
+            call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .table)
+        },
+        Route(.post, "/v1/follow-up", parameters: ["id"], role: .editor, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.tick(call.id, call.request, call.principal)
+        },
+        Route(.post, "/v1/follow-up/{id}", parameters: [], role: .editor, compatibility: .legacyParametersOr404) {
+            call throws(Problem) in try call.cockpit.tick(call.id, call.request, call.principal)
+        },
+
+        // Rules. The two POST routes only compute a preview and change nothing.
+        Route(.get, "/v1/rules", parameters: [], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.rules()
+        },
+        Route(.post, "/v1/rules/preview", parameters: [], role: .viewer, compatibility: .legacyParametersOnly) {
+            call throws(Problem) in try call.cockpit.preview(call.request)
+        },
+        Route(.post, "/v1/whatif", parameters: ["as"], role: .viewer, compatibility: .legacyParametersOnly) {
+            call throws(Problem) in try call.cockpit.whatIf(call.request)
+        },
+
+        // Status and metadata.
+        Route(.get, "/v1/operations", parameters: [], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.operations()
+        },
+        Route(.get, "/v1/names", parameters: [], role: .viewer, compatibility: .legacy) {
+            call throws(Problem) in try call.cockpit.names()
+        },
+        Route(.get, "/v1/status", parameters: [], role: .viewer, compatibility: .legacy) {
+            call in call.cockpit.status()
+        },
+        Route(.get, "/v1/openapi.json", parameters: [], role: .viewer, compatibility: .legacy) {
+            call in call.cockpit.apiDescription()
+        },
+    ]
+
+    /// Handles the TCP requests outside /v1/ that match no route. The page's files contain no customer data, and a
+    /// browser needs them to show the sign-in form.
+    static let pageFile = Route(.get, "/{id}", parameters: [], role: .anyone, only: .tcp, compatibility: .unchecked) {
+        call in PageFiles.answer(call.request)
+    }
+
+    /// Handles all other requests that match no route. Sessions and roles are checked first, so a client can get 401 or
+    /// 403 for a path that does not exist.
+    static let notFound = Route(
+        .get, "/{id}", parameters: [], role: .viewer, editorIf: [.hasExportSuffix, .postsToFollowUp],
+        compatibility: .legacy
+    ) {
+        call throws(Problem) in throw Problem.unknownPath(call.request.path)
+    }
+}
+
+/// The parameter lists that several routes share, or that are too long for the table.
+private enum Parameters {
+    static let filter: [String] = ["where", "q", "moved", "on", "from", "to"]
+    static let count: [String] = filter + ["sum"]
+    static let customers: [String] = filter + ["sort", "limit"]
+    static let customerPage: [String] = customers + ["sum", "page"]
+    static let lines: [String] = customers + ["offsets"]
+    static let followUps: [String] = ["reason", "due", "sort", "limit"]
+    static let followUpPage: [String] = followUps + ["page"]
+    static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit"]
+}
+
+extension Route.RequestCondition {
+    /// The path, including any id in it, ends like the path of an export.
+    static let hasExportSuffix = Route.RequestCondition(holds: { request in
+        request.path.hasSuffix(".csv") || request.path.hasSuffix(".ndjson")
+    })
+
+    /// The request is a POST to any path that starts with /v1/follow-up.
+    static let postsToFollowUp = Route.RequestCondition(holds: { request in
+        request.method == "POST" && request.path.hasPrefix("/v1/follow-up")
+    })
+}

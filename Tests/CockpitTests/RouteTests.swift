@@ -1,0 +1,204 @@
+// Tests the route table: who may call each route, what it accepts, and that openapi.json describes the same API.
+import Foundation
+import HTTPServer
+import TestSupport
+import Testing
+
+@testable import Cockpit
+
+/// The requests are passed directly to a server that has no shards, so most permitted requests end with 503.
+@Suite struct RouteTests {
+    /// The role of every route. A new route fails the tests until it is listed here.
+    private static let expectedRoles: [String: Route.Role] = [
+        "GET /enter": .anyone,
+        "POST /v1/session": .anyone,
+
+        "GET /v1/session": .viewer,
+        "POST /v1/session/end": .viewer,
+        "GET /v1/overview": .viewer,
+        "GET /v1/tiers": .viewer,
+        "GET /v1/trend": .viewer,
+        "GET /v1/changes": .viewer,
+        "GET /v1/customers": .viewer,
+        "GET /v1/customers.txt": .viewer,
+        "GET /v1/customers/{id}": .viewer,
+        "GET /v1/customer": .viewer,
+        "GET /v1/count": .viewer,
+        "GET /v1/count.txt": .viewer,
+        "GET /v1/follow-up": .viewer,
+        "GET /v1/follow-up.txt": .viewer,
+        "GET /v1/rules": .viewer,
+        "POST /v1/rules/preview": .viewer,
+        "POST /v1/whatif": .viewer,
+        "GET /v1/operations": .viewer,
+        "GET /v1/names": .viewer,
+        "GET /v1/status": .viewer,
+        "GET /v1/openapi.json": .viewer,
+
+        "GET /v1/customers.csv": .editor,
+        "GET /v1/customers.ndjson": .editor,
+        "GET /v1/follow-up.csv": .editor,
+        "POST /v1/follow-up": .editor,
+        "POST /v1/follow-up/{id}": .editor,
+
+        "GET /link": .administrator,
+        "GET /people": .administrator,
+        "POST /people": .administrator,
+    ]
+
+    private static let viewer = Principal(name: "bo", mayWork: false)
+    private static let editor = Principal(name: "mei", mayWork: true)
+
+    private let folder: TemporaryFolder
+    private let authenticator: Authenticator
+    private let server: CockpitServer
+
+    init() throws {
+        let folder = try TemporaryFolder()
+        let authenticator = Authenticator(names: [])
+        let failure = Cockpit.Options.Refusal(text: "not available in this test")
+        let options = Cockpit.Options(
+            version: "test", startedAt: 0, rules: { _ in .failure(failure) }, ends: { _ in .failure(failure) })
+        let users = try UserStore(folder.url("people").path)
+        self.folder = folder
+        self.authenticator = authenticator
+        server = CockpitServer(Cockpit(FollowedShards(), options), authenticator, users)
+    }
+
+    private func name(of route: Route) -> String { "\(route.method.rawValue) \(route.path)" }
+
+    /// Builds a request from a line such as "GET /v1/customers/{id}".
+    private func makeRequest(_ line: String, _ parameters: [String: String] = [:]) -> HTTPRequest {
+        let path = String(line.drop(while: { $0 != "/" })).replacingOccurrences(of: "{id}", with: "c1")
+        var request = HTTPRequest(path, parameters)
+        request.method = String(line.prefix(while: { $0 != " " }))
+        if request.method == "POST" { request.body = Array("{}".utf8) }
+        request.headers = ["host": "localhost", "origin": "http://localhost"]
+        return request
+    }
+
+    /// Returns the status of a request over TCP. Each request gets its own session, because one route signs out.
+    private func status(_ line: String, _ parameters: [String: String] = [:], from principal: Principal?) -> UInt32 {
+        var request = makeRequest(line, parameters)
+        if let principal {
+            let cookie = authenticator.begin(principal, request)
+            request.headers["cookie"] = cookie
+        }
+        return server.answer(request).status
+    }
+
+    private func socketStatus(_ line: String) -> UInt32 {
+        server.answerLocally(makeRequest(line), address: "http://localhost").status
+    }
+
+    @Test func everyRouteHasTheExpectedRole() {
+        #expect(Route.table.map { name(of: $0) }.sorted() == RouteTests.expectedRoles.keys.sorted())
+        for route in Route.table {
+            #expect(route.role == RouteTests.expectedRoles[name(of: route)], "\(name(of: route))")
+        }
+    }
+
+    @Test func aViewerIsRefusedOnEditorRoutesAndAllowedOnTheOthers() {
+        let refusals: [UInt32] = [401, 403, 405]
+        // The test of clients without a session covers /enter, which needs a token.
+        for (line, role) in RouteTests.expectedRoles where role != .administrator && line != "GET /enter" {
+            let viewerStatus = status(line, from: RouteTests.viewer)
+            let editorStatus = status(line, from: RouteTests.editor)
+            #expect(!refusals.contains(editorStatus), "\(line)")
+            let expected: UInt32 = role == .editor ? 403 : editorStatus
+            #expect(viewerStatus == expected, "\(line)")
+        }
+    }
+
+    @Test func withoutASessionOnlyThePageAndSigningInAreAvailable() {
+        for (line, role) in RouteTests.expectedRoles where role == .viewer || role == .editor {
+            #expect(status(line, from: nil) == 401, "\(line)")
+        }
+        #expect(status("GET /v1/unknown", from: nil) == 401)
+        #expect(status("GET /", from: nil) == 200)
+        // The handler is reached, and rejects the body because it has no credentials.
+        #expect(status("POST /v1/session", from: nil) == 400)
+        let token = String(authenticator.newLink().drop(while: { $0 != "=" }).dropFirst())
+        #expect(status("GET /enter", ["token": token], from: nil) == 303)
+        #expect(status("GET /enter", ["token": "wrong"], from: nil) == 401)
+    }
+
+    @Test func administrationIsOnlyAvailableOnTheSocket() {
+        for (line, role) in RouteTests.expectedRoles where role == .administrator {
+            #expect(status(line, from: RouteTests.editor) == 404, "\(line)")
+        }
+        #expect(socketStatus("GET /link") == 200)
+        #expect(socketStatus("GET /people") == 200)
+        #expect(socketStatus("POST /people") == 400)
+        #expect(socketStatus("GET /enter") == 404)
+        #expect(socketStatus("POST /v1/session") == 204)
+        #expect(socketStatus("POST /v1/session/end") == 204)
+    }
+
+    @Test(arguments: [
+        "GET /v1/customers/c1.csv", "GET /v1/customers/c1.ndjson", "POST /v1/customers.csv", "POST /v1/follow-up.txt",
+        "GET /v1/unknown.csv", "POST /v1/follow-ups",
+    ])
+    func someRequestsRaiseTheRequiredRole(line: String) {
+        #expect(status(line, from: RouteTests.viewer) == 403)
+        #expect(status(line, from: RouteTests.editor) != 403)
+    }
+
+    @Test func legacyRoutesKeepTheirLooserChecks() {
+        let viewer = RouteTests.viewer
+        #expect(status("GET /v1/status", ["where": "ignored"], from: viewer) == 200)
+        #expect(status("POST /v1/status", from: viewer) == 200)
+        #expect(status("HEAD /v1/status", from: viewer) == 200)
+        #expect(status("GET /v1/status", ["tier": "lost"], from: viewer) == 400)
+        #expect(status("GET /v1/session", ["tier": "lost"], from: viewer) == 200)
+        #expect(status("GET /v1/session/end", from: viewer) == 204)
+        #expect(status("GET /v1/whatif", from: viewer) == 405)
+        #expect(status("GET /v1/rules/preview", from: viewer) == 405)
+        #expect(status("GET /v1/follow-up/c1", from: viewer) == 404)
+        #expect(status("GET /v1/unknown", from: viewer) == 404)
+        #expect(status("GET /v1/unknown", ["tier": "lost"], from: viewer) == 400)
+    }
+
+    @Test func aNewRouteAcceptsOnlyWhatItDeclares() {
+        let route = Route(.get, "/v1/new", parameters: ["days"], role: .viewer) { _ in HTTPResponse(200, "") }
+        func rejection(_ line: String, _ parameters: [String: String]) -> UInt32? {
+            do throws(Problem) { try route.validate(makeRequest(line, parameters)) } catch { return error.status }
+            return nil
+        }
+        #expect(rejection("GET /v1/new", ["days": "7"]) == nil)
+        #expect(rejection("GET /v1/new", ["where": "recency > 7"]) == 400)
+        #expect(rejection("POST /v1/new", [:]) == 405)
+        // This number must never grow.
+        #expect(Route.table.filter { $0.compatibility != .strict }.count == 31)
+    }
+
+    /// Compares methods, paths and parameters. `everyAnswerIsAsItIsDescribed` checks the responses of a running cockpit.
+    @Test func theTableAgreesWithTheOpenAPIDescription() throws {
+        let text = try Repository.text("Sources/Serve/Cockpit/openapi.json")
+        let document = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
+        let components = try #require(document["components"] as? [String: Any])
+        let shared = try #require(components["parameters"] as? [String: Any])
+        let paths = try #require(document["paths"] as? [String: Any])
+        var described: [String: [String]] = [:]
+        for (path, item) in paths {
+            let operations = try #require(item as? [String: Any])
+            for (method, operation) in operations {
+                let fields = try #require(operation as? [String: Any])
+                let parameters = fields["parameters"] as? [[String: Any]] ?? []
+                var names: [String] = []
+                for var parameter in parameters {
+                    if let reference = parameter["$ref"] as? String {
+                        let key = String(reference.dropFirst("#/components/parameters/".count))
+                        parameter = try #require(shared[key] as? [String: Any])
+                    }
+                    let parameterName = try #require(parameter["name"] as? String)
+                    if (parameter["in"] as? String) == "query" { names.append(parameterName) }
+                }
+                described["\(method.uppercased()) \(path)"] = names.sorted()
+            }
+        }
+        let routes = Route.table.filter { $0.path.hasPrefix("/v1/") }
+        #expect(routes.map { name(of: $0) }.sorted() == described.keys.sorted())
+        for route in routes { #expect(route.parameters.sorted() == described[name(of: route)], "\(name(of: route))") }
+    }
+}
