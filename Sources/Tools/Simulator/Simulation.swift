@@ -1,15 +1,15 @@
-// One run from one seed: a phase with faults, a phase without, an orderly stop, and the audit.
+// Runs one seed: a phase with fault injection, a phase without, a graceful shutdown, and the audit.
 import CFiber
 import Codec
 import Model
 import Worker
 
-/// What came of a run.
+/// The result of one run.
 public struct Outcome: Sendable {
     public var seed: UInt64
-    /// Empty if every promise held.
+    /// The violations that were found. It is empty if every invariant held.
     public var problems: [String]
-    /// Of everything that happened, in order.
+    /// The digest of the trace.
     public var digest: String
     public var statistics: Statistics
 
@@ -17,14 +17,15 @@ public struct Outcome: Sendable {
 }
 
 public enum Simulation {
-    /// Most that a run may take, in steps and in ms after the faults: more is a run that does not catch up.
+    /// The limits on the steps of a run, and on the time after the last fault in ms. A run that exceeds them has failed
+    /// to catch up.
     private static let mostSteps = 600_000
     private static let mostQuietMilliseconds: Int64 = 240_000
 
-    /// Before many runs: memory that a run gives back stays with the process for the next.
+    /// Makes the allocator keep freed memory for the next run. Call this before running many seeds.
     public static func keepMemory() { rfmd_keep_memory() }
 
-    /// Runs a seed. `show` is given each line of the trace.
+    /// Runs a seed, and passes each line of the trace to `show`.
     public static func run(_ seed: UInt64, mutation: Mutation? = nil, show: ((String) -> Void)? = nil) -> Outcome {
         var options = Options(seed: seed)
         if mutation?.isOfIntake ?? SourceOptions.areDrawn(seed) {
@@ -66,7 +67,8 @@ public enum Simulation {
 
         private var schedule: Schedule { world.schedule }
 
-        /// Goes on until `isDone`, which is asked now and then; false if it takes too long.
+        /// Runs the scheduler until `isDone`, which is polled periodically, returns true. Returns false if a limit is
+        /// reached or a violation is reported first.
         private func goOn(until limit: Int64, _ isDone: () -> Bool) -> Bool {
             while schedule.now < limit && schedule.steps < mostSteps && world.problems.isEmpty {
                 for _ in 0..<32 where !schedule.step() { return isDone() }
@@ -89,10 +91,10 @@ public enum Simulation {
                 return report("not caught up \(schedule.now - healed) ms after the last fault: \(standing)")
             }
             guard beSilent(until: limit + 120_000) else { return }
-            // Then nothing is needed any more of what the inputs hold.
+            // After an idle period, recovery must not need any record from the inputs.
             if faults.keepsSnapshots && schedule.dice.one(in: 2) {
                 let limit = schedule.now + 240_000
-                // A kill is only survived where a snapshot was due meanwhile.
+                // A process can recover from a kill only if a snapshot fell due during the idle period.
                 if world.options.snapshotEvery > Run.silentMilliseconds || schedule.dice.one(in: 2) {
                     faults.stopUntilInputsAreEmpty()
                     if !goOn(until: limit, { faults.allAreDead }) { return report("no orderly stop after a silence") }
@@ -114,8 +116,9 @@ public enum Simulation {
             finish(refused: false, silent: silent)
         }
 
-        /// What comes due must fire without an input. Who finds then that it was fenced while it stood still asks around and begins a new life: after
-        /// that it is to be silent once more. False if the run has ended.
+        /// Runs an idle period, during which timers must fire without any input. A worker may only now discover that it
+        /// was fenced while it was paused, and start a new session. In that case the idle period is repeated. Returns
+        /// false if the run has ended.
         private func beSilent(until limit: Int64) -> Bool {
             var began: Int64
             var silences = 0
@@ -136,7 +139,8 @@ public enum Simulation {
             return true
         }
 
-        /// The cockpit comes to the last batch of every journal, unless a snapshot that was written is gone. False if the run has ended.
+        /// Waits for the cockpit to reach the last batch of every journal, unless a snapshot was destroyed. Returns
+        /// false if the run has ended.
         private func isFollowed() -> Bool {
             guard let cockpit, world.disk.wipes == 0, world.disk.rotten == 0 else { return true }
             let began = schedule.now
@@ -150,7 +154,7 @@ public enum Simulation {
         private func finish(refused: Bool, silent: Int64 = .min) {
             world.statistics.milliseconds = schedule.now - began
             if !world.problems.isEmpty { return }
-            // Markers that are still to be written.
+            // Let the brokers write the outstanding transaction markers.
             let until = schedule.now + 10_000
             for process in faults.processes where !process.isDead { process.kill() }
             cockpit?.end()
@@ -166,14 +170,15 @@ public enum Simulation {
             }
         }
 
-        /// Every committed record is read and committed, by processes that all run and have what they recover.
+        /// True if all processes are running and have recovered, and every committed record has been consumed and its
+        /// offset committed.
         private var isCaughtUp: Bool {
             if workload.open > 0 || !faults.allRun { return false }
             return (!faults.inputs.contains(World.outputs.events) || world.hasReadSources)
                 && inputs.allSatisfy { log in log.next(from: max(log.start, position(log.partition) ?? 0)) == nil }
         }
 
-        /// The group's position, or the journal's if that one has expired.
+        /// Returns the group's committed offset, or the offset in the journal if the committed one has expired.
         private func position(_ partition: TopicPartition) -> Int64? {
             if let position = world.cluster.group.committed[partition] { return position }
             let journal = world.cluster.log(
@@ -196,7 +201,7 @@ public enum Simulation {
             return [sources + read, phases].map { $0.joined(separator: ", ") }.joined(separator: "; ")
         }
 
-        /// What refers to each other lets go: fibers come down first.
+        /// Unwinds all fibers and breaks the reference cycles.
         func dispose() {
             world.onEnd = { _, _ in }
             world.onDeath = { _ in }

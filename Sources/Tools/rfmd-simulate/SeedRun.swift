@@ -1,18 +1,19 @@
-// Many seeds on all cores: parts of them, each run by a process of its own, so that a seed that traps ends its part and nothing else.
+// Runs many seeds on all cores. The seeds are split into parts, and each part runs in a child process, so that a seed
+// that traps only ends its own part.
 import Glibc
 import Simulator
 import Synchronization
 
 enum SeedRun {
     private static let seedsPerPart: UInt64 = 100
-    /// Begins the line by which a part tells its numbers.
+    /// The prefix of the line in which a child process reports its failure count and statistics.
     private static let mark = "#part"
 
     static func howToRepeat(_ seed: UInt64, _ mutation: Mutation?) -> String {
         "repeat it by 'make simulate SEED=\(seed)\(mutation.map { " MUTATION=\($0.rawValue)" } ?? "")'"
     }
 
-    // MARK: One part
+    // MARK: Child process
 
     static func runPart(_ options: SimulateOptions) -> Int32 {
         var failed = 0
@@ -25,29 +26,29 @@ enum SeedRun {
             failed += 1
             for problem in outcome.problems { print("seed \(seed): \(problem)") }
             print("seed \(seed): \(howToRepeat(seed, options.mutation))")
-            // A later seed may trap, and what is printed is not to go with it.
+            // Flush now, so that this output is not lost if a later seed traps.
             fflush(nil)
         }
         print(([mark, String(failed)] + statistics.numbers.map { String($0) }).joined(separator: " "))
         return failed == 0 ? 0 : 1
     }
 
-    // MARK: All of them
+    // MARK: Parent process
 
     private struct Progress {
         var next: UInt64
-        /// Parts that a trap ended, from the seed behind it on.
+        /// The remaining seeds of the parts that were ended by a trap.
         var left: [Range<UInt64>] = []
         var failed = 0
         var statistics = Statistics()
         var problem: String?
     }
 
-    /// Shared by the threads that wait for the parts.
+    /// The state shared by the threads that wait for the child processes.
     private final class Shared: Sendable {
         let options: SimulateOptions
         let progress: Mutex<Progress>
-        /// One process is started after the other, so that none inherits another's pipe.
+        /// Serialises spawning, so that no child inherits the pipe of another.
         private let spawning = Mutex(())
 
         init(_ options: SimulateOptions) {
@@ -92,7 +93,7 @@ enum SeedRun {
                     progress.statistics.add(statistics)
                     return
                 }
-                // The last line is the trap's; what came before it in this part is in the output.
+                // The child trapped. Its last line names the seed, and its earlier failures are in the output too.
                 progress.failed += lines.filter { $0.contains("repeat it by") }.count
                 let trapped = lines.last.flatMap { $0.split(separator: " ").dropFirst().first }
                     .flatMap { UInt64($0.dropLast()) }
@@ -104,7 +105,7 @@ enum SeedRun {
             }
         }
 
-        /// What a process prints that runs these seeds.
+        /// Runs these seeds in a child process and returns its output, or nil if the process cannot be started.
         private func run(_ part: Range<UInt64>) -> String? {
             var arguments = ["rfmd-simulate", "--part", "--first", "\(part.lowerBound)", "--seeds", "\(part.count)"]
             if let mutation = options.mutation { arguments += ["--mutation", mutation.rawValue] }
@@ -122,7 +123,8 @@ enum SeedRun {
         }
     }
 
-    /// Starts this program with other arguments: the process, and where its output can be read.
+    /// Starts this program with the given arguments. Returns the child's process id and a file descriptor for its
+    /// output.
     private static func spawn(_ arguments: [String]) -> (pid_t, Int32)? {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { return nil }

@@ -1,8 +1,8 @@
-// The arguments of rfmd-simulate, and what it prints.
+// Parses the arguments of rfmd-simulate, and runs the mode that they select.
 import Glibc
 import Simulator
 
-/// What was asked for.
+/// The command-line options.
 struct SimulateOptions {
     var first: UInt64 = 1
     var count: UInt64 = 100
@@ -10,9 +10,9 @@ struct SimulateOptions {
     var mutation: Mutation?
     var findsMutations = false
     var showsOnlyDigest = false
-    /// Processes at work; each seed is run by one of them.
+    /// The number of child processes that run seeds in parallel.
     var jobs = max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
-    /// It is one of these processes.
+    /// True if this is one of those child processes.
     var isPart = false
 }
 
@@ -72,7 +72,7 @@ enum SimulateCommand {
         return outcome.passed ? 0 : 1
     }
 
-    /// How many seeds it takes to find each deliberate defect.
+    /// Prints, for each mutation, the first seed that detects it.
     private static func findMutations(_ options: SimulateOptions) -> Int32 {
         var missed = 0
         for mutation in Mutation.allCases {
@@ -94,14 +94,15 @@ enum SimulateCommand {
     }
 }
 
-/// A broken invariant traps, and ends the process: then this names the seed.
+/// A failed precondition traps and ends the process. This signal handler prints the seed that was running.
 enum Trap {
-    // Written before a run and read by the signal handler, on one thread.
+    // These are written before a run and read by the signal handler, on the same thread.
     nonisolated(unsafe) private static let text = UnsafeMutablePointer<CChar>.allocate(capacity: 128)
     nonisolated(unsafe) private static var length = 0
 
     static func watch() {
-        // A trap whose signal is blocked, as whoever started this may have left it, ends the process without a word.
+        // The parent may have left signals blocked. A trap whose signal is blocked would end the process without
+        // running the handler.
         var none = sigset_t()
         sigemptyset(&none)
         sigprocmask(SIG_SETMASK, &none, nil)

@@ -1,4 +1,4 @@
-// `make simulate`: runs seeds, and says which of them broke a promise.
+// The entry point of `make simulate`, which runs seeds and reports those that violate an invariant.
 import Glibc
 import Simulator
 

@@ -1,5 +1,6 @@
-// Knows the right answer by a way of its own: the committed journal's slices applied again by the engine alone, from the brokers' own
-// logs, compared with everything that a reader of committed records sees.
+// Checks the invariants after a run. The auditor computes the expected output independently, by replaying the committed
+// journal from the brokers' logs through the engine alone. It compares the result with everything that a
+// `read_committed` consumer sees.
 import Codec
 import Engine
 import Model
@@ -7,7 +8,7 @@ import Rules
 import SnapshotStore
 import Worker
 
-/// What must be there.
+/// The output that the journal replay says a run must have produced.
 struct Expected {
     struct Message: Equatable {
         var key: [UInt8]?
@@ -21,34 +22,35 @@ struct Expected {
         var reason: String
     }
 
-    /// A clock moved on to an instant when a shard had come to a position in what the intake writes.
+    /// Records that a shard advanced its clock to `endedAt` when it had read the intake's events up to `offset`.
     struct End {
         var partition: TopicPartition
         var position: Int64
         var endedAt: Int64
-        /// Batch and shard, for people.
+        /// The shard and batch, for use in a violation message.
         var place: String
     }
 
     var ends: [End] = []
     var events: [TopicPartition: [Message]] = [:]
     var letters: [Int32: [Letter]] = [:]
-    /// Digests of the state after batches that have a snapshot, and those batches' records.
+    /// The state digest after each batch that has a snapshot or was seen by a follower, keyed by the batch's chain
+    /// digest.
     var states: [Digest: Digest] = [:]
     var positions: [TopicPartition: Int64] = [:]
 }
 
 struct Auditor {
-    /// What a clock may be off by without anybody noticing, ms.
+    /// The clock error that may go undetected, in ms.
     private static let drift: Int64 = 550
     private let world: World
-    /// Everything was read and stopped in order.
+    /// True if the run consumed all input and then shut down gracefully.
     private let isWhole: Bool
-    /// The inputs that the rules read which were in force at the end.
+    /// The input topics of the rules version that was in force at the end of the run.
     private let inputs: [String]
-    /// True time when the last silence ended, ms.
+    /// The true time at which the last idle period ended, in ms.
     private let silent: Int64
-    /// What the cockpit saw.
+    /// The shard states that the cockpit observed on its followers.
     private let sights: [SimulatedCockpit.Sight]
 
     init(
@@ -80,7 +82,7 @@ struct Auditor {
                     throw Violation("\(journal.partition), offset \(offset): no journal record")
                 }
                 if record.batch == 0 {
-                    // Without journal, positions and snapshots a shard cannot know that it was ever at work.
+                    // A shard that has no journal, committed offsets or snapshots cannot know that it ran before.
                     if one != nil && world.statistics.rebuilds == 0 && !hasNewJournal(index) {
                         throw Violation("shard \(index) has a second genesis")
                     }
@@ -120,8 +122,8 @@ struct Auditor {
             try checkEnd(expected, shards)
             if world.options.isEventClock && world.options.topics.count == 1 && world.statistics.versions == 0
                 && world.statistics.rebuilds == 0 && !shards.contains(where: { hasNewJournal($0.last.shard) })
-                // With a budget of bytes, what is refused depends on where slices end (docs/development/decisions/0017), and another run has other
-                // slices.
+                // With a memory limit, slice boundaries affect which records are rejected
+                // (docs/development/decisions/0017), and an uninterrupted run has different slices.
                 && !shards.contains(where: { $0.engine.limits.bytes != nil })
             {
                 for shard in shards { try compareUninterrupted(shard) }
@@ -129,12 +131,12 @@ struct Auditor {
         }
     }
 
-    /// A rebuild sends no deadline again: it knows of the last that was sent.
+    /// Checks that a rebuild cannot emit a timer event again: its genesis must cover the last one that was emitted.
     private func checkMuted(_ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected)
         throws(Violation)
     {
         if genesis.genesis.rebuiltPositions.isEmpty { return }
-        // Of a ladder that is no more nothing can come again.
+        // A ladder that was removed from the rules cannot emit anything again.
         let topics = World.outputs.eventTopics(ladders: versions[genesis.version]?.ladders.map(\.name) ?? [])
         for (partition, events) in expected.events
         where partition.partition == genesis.shard && topics.contains(partition.topic) {
@@ -152,7 +154,7 @@ struct Auditor {
         !world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard)).past.isEmpty
     }
 
-    /// A clock that jumped ahead was not believed before it had stayed so for long enough.
+    /// Checks that the worker did not trust a forward clock jump before the jump had lasted long enough.
     private func checkReadings(_ record: JournalRecord, writtenAt: Int64) throws(Violation) {
         let most = writtenAt + world.mostSkew + Auditor.drift
         for latest in record.slices.map({ max($0.reading, $0.endedAt ?? .min) }) where latest > most {
@@ -177,7 +179,7 @@ struct Auditor {
         return versions
     }
 
-    // MARK: What readers see
+    // MARK: Output topics
 
     private func compareEvents(_ expected: Expected) throws(Violation) {
         var ids: Set<Substring> = []
@@ -233,13 +235,13 @@ struct Auditor {
         }
     }
 
-    /// The group's positions are those of the last journal records, as far as they did not expire.
+    /// Checks that each committed offset of the group matches the last journal record. Expired offsets are not checked.
     private func comparePositions(_ expected: Expected) throws(Violation) {
         for (partition, position) in world.cluster.group.committed.sorted(by: {
             $0.key.description < $1.key.description
         })
         where expected.positions[partition] != position {
-            // A rebuild begins without the inputs that the present rules do not name.
+            // A rebuild drops the inputs that the current rules do not name.
             if world.statistics.rebuilds > 0 && expected.positions[partition] == nil { continue }
             throw Violation(
                 "\(partition): committed \(position), the journal says \(expected.positions[partition] ?? -1)")
@@ -258,13 +260,13 @@ struct Auditor {
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
     }
 
-    /// Chains of all snapshots that can be read.
+    /// Returns the chain digests of all readable snapshots.
     private func snapshots() -> Set<Digest> {
         let vault = vault
         return Set((0..<world.options.shards).flatMap { vault.list(group: World.group, shard: $0).usable.map(\.chain) })
     }
 
-    /// A snapshot with its final name is of a committed batch, and holds the state after it.
+    /// Checks that each published snapshot belongs to a committed batch and holds the state after that batch.
     private func checkSnapshots(_ expected: Expected) throws(Violation) {
         let vault = vault
         let versions = try readVersions()
@@ -293,7 +295,7 @@ struct Auditor {
         }
     }
 
-    /// The journal still holds the records of as many snapshots as are kept.
+    /// Checks that the trimmed journal still has the records of as many snapshots as are to be kept.
     private func checkTrimming(_ index: Int32, _ usable: [SnapshotIdentity]) throws(Violation) {
         let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
         if journal.start == 0 || world.disk.rotten > 0 || world.disk.wipes > 0 { return }
@@ -307,7 +309,7 @@ struct Auditor {
         }
     }
 
-    /// Whoever was asked had the daemon's state after a committed batch.
+    /// Checks that every follower query saw the daemon's state after a committed batch.
     private func checkSights(_ expected: Expected) throws(Violation) {
         for sight in sights where expected.states[sight.chain] != sight.state {
             throw Violation(
@@ -316,9 +318,9 @@ struct Auditor {
         }
     }
 
-    // MARK: The end
+    // MARK: Final state
 
-    /// Every record was applied, and every deadline that came due in the silence has fired.
+    /// Checks that every record was applied, and that every timer that fell due during the idle period has fired.
     private func checkEnd(_ expected: Expected, _ shards: [ShardAudit]) throws(Violation) {
         for topic in inputs {
             for index in 0..<world.options.shards {
@@ -334,7 +336,7 @@ struct Auditor {
             }
         }
         if world.options.isEventClock { return }
-        // What waits for the intake hears later that there is nothing.
+        // A shard that waits for the intake takes longer to learn that there is no more input.
         let late: Int64 = world.options.hasIntake ? 5_000 : 2_500
         for shard in shards where shard.engine.hasDue(at: silent - late) {
             throw Violation(
@@ -342,16 +344,17 @@ struct Auditor {
         }
     }
 
-    /// With the event clock and one input, the decisions are those of one run over all records.
+    /// Checks that the events equal those of one uninterrupted run over all records. This holds only with the event
+    /// clock and a single input.
     private func compareUninterrupted(_ shard: ShardAudit) throws(Violation) {
         let partition = TopicPartition(topic: world.options.topics[0], partition: shard.last.shard)
         let decisions = shard.uninterrupted(world.cluster.log(partition))
         for topic in World.eventTopics {
             let seen = world.cluster.log(TopicPartition(topic: topic, partition: shard.last.shard)).committed()
-            // Over customers the order is free; of each customer it is not.
+            // The order matters only among the events of one customer.
             var wanted = decisions[topic] ?? [:]
             for (offset, entry) in seen {
-                // `id` names the genesis and the batch.
+                // Skip the `id`, because it contains the genesis and the batch number.
                 let text = String(decoding: entry.value ?? UnsafeRawBufferPointer(start: nil, count: 0), as: UTF8.self)
                 let rest = text.dropFirst(27).drop { $0 != "\"" }
                 let next = wanted[entry.key.map { [UInt8]($0) } ?? []]?.popFirst()
@@ -367,7 +370,7 @@ struct Auditor {
     }
 }
 
-/// A promise that was not kept.
+/// A violated invariant.
 struct Violation: Error {
     var text: String
 

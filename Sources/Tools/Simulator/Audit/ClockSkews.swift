@@ -1,20 +1,20 @@
-// How far the clocks of processes are off, and by how much one that is rightly believed may be ahead.
+// Injects clock jumps, and tracks how far ahead of true time a clock that a worker may rightly trust can be.
 
 final class ClockSkews {
     private let world: World
-    /// Since when a process has had its clock so far off, and until when, ms: by name and skew.
+    /// The period during which a process's clock had a given skew, in ms. The keys are the process name and the skew.
     private var seen: [String: [Int64: (since: Int64, until: Int64)]] = [:]
 
     init(_ world: World) { self.world = world }
 
-    /// The clock of `victim` jumps.
+    /// Makes the clock of `victim` jump by `jump` ms.
     func move(_ victim: SimulatedProcess, by jump: Int64) {
         let (now, agreement) = (world.schedule.now, world.options.agreement)
         seen[victim.name, default: [:]][victim.skew]?.until = now
         victim.skew += jump
         let skew = victim.skew
-        // A jump that lasts for `agreement` is believed. If the clock was right again for less than that, the worker may not have looked then: so
-        // that counts as one jump.
+        // A worker trusts a jump that lasts for `agreement` ms. If the clock returns to an earlier skew in less than
+        // that, the worker may not have read it in between, so both periods count as one jump.
         var since = now
         if let before = seen[victim.name]?[skew], now - before.until < agreement { since = before.since }
         seen[victim.name, default: [:]][skew] = (since, now)
@@ -23,7 +23,7 @@ final class ClockSkews {
         }
     }
 
-    /// A clock that was behind from the start is told the time. After a jump that came first it is ahead.
+    /// Corrects a clock that was behind at start-up. If it has jumped forward in the meantime, it ends up ahead.
     func tell(_ victim: SimulatedProcess, behind: Int64) {
         victim.skew += behind
         world.mostSkew = max(world.mostSkew, victim.skew)

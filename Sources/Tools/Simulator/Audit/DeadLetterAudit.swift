@@ -1,8 +1,9 @@
-// What a dead letter must be: the copy of its record, with its place and the reason in headers.
+// Checks that a dead letter is a copy of the rejected record, with the record's origin and the reason in its headers.
 import Worker
 
 extension Expected.Letter {
-    /// `written`, from the topic of dead letters, is this one: whole, or cut short if the topic may not take all of it.
+    /// Returns true if `written`, a record of the dead-letter topic, is this dead letter. It may be truncated only if
+    /// it could be too large for the topic.
     func isTold(by written: LogEntry, _ options: Options) -> Bool {
         let isNamed =
             written.errorHeader("reason") == reason && written.errorHeader("topic") == partition.topic
@@ -19,12 +20,12 @@ extension Expected.Letter {
 }
 
 extension LogEntry {
-    /// What a dead letter says of itself.
+    /// Returns the value of one of the error headers that rfmd adds to a dead letter.
     func errorHeader(_ name: String) -> String? {
         headers.first { $0.name == "__rfmd.errors.\(name)" }?.value.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Its own headers, for people.
+    /// The error headers as a string for violation messages.
     var errorText: String {
         ["topic", "partition", "offset", "reason", "truncated"]
             .compactMap { name in errorHeader(name).map { "\(name) \($0)" } }.joined(separator: ", ")

@@ -1,10 +1,10 @@
-// Holds what the intake made of its sources, and until when it said to have read them, against what the sources held.
+// Checks the intake's events, dead letters and `read-until` watermarks against the contents of its source topics.
 import Codec
 import Model
 import Worker
 
 struct IntakeAudit {
-    /// What a record of a source must become.
+    /// The output that the intake must produce for a source record.
     private enum Fate {
         case event(customer: String)
         case letter(reason: String)
@@ -15,19 +15,19 @@ struct IntakeAudit {
         var partition: TopicPartition
         var offset: Int64
         var entry: LogEntry
-        /// It was deleted, and perhaps nobody had read it.
+        /// True if the record was deleted, possibly before the intake read it.
         var mayBeLost: Bool
-        /// The latest clock, ms, by which a broker was asked where the partition ends and named no end behind the record.
+        /// The latest clock reading, in ms, at which an end offset request did not include this record yet.
         var isMissingAt: Int64
 
         var name: String { "\(partition), offset \(offset)" }
     }
 
-    /// A new partition is found by the intake's next look at its sources, and it looks every 10 s.
+    /// The time that the intake may need to discover a new partition. It checks its sources every 10 s.
     private static let unseenMilliseconds: Int64 = 10_600
 
     private let world: World
-    /// By their Kafka timestamps: no two of them have the same, and their events keep it.
+    /// The source records by Kafka timestamp. Each has a unique timestamp, and its event keeps that timestamp.
     private var sources: [Int64: Source] = [:]
 
     init(_ world: World) {
@@ -46,7 +46,8 @@ struct IntakeAudit {
         }
     }
 
-    /// `isWhole`: everything was read. `ends`: up to which position of the events a shard had come when its clock moved on to an instant.
+    /// Runs all checks. `isComplete` is true if all input was consumed. `clockAdvances` holds, for each advance of a
+    /// shard's clock, how far the shard had read the intake's events.
     func run(isWhole: Bool, ends: [Expected.End]) throws(Violation) {
         let events = try checkEvents()
         let letters = try checkLetters()
@@ -68,11 +69,11 @@ struct IntakeAudit {
         guard let value = entry.value else { return .nothing }
         let text = String(decoding: value, as: UTF8.self)
         if text.contains("newsletter") { return .nothing }
-        // Without its last brace, or with one too many.
+        // The workload's malformed records lack the closing brace or have one too many.
         guard text.hasSuffix("}"), !text.hasSuffix("}}"), let id = IntakeAudit.member("customer_id", of: text),
             let occurredAt = IntakeAudit.member("occurred_at", of: text).flatMap(CivilTime.parse)
         else { return value.first == 0 ? .nothing : .letter(reason: "not_json") }
-        // A clock that was behind costs no record.
+        // Compare with the record's timestamp, because a clock that is behind must not cause a rejection.
         if occurredAt > entry.timestamp + world.versions[0].maxFuture { return .letter(reason: "too_far_in_future") }
         return .event(customer: id)
     }
@@ -82,7 +83,7 @@ struct IntakeAudit {
         return String(text[start.upperBound...].prefix { $0 != "\"" })
     }
 
-    /// Amounts lose the zeros at their end.
+    /// Compares two field values, ignoring the trailing zeros that the intake strips from amounts.
     private static func isSame(_ one: String?, _ other: String?) -> Bool {
         let plain = [one, other].map { text in
             guard let text, text.contains("."), !text.hasSuffix("Z") else { return text }
@@ -91,9 +92,10 @@ struct IntakeAudit {
         return plain[0] == plain[1]
     }
 
-    // MARK: What was written
+    // MARK: Events and dead letters
 
-    /// Each event is of one record, under its customer's key and on his partition, in the order of the source. Returns their timestamps.
+    /// Checks that each event comes from exactly one source record, has the customer's key and partition, and keeps the
+    /// order of its source. Returns the timestamps of the events.
     private func checkEvents() throws(Violation) -> Set<Int64> {
         var seen: Set<Int64> = []
         for index in 0..<world.options.shards {
@@ -124,7 +126,7 @@ struct IntakeAudit {
         return seen
     }
 
-    /// Sources of a run name the fields as native events do.
+    /// Compares an event with its source record. Simulated sources use the same field names as native events.
     private func compare(_ event: LogEntry, with source: Source, _ here: String) throws(Violation) {
         let texts = [event.value, source.entry.value].map {
             String(decoding: $0 ?? .init(start: nil, count: 0), as: UTF8.self)
@@ -138,7 +140,8 @@ struct IntakeAudit {
         if marks[0] != marks[1] { throw Violation("\(here): only one of it and \(source.name) is marked as history") }
     }
 
-    /// Each letter is of one record that cannot be used. Returns their timestamps.
+    /// Checks that each dead letter belongs to exactly one unusable source record. Returns the timestamps of those
+    /// records.
     private func checkLetters() throws(Violation) -> Set<Int64> {
         var seen: Set<Int64> = []
         for index in 0..<world.options.shards {
@@ -163,9 +166,10 @@ struct IntakeAudit {
         world.sourceOptions.topics.contains { $0.name == entry.errorHeader("topic") }
     }
 
-    // MARK: What was said of the time
+    // MARK: Watermarks
 
-    /// When the intake says until when it had read everything, all that the sources held then is in transactions before.
+    /// Checks each `read-until` watermark: earlier transactions must cover every record that the sources held at that
+    /// time.
     private func checkNotes() throws(Violation) {
         let log = world.cluster.log(World.intakeNotes)
         var positions: [String: [Int64]] = [:]
@@ -194,7 +198,8 @@ struct IntakeAudit {
         }
     }
 
-    /// A shard's clock moved on to an instant only when the events of all that the sources held then had been applied.
+    /// Checks that a shard advanced its clock to a time only after it had applied the events of all records that the
+    /// sources held at that time.
     private func checkEnds(_ ends: [Expected.End]) throws(Violation) {
         for index in 0..<world.options.shards {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))

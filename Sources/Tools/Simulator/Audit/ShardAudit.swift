@@ -1,4 +1,4 @@
-// One life of one shard's state, from a genesis on, made again from the journal and the brokers' logs.
+// Replays one shard's state, from a genesis onwards, using only the journal and the brokers' logs.
 import Codec
 import Engine
 import Model
@@ -47,7 +47,7 @@ struct ShardAudit {
         }
     }
 
-    /// Applies one batch and adds what it must have sent.
+    /// Replays one batch, and adds the output that it must have produced to `expected`.
     mutating func apply(_ record: JournalRecord, _ expected: inout Expected) throws(Violation) {
         let here = "shard \(record.shard), batch \(record.batch)"
         if record.genesis != last.genesis || record.batch != last.batch + 1 || !record.follows(last.chain)
@@ -104,7 +104,7 @@ struct ShardAudit {
         }
     }
 
-    /// Applies the records of a slice in the order of their Kafka timestamps, ties by topic name.
+    /// Applies the records of a slice in the order of their Kafka timestamps. Ties are broken by topic name.
     private mutating func apply(
         _ slice: Slice, _ record: JournalRecord, _ marks: ByteBuffer, _ expected: inout Expected, _ here: String
     ) throws(Violation) -> RecordCounts {
@@ -132,7 +132,7 @@ struct ShardAudit {
             let disposition = apply(head.offset, head.entry, input: next, slice.reading, record.genesis)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }
-            // What lies in the future is marked.
+            // The workload puts a `trace` header on every record that really lies in the future.
             if rejection.reason == .tooFarInFuture && !head.entry.headers.contains(where: { $0.name == "trace" })
                 && applier.version.clockMode == .wall
             {
@@ -151,7 +151,8 @@ struct ShardAudit {
         return counts
     }
 
-    /// The clock may move on to an instant only if a broker, asked then or later, named no end beyond what was read.
+    /// Checks that the clock was allowed to advance to `endedAt`. An end offset request, sent at that time or later,
+    /// must have shown that there was nothing left to read.
     private func checkEnd(_ partition: TopicPartition, _ position: Int64, _ endedAt: Int64, _ here: String)
         throws(Violation)
     {
@@ -163,7 +164,8 @@ struct ShardAudit {
         if !holds { throw Violation("\(here): nobody said that \(partition) was read to its end at \(endedAt)") }
     }
 
-    /// Whoever follows says until when this state was the daemon's: then nothing more had come.
+    /// Checks a follower's claim that its state was current at a time after its clock. No further record may have
+    /// arrived by then.
     func check(_ sight: SimulatedCockpit.Sight, _ expected: inout Expected) throws(Violation) {
         guard let instant = sight.instant, instant > engine.clock ?? .max else { return }
         let here = "shard \(last.shard), the follower at batch \(last.batch)"
@@ -187,7 +189,7 @@ struct ShardAudit {
         return applier.apply(entry.value, context)
     }
 
-    /// Turns the engine's effects into the events that must have been sent.
+    /// Converts the engine's effects into the events that must have been produced.
     private func take(_ record: JournalRecord, _ position: inout Int, _ expected: inout Expected) throws(Violation) {
         let prefix = Array("\(record.genesis.id)-\(record.shard)-\(record.batch)-".utf8)
         try ShardAudit.eachEvent(engine, encoder, prefix, &position) { topic, key, value in
@@ -216,9 +218,10 @@ struct ShardAudit {
         } catch { throw Violation("the engine's effects cannot be read") }
     }
 
-    // MARK: By other ways
+    // MARK: Independent cross-checks
 
-    /// The decisions of one run over all records of one input, as texts from behind the id, by topic and customer.
+    /// Returns the events of one uninterrupted run over all records of one input, by topic and customer. Each event is
+    /// given as the JSON text after its id.
     func uninterrupted(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
         guard let (version, rules) = try? ShardAudit.known(last.version, versions) else { return [:] }
         let engine = Engine(rules: rules, limits: version.limits, key: 1, emitFrom: last.genesis.emitFrom)
@@ -242,7 +245,7 @@ struct ShardAudit {
         return decisions
     }
 
-    /// The state that a snapshot holds.
+    /// Loads a snapshot into a new engine.
     static func restore(
         _ identity: SnapshotIdentity, _ record: JournalRecord, _ versions: [Digest: Version],
         _ vault: any SnapshotStorage
@@ -259,7 +262,7 @@ struct ShardAudit {
                 do throws(Engine.DamagedState) {
                     if hasHeader { return try engine.restoreCustomers(chunk) }
                     hasHeader = true
-                    // Before the engine's own header stands the version before, 16 bytes.
+                    // The digest of the previous rules version (16 bytes) precedes the engine's own header.
                     var reader = ByteReader(chunk)
                     let before = (try? reader.readDigest()) ?? .zero
                     let old = before == .zero ? nil : (try? known(before, versions))?.1

@@ -1,4 +1,4 @@
-// Clients with a defect (Mutation.swift says which).
+// Wrappers that inject a mutation into the simulated Kafka clients. Mutation.swift lists the mutations.
 import Codec
 import Model
 import Worker
@@ -48,13 +48,13 @@ final class MutantSource: RecordSource, @unchecked Sendable {
         guard var answer = real.end(of: partition) else { return nil }
         if mutation == .endTooLate { answer.askedAt = process.clock.now() }
         if mutation == .readUntilIgnored { answer.readUntil = nil }
-        // What came since the question is not before its answer.
+        // The bug: this watermark may cover events that were written after the end offset was fetched.
         if mutation == .readUntilHeardLate && answer.readUntil != nil {
             answer.readUntil = process.intakeFollower?.readUntil
         }
         if mutation == .hiddenEventsPassed && answer.readUntil != nil {
             answer.offset = min(answer.offset, world.cluster.log(partition).stable)
-            // As if a broker had said so: only an event that was passed shows it.
+            // Record the offset as a genuine broker response, so that only a skipped event can reveal the mutation.
             world.noteAnswer(partition, answer)
         }
         return answer
@@ -73,9 +73,9 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     private let mutation: Mutation
     private let world: World
     private var lastPositions: [TopicPartition: Int64] = [:]
-    /// The open transaction: most defects need the whole.
+    /// The messages of the open transaction. They are buffered because most mutations need to see all of them.
     private var gathered = WholeTransaction()
-    /// Notes of the transaction before, as key and value.
+    /// The intake's offset records that were held back from the previous transaction.
     private var held: [(key: [UInt8], value: [UInt8])] = []
 
     init(_ real: SimulatedSink, _ mutation: Mutation, _ world: World) {
@@ -149,7 +149,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         World.eventTopics.contains(transaction.topics[message.topic])
     }
 
-    /// The first event changes places with the next one to the same partition.
+    /// Swaps the first event with the next one for the same partition.
     private func swap(_ transaction: inout WholeTransaction) {
         guard let one = transaction.messages.firstIndex(where: { isEvent($0, transaction) }) else { return }
         let first = transaction.messages[one]
@@ -159,7 +159,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         if let next { transaction.messages.swapAt(one, next) }
     }
 
-    /// Leaves out the last message to one of some topics.
+    /// Drops the last message whose topic satisfies `matchesTopic`.
     private func forget(_ transaction: inout WholeTransaction, _ isMeant: (String) -> Bool) {
         guard let place = transaction.messages.lastIndex(where: { isMeant(transaction.topics[$0.topic]) }) else {
             return
@@ -208,7 +208,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         }
     }
 
-    /// Writes journal records anew, without the instants, and chained to those that were committed.
+    /// Rewrites the journal records without their clock advances, and chains them to the last committed record.
     private func leaveOutClock(_ transaction: inout WholeTransaction) {
         for (index, message) in transaction.messages.enumerated()
         where transaction.topics[message.topic] == World.outputs.journal {
@@ -224,7 +224,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     }
 }
 
-/// All runs of a transaction as one.
+/// All message runs of one transaction, merged into a single run.
 private struct WholeTransaction {
     let bytes = ByteBuffer()
     var topics: [String] = []
@@ -284,7 +284,7 @@ final class MutantReader: LogReader, @unchecked Sendable {
     func close() { real.close() }
 }
 
-/// Trims behind the newest batch that it knows.
+/// A faulty housekeeper that trims the journal up to the newest batch that it knows.
 final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World
@@ -302,12 +302,13 @@ final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
     }
 }
 
-/// Trims behind the newest batch that it knows, once another member has the shard.
+/// A faulty housekeeper that trims the journal up to the newest batch that it knows, after another member has taken
+/// over the shard.
 final class LosingHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World
     private unowned let process: SimulatedProcess
-    /// The newest batch of each journal that it heard of.
+    /// The offset of the newest known batch in each journal partition.
     private var newest: [TopicPartition: Int64] = [:]
 
     init(_ real: SimulatedHousekeeper, _ world: World, _ process: SimulatedProcess) {

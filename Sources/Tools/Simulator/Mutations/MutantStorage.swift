@@ -1,4 +1,4 @@
-// A folder of snapshots with a defect (Mutation.swift says which).
+// A wrapper that injects a mutation into the snapshot storage. Mutation.swift lists the mutations.
 import Codec
 import Model
 import Worker
@@ -7,7 +7,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     private let real: any SnapshotStorage
     private let mutation: Mutation
     private let world: World
-    /// What `list` said in place of the truth.
+    /// The falsified identities that `list` returned, each with the real one.
     private var truth: [(told: SnapshotIdentity, real: SnapshotIdentity)] = []
 
     init(_ real: any SnapshotStorage, _ mutation: Mutation, _ world: World) {
@@ -24,7 +24,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
         let (usable, damaged) = real.list(group: group, shard: shard)
         if mutation == .firedAgain { return (usable, damaged) }
-        // Whatever the file says, it is taken for the committed batch of that number.
+        // Pass each snapshot off as that of the committed batch with the same number, regardless of the file's header.
         let log = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard))
         var committed: [UInt64: (Digest, [UInt8])] = [:]
         for (_, entry) in log.committed(from: log.start) {
@@ -64,7 +64,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     }
 }
 
-/// Publishes as soon as the file is on disk.
+/// A faulty sink that publishes a snapshot as soon as it is on disk, without waiting for the batch to commit.
 private final class HastySink: SnapshotSink, @unchecked Sendable {
     private let real: any SnapshotSink
     private var isHanded = false

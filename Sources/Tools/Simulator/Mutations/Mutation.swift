@@ -1,75 +1,80 @@
-// Deliberate defects, to see that the auditor finds them: each stands in one port, between the real code and the simulation.
+// Mutations are deliberate bugs that prove that the auditor can detect them. Each one wraps a single port, between the
+// real code and the simulation.
 import SnapshotStore
 import Worker
 
-/// What is wrong, as if the daemon had it. None of it is in the shipped code.
+/// A bug that is injected as if the daemon had it. None of this is in the shipped code.
 public enum Mutation: String, CaseIterable, Sendable {
-    /// A commit does not wait until every message is flushed: now and then an event is lost.
+    /// A commit does not wait for all messages to be flushed, so an event is occasionally lost.
     case commitBeforeFlush
-    /// The same of a dead letter.
+    /// Like `commitBeforeFlush`, but a dead letter is lost.
     case letterLost
-    /// A position that is sent is one too small, or one too large.
+    /// A committed offset is too small, or too large, by one.
     case offsetTooSmall, offsetTooLarge
-    /// A snapshot gets its name before its bytes are on disk.
+    /// A snapshot is renamed to its final name before its contents are synced.
     case fileNotSynced
-    /// Nobody waits until a snapshot's name is on disk.
+    /// The directory is not synced after a snapshot is renamed.
     case folderNotSynced
-    /// A snapshot is used although the digest in it is not that of the committed journal.
+    /// A snapshot is used although its digest does not match the committed journal.
     case digestNotCompared
-    /// A snapshot gets its name before its batch is committed, and the digest is not compared.
+    /// A snapshot is published before its batch is committed, and its digest is not compared.
     case abortedSnapshot
-    /// A batch whose commit is in doubt is committed again.
+    /// A batch whose commit has an unknown outcome is committed again.
     case committedAgain
-    /// What is restored is older than what it says: deadlines since then fire again.
+    /// Recovery loads an older snapshot than the one it selected, so the timers in between fire again.
     case firedAgain
-    /// The instant to which the clock moved is not in the journal.
+    /// The time to which the clock advanced is not recorded in the journal.
     case clockNotJournaled
-    /// A batch goes with the group metadata of the present generation and not of its own.
+    /// A batch is committed with the group metadata of the current generation instead of its own.
     case laterGeneration
-    /// The journal is read to its last stable offset and not to its high watermark, and nobody waits until both are the same.
+    /// The journal is read up to its last stable offset instead of its high watermark, without waiting for the two to
+    /// become equal.
     case journalReadTooShort
-    /// What a broker left open of an earlier life is not looked for.
+    /// Recovery does not check for hanging transactions from an earlier session.
     case leftOpenIgnored
-    /// A batch of deadlines alone sends no positions.
+    /// A batch that only fires timers commits no offsets.
     case positionsLeftOut
-    /// The journal is trimmed behind the newest batch that has or may get a snapshot, and not behind the oldest snapshot.
+    /// The journal is trimmed up to the newest batch that has or may get a snapshot, instead of up to the oldest
+    /// snapshot.
     case trimmedTooFar
-    /// A question where an input ends counts from its answer and not from when it was asked.
+    /// An input's end offset is dated by the time of the response instead of the time of the request.
     case endTooLate
-    /// A record is lost between broker and shard.
+    /// A record is lost between the broker and the shard.
     case recordLost
-    /// Positions are not waited for until they are stable.
+    /// Committed offsets are read without waiting for them to become stable.
     case unstablePositions
-    /// A worker that lost its shard trims the shard's journal, by what it knows itself.
+    /// A worker that has lost a shard trims the shard's journal, based on its own stale knowledge.
     case trimmedByLoser
-    /// Records of transactions that are open or aborted are read.
+    /// Records of open or aborted transactions are consumed.
     case uncommittedRead
-    /// A record is given to the shard twice.
+    /// A record is delivered to the shard twice.
     case recordTwice
-    /// A clock that jumps is believed at once.
+    /// A clock jump is trusted immediately.
     case jumpBelieved
-    /// A version is not written with the first batch that names it.
+    /// A rules version is not written together with the first batch that refers to it.
     case versionNotWritten
-    /// A commit in doubt is taken for done.
+    /// A commit with an unknown outcome is treated as successful.
     case doubtTakenForDone
-    /// Two events of a batch change places; one goes to another partition.
+    /// Two events of a batch are swapped, or an event is sent to the wrong partition.
     case eventsSwapped, wrongPartition
-    /// The intake says in the transaction of its events, and not after it, until when it has read its sources.
+    /// The intake writes its `read-until` watermark in the same transaction as its events instead of afterwards.
     case readUntilTooEarly
-    /// What the intake remembers of its positions is a transaction behind the events.
+    /// The source offsets that the intake stores lag one transaction behind its events.
     case sourcePositionsLate
-    /// Shards take the end of the intake's events for the end of its sources; or hear how far those were read after they asked for that end.
+    /// Shards treat the end of the intake's events as the end of its sources, or they read the watermark only after
+    /// they have requested that end offset.
     case readUntilIgnored, readUntilHeardLate
-    /// Shards take the last stable offset of the intake's events for their end, and pass what an open transaction hides.
+    /// Shards treat the last stable offset of the intake's events as the end offset, so their clocks move past events
+    /// that an open transaction hides.
     case hiddenEventsPassed
-    /// A record comes to its shard cut short, and to the follower whole.
+    /// The shard receives a truncated record, while the follower receives the complete one.
     case recordCutShort
-    /// Whoever follows reads batches and records of transactions that are open or aborted.
+    /// A follower reads batches and records of open or aborted transactions.
     case uncommittedFollowed
-    /// Whoever asks the follower moves its clock.
+    /// A query advances the follower's clock.
     case answerMovesClock
 
-    /// Runs with it have a follower, and with all others none.
+    /// True if runs with this mutation have a follower. Runs with any other mutation have none.
     var isOfFollower: Bool {
         switch self {
         case .recordCutShort, .uncommittedFollowed, .answerMovesClock: true
@@ -77,7 +82,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// Runs with it have an intake, and with all others none.
+    /// True if runs with this mutation have an intake. Runs with any other mutation have none.
     var isOfIntake: Bool {
         switch self {
         case .readUntilTooEarly, .sourcePositionsLate, .readUntilIgnored, .readUntilHeardLate, .hiddenEventsPassed:
@@ -86,7 +91,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// Within so many seeds, counted from 1, it is found.
+    /// The number of seeds, counted from 1, within which the mutation must be detected.
     public var seeds: Int {
         switch self {
         case .commitBeforeFlush, .letterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
@@ -102,7 +107,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    /// Sees to it that what would hide the defect is rare, and what shows it is not: so that few seeds are enough.
+    /// Biases the scenario towards conditions that expose the mutation, so that a few seeds are enough to detect it.
     func focus(_ options: inout Options) {
         let faults: [Fault]
         switch self {
@@ -136,7 +141,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .hiddenEventsPassed:
             faults = [.replayKilled]
             options.faultMilliseconds = 600
-        // A recovery would find it, too.
+        // Inject no faults, because a recovery would detect this mutation as well as the follower.
         case .recordCutShort: faults = []
         case .uncommittedFollowed:
             options.isTransactionalUpstream = true

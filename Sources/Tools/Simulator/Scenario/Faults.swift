@@ -1,7 +1,7 @@
-// What goes wrong in a run, when, and when it is mended; and who starts dead processes again.
+// Injects the faults of a run, repairs them later, and restarts dead processes.
 import Worker
 
-/// Supervisor and saboteur in one. After `heal` nothing goes wrong any more.
+/// Acts as both the fault injector and the process supervisor. No fault is injected after `heal`.
 final class Faults {
     private let world: World
     private let dice: SeededRandom
@@ -11,20 +11,20 @@ final class Faults {
     private(set) var processes: [SimulatedProcess] = []
     private var started = 0
     private var version = 0
-    /// State was lost for good, as far as the operator can see: starting may be refused.
+    /// True if, from the operator's point of view, state was lost permanently. A process may then refuse to start.
     private(set) var mayRefuse = false
     private var accepts = false
-    /// An input was deleted and made anew: there is nothing to accept, and starting must be refused.
+    /// True if an input was deleted and recreated. `--rebuild` cannot accept that, so a process must refuse to start.
     private(set) var mustRefuse = false
     private var hasRenewed = false
-    /// Nobody starts anything for a while.
+    /// While this is true, no process is started.
     private var isHeld = false
     private let skews: ClockSkews
-    /// A refusal that nobody accepted: the run ends here.
+    /// True if a process refused to start and the operator does not use `--rebuild` or cannot. This ends the run.
     private(set) var hasRefused = false
-    /// Names that a second process took while the first was alive.
+    /// The instance names that a second process took while the first was still alive.
     private(set) var takenOver: Set<String> = []
-    /// Names to be started again, so that there is one process of each.
+    /// The instance names for which the supervisor keeps one process running.
     private var wanted: [String]
 
     init(_ world: World, dice: SeededRandom) {
@@ -48,7 +48,7 @@ final class Faults {
 
     private func note(_ text: String) { world.trace.note(schedule.now, "fault: \(text)") }
 
-    // MARK: Supervising
+    // MARK: Supervision
 
     private func isAlive(_ instance: String) -> Bool { processes.contains { $0.instance == instance && !$0.isDead } }
 
@@ -123,7 +123,7 @@ final class Faults {
         }
     }
 
-    /// Nothing goes wrong any more, and what went wrong is mended.
+    /// Stops injecting faults, and repairs those that are still active.
     func heal() {
         isOver = true
         note("none from here on")
@@ -142,17 +142,17 @@ final class Faults {
             process.skew = 0
             if process.isPaused { process.goOn() }
         }
-        // A change of inputs takes effect when every process was restarted with it.
+        // A change of inputs takes effect only when every process has been restarted with it.
         for process in alive where inputs != options.topics(process.version) {
             process.requestStop()
         }
         for name in wanted { startLater(name) }
     }
 
-    /// What whoever starts now reads.
+    /// The input topics of a process that starts now.
     var inputs: [String] { options.topics(options.rules[version]) }
 
-    // MARK: Sabotage
+    // MARK: Fault injection
 
     private func next() {
         schedule.after(dice.int64(1...2 * options.faultMilliseconds)) { [unowned self] in
@@ -162,7 +162,7 @@ final class Faults {
         }
     }
 
-    /// Undoes a fault after a while, unless everything was mended before.
+    /// Runs `action`, which usually repairs a fault, after a delay. Does nothing if `heal` is called first.
     private func later(_ milliseconds: Int64, _ action: @escaping () -> Void) {
         schedule.after(milliseconds) { [unowned self] in if !isOver { action() } }
     }
@@ -315,7 +315,7 @@ final class Faults {
             let producer = cluster.newProducer()
             note("a replay of dead letters is killed, and a transaction stays open in \(log.partition)")
             log.append(LogEntry(timestamp: schedule.now, key: nil, value: nil), producer: producer)
-            // Also when everything else was mended: only the brokers end it.
+            // Abort the transaction even after `heal`, because only the broker's timeout can end it.
             schedule.after(dice.int64(0...options.transactionMilliseconds)) { [self] in
                 log.mark(producer, .aborted, at: schedule.now)
             }
@@ -323,7 +323,8 @@ final class Faults {
         case .clockJump:
             guard let victim = alive.isEmpty ? nil : dice.pick(alive) else { return }
             let jump = dice.pick([3_600_000, -3_600_000, 86_400_000, -86_400_000, 10_000, -10_000, 800])
-            // One that is wrong by more than a day for good costs records (docs/development/decisions/0026).
+            // A clock that stays wrong by more than a day causes records to be rejected
+            // (docs/development/decisions/0026).
             if abs(victim.skew + Int64(jump)) > 86_900_000 { return }
             note("the clock of \(victim.name) jumps by \(jump) ms")
             skews.move(victim, by: Int64(jump))
@@ -334,7 +335,7 @@ final class Faults {
                 note("rules \(options.rules[version]) for whoever starts from here on")
                 guard let victim = alive.isEmpty ? nil : dice.pick(alive) else { return }
                 victim.requestStop()
-                // As by `systemctl reload`, which takes no other inputs.
+                // Some processes reload the rules, as with `systemctl reload`. A reload cannot change the inputs.
                 for process in alive where process !== victim && reloads.one(in: 2) {
                     if options.topics(process.version) != inputs { continue }
                     note("\(process.name) reads them while it runs")
@@ -344,7 +345,8 @@ final class Faults {
         }
     }
 
-    /// Inputs lose records that were read, or also some that nobody has read yet.
+    /// Deletes consumed records from the inputs and sources, as retention does. If `includingUnread` is true, it may
+    /// also delete a few unread records.
     private func retain(beyond: Bool) {
         let cluster = world.cluster
         for partition in cluster.logs.keys.sorted(by: { $0.description < $1.description })
@@ -370,16 +372,17 @@ final class Faults {
         }
     }
 
-    /// None of a run's faults takes a snapshot away that was written.
+    /// True if none of this run's faults can destroy a snapshot that was written.
     var keepsSnapshots: Bool { options.faults.allSatisfy { ![.wipe, .bitRot, .misnamedFile].contains($0) } }
 
-    /// Every process ends in order, and none begins before the inputs were emptied.
+    /// Stops every process gracefully, and starts no new one until `emptyInputs` is called.
     func stopUntilInputsAreEmpty() {
         isHeld = true
         for process in alive { process.requestStop() }
     }
 
-    /// Inputs lose all that they hold, and whoever is alive dies at once: what was read is to be in snapshots, for there was a silence before.
+    /// Deletes all records from the inputs and sources, and kills every live process. This follows an idle period, so
+    /// snapshots must cover everything that was consumed.
     func forgetInputs() {
         note("the inputs are empty, and everybody is killed")
         isHeld = false
@@ -396,7 +399,7 @@ final class Faults {
         for victim in victims { world.processDied(victim) }
     }
 
-    /// Everything is stopped, and one topic is deleted and made anew.
+    /// Kills all processes, and then deletes and recreates one partition of an input or of the journal.
     private func renew(isInput: Bool) {
         if isHeld || hasRenewed { return }
         isHeld = true
@@ -404,10 +407,11 @@ final class Faults {
             victim.kill()
             world.processDied(victim)
         }
-        // Until every transaction has come to its end.
+        // Wait until every open transaction has ended.
         schedule.after(options.transactionMilliseconds + 3_000) { [self] in
             isHeld = false
-            // An input that all sets of rules read: else a process with other rules would start and rightly notice nothing.
+            // Pick an input that all rules versions read. Otherwise a process with other rules could start and
+            // correctly notice nothing.
             let topics = options.topics(0).filter { $0 != World.outputs.events }
             if isInput && topics.isEmpty { return }
             let topic = isInput ? dice.pick(topics) : World.outputs.journal

@@ -1,47 +1,50 @@
-// What one seed decides before anything happens: the configuration, the bounds, the speed of things, and which faults there are.
+// The scenario that a seed determines before a run starts: configuration, batch bounds, timings and enabled faults.
 import Model
 import Worker
 
-/// Some of the faults are drawn for each seed, so that runs differ in kind and not only in detail.
+/// A kind of fault. Each seed enables a random subset, so that runs differ in kind and not only in detail.
 enum Fault: CaseIterable {
-    /// kill -9, between two steps or at a call of a port; started again after a while.
+    /// A process gets SIGKILL, between two steps or during a port call. It is restarted after a delay.
     case kill, killAtPoint
-    /// Every process dies, and the disk loses what was not synced.
+    /// Every process dies, and the disk may lose any data that was not synced.
     case powerLoss
-    /// SIGSTOP, and SIGCONT after longer than a session.
+    /// A process gets SIGSTOP, and later SIGCONT. Half of the pauses outlast the session timeout.
     case pause
-    /// One process, or every one, reaches no broker for a while.
+    /// One process, or every process, cannot reach the brokers for a while.
     case cutOff, brokersAway
-    /// Answers are lost, so that questions are asked again; nobody learns what became of a commit.
+    /// Responses are lost, so requests are retried; or the outcome of a commit stays unknown.
     case lostAnswers, doubtfulCommits
-    /// A client waits for ever, or for longer than anybody, before it ends a transaction.
+    /// A producer hangs before it commits, either for ever or until its worker has stopped waiting.
     case silentClient
     case slowMarkers
-    /// The broker completes aborts without their markers, as one with single replicas may (docs/development/decisions/0010).
+    /// The broker completes aborts without writing their markers, which can happen with a single replica
+    /// (docs/development/decisions/0010).
     case skippedMarkers
-    /// A process is stopped in order and started again; one more joins; another takes over the name of one that is stopped as a zombie.
+    /// A process restarts gracefully; a process is added or removed; a second process takes the name of a paused one,
+    /// which becomes a zombie.
     case restart, scale, takeOver
     case diskFull, diskBroken, diskUnreadable, slowDisk, bitRot
-    /// A snapshot lies in the folder under a name that is not its own.
+    /// A snapshot file is copied to a name that does not match its contents.
     case misnamedFile
-    /// Inputs lose what was read, or more; the group's positions expire.
+    /// Inputs lose consumed records; they also lose unread records; the group's committed offsets expire.
     case retention, unreadLost, expiredPositions
-    /// Somebody deletes the journal's topic, or an input's, and makes it anew.
+    /// The journal or an input is deleted and recreated.
     case journalRenewed, inputRenewed
     case clockJump
     case newVersion
     /// All snapshots are deleted.
     case wipe
-    /// A request to join the group, or to begin to produce, arrives once more, behind its repetition.
+    /// A delayed JoinGroup or InitProducerId request arrives after its own retry.
     case lateRequest
-    /// A machine begins with a clock that is days behind, and is told the time a little later.
+    /// A machine starts with its clock an hour or several days behind, and the clock is corrected shortly afterwards.
     case lateClock
-    /// The schema registry does not answer.
+    /// The schema registry does not respond.
     case registryAway
-    /// A replay of dead letters is killed before it commits, and what it wrote to the intake's events stays open.
+    /// A dead-letter replay is killed before it commits, and leaves a transaction open in the intake's events topic.
     case replayKilled
 
-    /// Drawn from dice of their own, so that all else of a seed is as it was without them.
+    /// The faults that are drawn from separate random generators, so that they do not change the rest of a seed's
+    /// scenario.
     static let later: [Fault] = [
         .skippedMarkers, .silentClient, .lateRequest, .lateClock, .registryAway, .replayKilled,
     ]
@@ -55,43 +58,44 @@ struct Options {
     var topics: [String]
     var isEventClock: Bool
     var isTransactionalUpstream: Bool
-    /// The Kafka timestamps are the producers' and not the broker's.
+    /// True if Kafka timestamps are set by the producer (CreateTime) instead of by the broker.
     var hasCreateTime: Bool
     var emitFrom: Int64?
     var snapshotEvery: Int64
     var snapshotsKept: Int
     var bounds = BatchBounds()
-    /// Waits last so many times longer than asked for: a slow machine.
+    /// The factor by which waits last longer than requested, which simulates a slow machine.
     var slowness: Int64
-    /// Most that a question or an answer is on its way, ms.
+    /// The maximum one-way latency of a request or a response, in ms.
     var latency: Int64
     var agreement: Int64
     var sessionMilliseconds: Int64
     var transactionMilliseconds: Int64
     var messageBytes: Int
-    /// Which sets of rules, in the order in which they come into force.
+    /// The numbers of the rule sets, in the order in which they come into force.
     var rules: [Int]
-    /// Of each set of rules.
+    /// The state limits of each rule set.
     var limits: [StateLimits]
     var customers: Int
     var records: Int
     var faults: [Fault]
-    /// Between two faults, ms.
+    /// The mean interval between two faults, in ms.
     var faultMilliseconds: Int64
     var chaosMilliseconds: Int64
-    /// An operator starts again with --rebuild what refuses.
+    /// True if the operator restarts with `--rebuild` after a process has refused to start.
     var rebuilds: Bool
-    /// Rules 0 read one input less than the others: versions add and remove an input.
+    /// True if rule set 0 reads one input fewer than the others, so that a new rules version can add or remove an
+    /// input.
     var variesInputs: Bool
 
-    /// The inputs that rules of this number read.
+    /// Returns the input topics of the rule set with the given number.
     func topics(_ rules: Int) -> [String] {
         if !variesInputs || rules != 0 { return topics }
-        // The intake is there from the beginning, or comes and goes with the rules.
+        // The intake either runs from the start, or is added and removed together with the rules.
         return hasIntake && SeededRandom(seed, 16).one(in: 2) ? Array(topics.dropFirst()) : topics.dropLast()
     }
 
-    /// The last of the inputs is what the intake makes of sources.
+    /// True if the last input is the topic that the intake writes.
     var hasIntake: Bool { topics.last == World.outputs.events }
 
     init(seed: UInt64) {
@@ -123,7 +127,7 @@ struct Options {
         transactionMilliseconds = dice.pick([1_500, 4_000])
         messageBytes = dice.pick([1_500, 1 << 20, 1 << 20])
         rules = [dice.int(0...2)]
-        // From dice of their own, so that a seed from before there were limits still gives the same run.
+        // Use a separate generator, so that a seed that predates limits still produces the same run.
         let limited = SeededRandom(seed, 7)
         limits = (0...2).map { _ in
             guard limited.chance(25) else { return StateLimits() }
@@ -139,15 +143,16 @@ struct Options {
         }
         let late = SeededRandom(seed, 12)
         if late.chance(20) { faults.append(.lateClock) }
-        // Alone it ends nobody; beside others a transaction may time out meanwhile, which looks like a second process.
+        // On its own, a late request must not end any process. Combined with other faults, a transaction may time out
+        // at the same moment, which looks like being fenced by a second process.
         if late.chance(20) { faults = late.one(in: 3) ? [.lateRequest] : faults + [.lateRequest] }
-        // Only the producer that left a transaction open can end it. With several workers another one may have the shard by then, and would wait for
-        // ever.
+        // Only the producer that left a transaction hanging can end it. With several workers, another one may own the
+        // shard by then and would wait for ever.
         if processes == 1 && workers == 1 && SeededRandom(seed, 8).chance(50) {
             faults.removeAll { $0 == .scale }
             faults.append(.skippedMarkers)
-            // No letter may be refused here: its transaction would be aborted in the middle of a life, and only a recovery looks for what is left
-            // open.
+            // No dead letter may be too large here. Its transaction would be aborted in the middle of a session, and
+            // only recovery checks for hanging transactions.
             messageBytes = 1 << 20
         }
         if faults.contains(.newVersion) { rules += [dice.int(0...2), dice.int(0...2)] }
@@ -155,21 +160,23 @@ struct Options {
         chaosMilliseconds = dice.int64(4_000...14_000)
         rebuilds = dice.chance(70)
         variesInputs = faults.contains(.newVersion) && topics.count > 1 && dice.chance(50)
-        // Two processes of one name whose inputs differ are not told apart by the group (docs/development/decisions/0007).
+        // The group cannot detect two processes with the same name if their inputs differ
+        // (docs/development/decisions/0007).
         if variesInputs { faults.removeAll { $0 == .takeOver } }
     }
 }
 
-/// What the intake of a run reads. From dice of its own, so that all else of the seed is as it would be without.
+/// The source topics of the intake. They are drawn from a separate generator, so that they do not change the rest of a
+/// seed's scenario.
 struct SourceOptions {
-    /// How many partitions each source has at first.
+    /// The name and initial partition count of each source.
     var topics: [(name: String, partitions: Int32)] = []
-    /// The first gets a further partition so many ms after the beginning.
+    /// The time after the start, in ms, at which a partition is added to the first source.
     var growsAfter: Int64?
-    /// Some records can only be read with a schema.
+    /// True if some records can only be decoded with a schema from the registry.
     var hasRegistry = false
 
-    /// Without an intake there are none.
+    /// Draws the sources. A run without an intake has none.
     init(_ options: Options) {
         guard options.hasIntake else { return }
         let dice = SeededRandom(options.seed, 15)
@@ -178,6 +185,7 @@ struct SourceOptions {
         hasRegistry = options.faults.contains(.registryAway)
     }
 
-    /// True for a third of all seeds. With these dice for none that once found something without an intake (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for the third of all seeds that have an intake. The stream number is chosen to exclude the
+    /// regression seeds that found a bug without an intake (Tests/SimulatorTests/SeedTests.swift).
     static func areDrawn(_ seed: UInt64) -> Bool { SeededRandom(seed, 39).one(in: 3) }
 }

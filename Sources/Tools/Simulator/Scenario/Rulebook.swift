@@ -1,4 +1,5 @@
-// The sets of rules that runs use: in days for the event clock, in seconds for the wall clock, so that silence decides within a run.
+// The rule sets that runs use. Periods are in days for the event clock, and in seconds for the wall clock, so that
+// inactivity triggers decisions within a run.
 import Codec
 import Engine
 import Model

@@ -1,18 +1,20 @@
-// What shops send in a run: purchases, refunds, clicks, orders as they stand, duplicates, late ones, unusable ones, and silence.
+// Generates the input of a run: purchases, refunds, clicks, order updates, duplicates, late and unusable records, and
+// idle periods.
 import Model
 import Worker
 
 final class Workload {
     private let world: World
     private let dice: SeededRandom
-    /// Of their own, so that every run has the moments and faults that it had before there were orders as they stand.
+    /// A separate generator for order updates, so that they do not change the timing and the faults of existing seeds.
     private let ordersDice: SeededRandom
     private var sent = 0
     private var made = 0
     private var isOver = false
-    /// Event time of old data, ms.
+    /// The current event time in runs that replay old data with the event clock, in ms.
     private var eventTime: Int64
-    /// Kafka timestamps of the sources' records: each has its own, by which the auditor knows what became of it.
+    /// The Kafka timestamps used in source topics. Each record gets a unique one, by which the auditor finds its event
+    /// or dead letter.
     private var times: Set<Int64> = []
     private var recent: [(customer: String, order: String, json: String, topic: String)] = []
 
@@ -24,10 +26,10 @@ final class Workload {
         next(after: dice.int64(0...3_000))
     }
 
-    /// Nothing more is sent, but what is under way.
+    /// Stops producing. Transactions that are already open still complete.
     func stop() { isOver = true }
 
-    /// Transactions of shops that are open.
+    /// The number of upstream transactions that are open.
     private(set) var open = 0
 
     private func next(after milliseconds: Int64) {
@@ -35,7 +37,7 @@ final class Workload {
             if isOver || sent >= world.options.records { return }
             burst()
             let pace = world.options.chaosMilliseconds / Int64(max(1, world.options.records / 4))
-            // Now and then long silence, so that deadlines fire without an input.
+            // Occasionally stay idle for a long time, so that timers fire without any input.
             next(after: dice.one(in: 20) ? dice.int64(2_000...8_000) : dice.int64(0...2 * pace))
         }
     }
@@ -54,7 +56,7 @@ final class Workload {
         var headers: [RecordHeader] = []
     }
 
-    /// A shop's own transaction: open for a while, then committed or aborted.
+    /// Sends records in an upstream transaction, which stays open for a while and then commits or aborts.
     private func sendTransaction(_ records: [Record]) {
         let producer = world.cluster.newProducer()
         let logs = records.map { append($0, producer: producer) }
@@ -73,7 +75,7 @@ final class Workload {
             isSource
                 ? dice.pick(world.sourcePartitions)
                 : TopicPartition(topic: record.topic, partition: partition(of: record.key ?? "")))
-        // Nobody finds a topic that was made anew.
+        // Nothing is produced to a partition after it has been recreated.
         if !log.past.isEmpty { return log }
         var timestamp = world.schedule.now
         if world.options.hasCreateTime { timestamp += dice.int64(-3_000...300) }
@@ -89,13 +91,13 @@ final class Workload {
     }
 
     private func partition(of key: String) -> Int32 {
-        // Beside the intake only producers can write that deal customers out as Kafka's own do.
+        // Producers of other inputs must partition customers as the intake does, with Kafka's default partitioner.
         if world.options.hasIntake {
             return Array(key.utf8).withUnsafeBytes {
                 KeyPlacement.murmur2.partition(of: $0, among: world.options.shards)
             }
         }
-        // FNV-1a: the same in every process.
+        // FNV-1a gives the same hash in every process.
         var hash: UInt32 = 2_166_136_261
         for byte in key.utf8 { hash = (hash ^ UInt32(byte)) &* 16_777_619 }
         return Int32(hash % UInt32(world.options.shards))

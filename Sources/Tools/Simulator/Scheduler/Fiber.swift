@@ -1,15 +1,15 @@
-// A thread of the real program, as the simulation runs it: a fiber that gives way in its ports' calls and nowhere else.
+// The simulation runs each thread of the real program as a fiber, which yields only inside calls to its ports.
 import CFiber
 
-/// Owned by `Schedule`; the stack is used again by later fibers.
+/// A cooperatively scheduled thread. `Scheduler` owns it, and reuses its stack for later fibers.
 final class Fiber {
     let name: String
-    /// What dies together; nil for the simulation's own.
+    /// The process that this fiber dies with, or nil if the fiber belongs to the simulation itself.
     let process: SimulatedProcess?
     private var body: (() -> Void)?
     private let stack: FiberStack
     fileprivate(set) var hasEnded = false
-    /// Counts its waits, so that a wake that comes too late finds out.
+    /// The number of completed waits. A timeout compares it to detect that its wait is already over.
     var waits = 0
     var isWaiting = false
 
@@ -28,7 +28,7 @@ final class Fiber {
         body?()
     }
 
-    /// Runs it until it gives way or ends; then the stack is free.
+    /// Runs the fiber until it yields or ends.
     func resume() {
         if body != nil { stack.start(Fiber.entry, Unmanaged.passUnretained(self).toOpaque()) }
         hasEnded = stack.resume()
@@ -36,13 +36,13 @@ final class Fiber {
 
     func suspend() { stack.suspend() }
 
-    /// Its stack, once it has ended.
+    /// The stack, if the fiber has ended and the stack can be reused.
     var freed: FiberStack? { hasEnded ? stack : nil }
 }
 
-/// One stack of CFiber, freed with its owner.
+/// Owns one CFiber stack, and frees it on deinitialisation.
 final class FiberStack {
-    /// Debug builds use a lot of it.
+    /// The stack size. It is large because debug builds use a lot of stack.
     private static let bytes = 1 << 20
     private let pointer: OpaquePointer
 

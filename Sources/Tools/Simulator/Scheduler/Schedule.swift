@@ -1,9 +1,9 @@
-// The order of everything: simulated time, timers, and which fiber goes on next.
+// The deterministic scheduler: simulated time, timers, and the choice of the fiber that runs next.
 
-/// One step runs the timers that are due, then one of the fibers that can go on, by chance. Time moves when nothing can go on, or when
-/// a fiber says that what it did took time.
+/// Runs the simulation step by step. A step fires the timers that are due, and then resumes one runnable fiber at
+/// random. Time advances when no fiber is runnable, or when a fiber calls `advanceTime`.
 final class Schedule {
-    /// True time, ms.
+    /// The true time, in ms. The clock of a process may be skewed against it.
     private(set) var now: Int64
     let dice: SeededRandom
     let trace: Trace
@@ -20,7 +20,7 @@ final class Schedule {
         self.trace = trace
     }
 
-    /// False if nothing will ever happen again.
+    /// Runs one step. Returns false if there is no runnable fiber and no timer left.
     func step() -> Bool {
         steps += 1
         while let action = timers.takeDue(now) { action() }
@@ -56,7 +56,7 @@ final class Schedule {
         ready.append(fiber)
     }
 
-    /// Lets a fiber that waits go on.
+    /// Makes a waiting fiber runnable.
     func wake(_ fiber: Fiber) {
         if !fiber.isWaiting { return }
         fiber.isWaiting = false
@@ -64,9 +64,10 @@ final class Schedule {
         ready.append(fiber)
     }
 
-    // MARK: For the fiber that runs
+    // MARK: Called by the running fiber
 
-    /// Waits until woken, or for so many ms (nil: for ever). At once if its process is dead.
+    /// Waits until the fiber is woken or the timeout expires. A nil timeout never expires. Returns immediately if the
+    /// fiber's process is dead.
     func wait(_ milliseconds: Int64?) {
         guard let fiber = current else { preconditionFailure("only a fiber waits") }
         if fiber.process?.isDead == true { return }
@@ -78,7 +79,7 @@ final class Schedule {
         fiber.suspend()
     }
 
-    /// Lets others go on, and perhaps a little time pass.
+    /// Lets other fibers run, and may let a little time pass.
     func giveWay(upTo milliseconds: Int64 = 1) {
         guard let fiber = current else { return }
         if fiber.process?.isDead == true { return }
@@ -89,13 +90,13 @@ final class Schedule {
         fiber.suspend()
     }
 
-    /// What runs now takes a little time.
+    /// Advances the time to account for work that the running fiber has done.
     func pass(_ milliseconds: Int64) { now += milliseconds }
 
-    /// Fibers of a process that goes on after a pause.
+    /// Makes the fibers of a paused process runnable again.
     func goOn(_ fibers: [Fiber]) { ready += fibers }
 
-    /// Runs the fibers of a dead process to their end: their ports refuse everything, so they come down by themselves.
+    /// Runs the fibers of a dead process to completion. Every port call fails for them, so they unwind on their own.
     func unwind(_ process: SimulatedProcess) {
         ready.removeAll { $0.process === process }
         for fiber in process.fibers where !fiber.hasEnded {
@@ -112,7 +113,7 @@ final class Schedule {
     }
 }
 
-/// A binary heap; what is due at one time goes in the order in which it was added.
+/// A binary min-heap of timers. Timers that are due at the same time fire in the order in which they were added.
 private struct TimerHeap {
     private struct Entry {
         var at: Int64

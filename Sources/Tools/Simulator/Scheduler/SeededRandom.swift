@@ -1,7 +1,8 @@
-// All chance of a run comes from here: one number decides everything.
+// The only source of randomness in a run, so that the seed determines everything.
 import Model
 
-/// One object a purpose, so that a new question in one place changes nothing elsewhere.
+/// A seeded random generator. Each purpose has its own stream, so that an extra draw in one component does not affect
+/// the others.
 final class SeededRandom {
     private var source: SplitMix64
 
@@ -13,22 +14,22 @@ final class SeededRandom {
 
     func next() -> UInt64 { source.next() }
 
-    /// A number of `range`, each as likely.
+    /// Returns a uniformly distributed number from `range`.
     func int(_ range: ClosedRange<Int>) -> Int {
         range.lowerBound + Int(next() % UInt64(range.upperBound - range.lowerBound + 1))
     }
 
     func int64(_ range: ClosedRange<Int64>) -> Int64 { Int64(int(Int(range.lowerBound)...Int(range.upperBound))) }
 
-    /// True once in `n`.
+    /// Returns true with a probability of 1 in `n`.
     func one(in n: Int) -> Bool { n <= 1 || next() % UInt64(n) == 0 }
 
-    /// True `percent` times of a hundred.
+    /// Returns true with a probability of `percent` in 100.
     func chance(_ percent: Int) -> Bool { next() % 100 < UInt64(max(0, percent)) }
 
     func pick<Element>(_ elements: [Element]) -> Element { elements[int(0...elements.count - 1)] }
 
-    /// Short waits often, long ones now and then: up to `most` ms.
+    /// Returns a delay of up to `maximum` ms. Most delays are short, and a few are long.
     func delay(_ most: Int64) -> Int64 {
         switch next() % 8 {
         case 0..<5: int64(0...max(1, most / 20))

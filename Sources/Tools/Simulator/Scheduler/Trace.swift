@@ -1,11 +1,11 @@
-// What happened in a run, in order: always as a digest, and as text when somebody wants to read it.
+// The ordered record of everything that happens in a run. It is always hashed, and is printed on request.
 import Model
 
-/// Two runs are the same if their digests are.
+/// The trace of one run. Two runs are identical if their trace digests are equal.
 final class Trace {
     private(set) var digest = Digest.zero
     private(set) var count = 0
-    /// Times are told from here on.
+    /// The start time of the run. Printed times are relative to it.
     var origin: Int64 = 0
     private let buffer = ByteBuffer(capacity: 1_024)
     private let show: ((String) -> Void)?
@@ -18,7 +18,7 @@ final class Trace {
         buffer.append(digest)
         buffer.append(now)
         buffer.append(text: line)
-        // Chained now and then: a digest of many lines costs less than many digests.
+        // Hash in blocks, because one digest of many lines is cheaper than one digest per line.
         if buffer.count > 4_096 { chain() }
         show?("\(Trace.pad(now - origin)) \(line)")
     }

@@ -1,18 +1,18 @@
-// One partition as a broker keeps it: records, markers of transactions, and how far it is stable.
+// A broker's log of one partition: records, transaction markers and the last stable offset.
 import Model
 import Worker
 
-/// A record, or a marker that ends a transaction.
+/// A record or a transaction marker.
 struct LogEntry {
     enum Fate: UInt8 { case open, committed, aborted }
 
     var isMarker = false
-    /// Who wrote it; 0 without a transaction.
+    /// The producer id, or 0 for a non-transactional record.
     var producer = 0
     var fate = Fate.committed
     /// The Kafka timestamp, ms.
     var timestamp: Int64
-    /// These bytes lie in the arena of the run.
+    /// The key and the value point into the run's arena.
     var key: UnsafeRawBufferPointer?
     var value: UnsafeRawBufferPointer?
     var headers: [RecordHeader] = []
@@ -27,22 +27,22 @@ struct LogEntry {
     var isVisible: Bool { !isMarker && fate == .committed }
 }
 
-/// Nothing is ever forgotten: what retention deletes lies below `start`, and what was in a topic before it was made anew in `past`, for
-/// the auditor.
+/// The log of one partition. It keeps all records for the auditor: those that retention deleted lie below `start`, and
+/// those from before the topic was recreated are in `previousLogs`.
 final class PartitionLog {
     let partition: TopicPartition
     private(set) var entries: [LogEntry] = []
-    /// What it held each time that somebody deleted the topic and made it anew.
+    /// The contents of the log at each time that the topic was deleted and recreated.
     private(set) var past: [[LogEntry]] = []
-    /// First offset that can be read.
+    /// The log start offset.
     private(set) var start: Int64 = 0
-    /// Every value that `start` had.
+    /// Every value that `start` has had.
     private(set) var starts: Set<Int64> = [0]
     /// The first offset of each open transaction, by producer.
     private var open: [Int: Int64] = [:]
-    /// The last stable offset: what readers of committed records can come to.
+    /// The last stable offset, up to which a `read_committed` consumer can read.
     private(set) var stable: Int64 = 0
-    /// Called when `stable` grows.
+    /// Called when `lastStableOffset` advances.
     var onStable: () -> Void = {}
 
     init(_ partition: TopicPartition) { self.partition = partition }
@@ -50,7 +50,7 @@ final class PartitionLog {
     /// The high watermark.
     var end: Int64 { Int64(entries.count) }
 
-    /// Appends a record; `producer` 0 is one without a transaction. Returns its offset.
+    /// Appends a record and returns its offset. Producer 0 writes without a transaction.
     @discardableResult
     func append(_ entry: LogEntry, producer: Int = 0) -> Int64 {
         var entry = entry
@@ -64,7 +64,7 @@ final class PartitionLog {
         return end - 1
     }
 
-    /// Ends the transaction of a producer here.
+    /// Writes the marker that commits or aborts the open transaction of `producer` in this partition.
     func mark(_ producer: Int, _ fate: LogEntry.Fate, at now: Int64) {
         guard let first = open.removeValue(forKey: producer) else { return }
         for offset in Int(first)..<entries.count
@@ -86,36 +86,35 @@ final class PartitionLog {
         onStable()
     }
 
-    /// Somebody deletes the topic and makes it anew: offsets begin with 0 again.
+    /// Deletes and recreates the partition, so that offsets start at 0 again.
     func renew() {
         past.append(entries)
         (entries, open, start, stable) = ([], [:], 0, 0)
         starts.insert(0)
     }
 
-    /// A transaction is open in it.
     var hasOpenTransactions: Bool { !open.isEmpty }
 
-    /// What it held at first, which is what it holds unless it was made anew.
+    /// The entries from before the first recreation, or the current entries if there was none.
     var original: [LogEntry] { past.first ?? entries }
 
-    /// Deletes what is before `offset`, never behind the high watermark.
+    /// Deletes the records before `offset`, but at most up to the high watermark.
     func delete(before offset: Int64) {
         start = max(start, min(offset, end))
         starts.insert(start)
     }
 
-    /// Committed records from `offset` on, deleted ones too, up to `limit`.
+    /// Returns the committed records from `offset` up to `limit`, including those that retention has deleted.
     func committed(from offset: Int64 = 0, below limit: Int64 = .max) -> [(offset: Int64, entry: LogEntry)] {
         PartitionLog.committed(entries, from: offset, below: limit)
     }
 
-    /// The same of what it held at first.
+    /// Like `committed(from:below:)`, but reads the log as it was before the first recreation.
     func originallyCommitted(from offset: Int64, below limit: Int64) -> [(offset: Int64, entry: LogEntry)] {
         PartitionLog.committed(original, from: offset, below: limit)
     }
 
-    /// Everything that was ever committed to it.
+    /// Returns every record that was ever committed, including those from before a recreation.
     func everCommitted() -> [(offset: Int64, entry: LogEntry)] {
         (past + [entries]).flatMap { PartitionLog.committed($0, from: 0, below: .max) }
     }
@@ -131,7 +130,7 @@ final class PartitionLog {
         return found
     }
 
-    /// Where the first committed record at or after `offset` lies; nil if there is none.
+    /// Returns the offset of the first committed record at or after `offset`, or nil if there is none.
     func next(from offset: Int64) -> Int64? {
         var at = Int(offset)
         while at < entries.count {
@@ -142,7 +141,7 @@ final class PartitionLog {
     }
 }
 
-/// Memory for the bytes of records, freed when the run ends.
+/// Holds the bytes of all records until the run ends.
 final class Arena {
     private var blocks: [UnsafeMutableRawPointer] = []
     private var used = 0

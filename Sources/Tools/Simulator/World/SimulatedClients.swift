@@ -1,10 +1,11 @@
-// The other clients of a worker in a simulation: producer, reader, and who tidies up behind snapshots.
+// The simulated ports of a worker other than its consumer: the producer, the log reader, the housekeeper and the
+// executors.
 import Codec
 import Model
 import SnapshotStore
 import Worker
 
-/// Questions to brokers and their answers, which take time, and may be lost.
+/// The network between one process and the brokers. Requests and responses are delayed and may be lost.
 final class Link {
     private let world: World
     private unowned let process: SimulatedProcess
@@ -14,7 +15,7 @@ final class Link {
         self.process = process
     }
 
-    /// What happens to every try of one question.
+    /// The part of a call that is lost on every attempt.
     enum Loss { case none, question, answer }
 
     private final class Call<Value> {
@@ -25,8 +26,10 @@ final class Link {
         init(_ loss: Loss) { self.loss = loss }
     }
 
-    /// Asks, and asks again as the client library does, for at most `timeout` ms. nil: no answer in that time, which does not say that
-    /// the question did not arrive. What it does is done at most once. A question goes on its way even when who asked it dies.
+    /// Sends a request, and retries it for up to `timeout` ms, as the client library does. `body` runs at most once.
+    ///
+    /// Returns nil if no response arrives in time, although the request may still have been executed. A request that is
+    /// in flight is delivered even if its sender dies.
     func call<Value>(_ timeout: Int64, loss: Loss = .none, _ body: @escaping () -> Value) -> Value? {
         if process.isDead { return nil }
         guard let fiber = world.schedule.current else { preconditionFailure("only a fiber asks") }
@@ -63,21 +66,22 @@ final class Link {
     }
 }
 
-/// Sendable because a simulation has one thread; so are the other clients.
+/// A transactional producer. Like the other clients, it can be `Sendable` because a simulation is single-threaded.
 final class SimulatedSink: TransactionSink, @unchecked Sendable {
     private let world: World
     private let process: SimulatedProcess
     private let id: String
     private var epoch = 0
     private var isGivenUp: () -> Bool = { false }
-    /// What the open transaction holds so far. It goes to the brokers with the commit: a client may hold it back until then.
+    /// The messages of the open transaction. They are sent with the commit, because a real client may buffer them until
+    /// then.
     private var messages: [Message] = []
 
     convenience init(_ world: World, _ process: SimulatedProcess, worker: Int) {
         self.init(world, process, id: "\(process.instance)-\(worker)")
     }
 
-    /// `id` is the transactional one.
+    /// Creates a producer with the transactional id `id`.
     init(_ world: World, _ process: SimulatedProcess, id: String) {
         self.world = world
         self.process = process
@@ -104,7 +108,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         }
     }
 
-    /// One step of a transaction, which others may come between.
+    /// One request of a transaction. Other clients may run between two steps.
     private enum Step {
         case produce(TopicPartition, [Int])
         case positions
@@ -131,10 +135,10 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         if let tooLarge { return try giveUp(tooLarge) }
         if process.hasSilentClient {
             process.hasSilentClient = false
-            // Its worker gives the batch up after this time, and then waits 5 s for the lane: nothing is wrong with a run that stands still for so
-            // long.
+            // The worker abandons the batch after the commit timeout, and then waits 5 s for the executor. A run may
+            // legitimately stall for that long.
             world.noteTrouble(for: world.options.bounds.commitMilliseconds + 6_000)
-            // The call returns never, or so late that nobody waits for it any more.
+            // The call either never returns, or returns after the worker has stopped waiting.
             let until = world.dice.one(in: 2) ? world.schedule.now + world.dice.int64(5_000...20_000) : .max
             while world.schedule.now < until {
                 if process.isDead { throw .fatal("killed") }
@@ -161,7 +165,8 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
 
     private typealias Message = (partition: TopicPartition, entry: LogEntry, isTracked: Bool)
 
-    /// Offsets of the messages; or those among which one is too large.
+    /// Sends the messages and the input offsets. Returns the offsets of the messages, and, if the broker rejects a
+    /// partition's batch as too large, the indexes of the messages in that batch.
     private func send(_ messages: [Message], _ inputs: InputPositions) throws(TransportFailure) -> (
         offsets: [Int64], tooLarge: [Int]?
     ) {
@@ -181,7 +186,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         return (offsets, nil)
     }
 
-    /// Partitions are written to in any order, each in the order of its messages.
+    /// Returns the steps of a transaction in random order. The messages of each partition keep their order.
     private func steps(_ partitions: [TopicPartition], _ inputs: InputPositions) -> [Step] {
         var parts: [(TopicPartition, [Int])] = []
         for (index, partition) in partitions.enumerated() {
@@ -205,7 +210,8 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
         _ = try ask("send positions") { cluster.send(id, epoch, inputs.positions, membership) }
     }
 
-    /// nil if the broker finds a message too large. No answer in time leaves it open whether it was done.
+    /// Sends one transactional request. Returns nil if the broker rejects a message as too large. After a timeout, it
+    /// is unknown whether the request was executed.
     private func ask<Value>(
         _ what: String, loss: Link.Loss = .none, _ body: @escaping () -> SimulatedCluster.Answer<Value>
     )
@@ -288,7 +294,7 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
             }
             var left = world.dice.int(4...64)
             while position < min(end, log.stable) && left > 0 {
-                // Its owner trimmed it meanwhile; a broker does not skip what is gone, it refuses.
+                // The owner has trimmed the log in the meantime. A broker fails such a fetch instead of skipping ahead.
                 if position < log.start { throw .fatal("\(partition): the records at \(position) are gone") }
                 let entry = log.entries[Int(position)]
                 if entry.isVisible {
@@ -306,7 +312,7 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
     func close() {}
 }
 
-/// Prunes and trims on a fiber of its own, like the daemon's trimmer.
+/// Prunes snapshots and trims the journal on its own fiber, like the daemon's trimmer.
 final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     private let world: World
     private unowned let process: SimulatedProcess
@@ -338,7 +344,7 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     }
 }
 
-/// Work beside a worker: a fiber while there is something to do.
+/// A background executor that runs a fiber for as long as it has queued work.
 final class SimulatedExecutor: BackgroundExecutor, @unchecked Sendable {
     private let name: String
     private let world: World
@@ -384,7 +390,8 @@ struct SimulatedExecutorFactory: ExecutorFactory, @unchecked Sendable {
     }
 }
 
-/// Lanes for the auditor, who reads snapshots while no simulated time passes: whoever waits for work does it himself.
+/// Executors for the auditor, which reads snapshots while no simulated time passes. The caller that waits for the work
+/// runs it inline.
 final class InstantExecutorFactory: ExecutorFactory, @unchecked Sendable {
     private var queue: [@Sendable () -> Void] = []
 

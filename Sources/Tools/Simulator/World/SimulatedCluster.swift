@@ -1,29 +1,30 @@
-// The brokers: topics, transactions and the consumer group, as far as rfmd can see them.
+// The simulated Kafka cluster: topics, transactions and consumer groups, to the extent that rfmd can observe them.
 import Model
 import Worker
 
-/// What a broker answers is decided in one moment; how long question and answer are on their way is the matter of `Link`.
+/// The brokers. They handle each request atomically, and `NetworkLink` simulates the latency.
 final class SimulatedCluster {
     let schedule: Schedule
     let dice: SeededRandom
     let arena = Arena()
     let group: SimulatedGroup
-    /// That of the intake, which deals out one partition.
+    /// The intake's consumer group, which has a single partition to assign.
     let intakeGroup: SimulatedGroup
     var groups: [SimulatedGroup] { [group, intakeGroup] }
     private(set) var logs: [TopicPartition: PartitionLog] = [:]
     private var transactions: [String: TransactionState] = [:]
     private var producers = 0
 
-    /// Nobody reaches a broker.
+    /// True while no client can reach a broker.
     var isAway = false
-    /// Largest message that the topic of dead letters takes, bytes; a batch that holds a larger one is refused whole.
+    /// The largest message that the dead-letter topic accepts, in bytes. A batch that contains a larger one is rejected
+    /// as a whole.
     var messageBytes = 1 << 20
     var letters = ""
     var transactionMilliseconds: Int64 = 4_000
-    /// How long a marker may take to be written, ms.
+    /// The maximum delay before a transaction marker is written, in ms.
     var markerMilliseconds: Int64 = 20
-    /// An abort is completed without any.
+    /// If true, aborts complete without writing any markers.
     var skipsMarkers = false
 
     init(_ schedule: Schedule, dice: SeededRandom) {
@@ -44,21 +45,21 @@ final class SimulatedCluster {
         return log
     }
 
-    /// Numbers of producers begin with 1.
+    /// Returns a new producer id. Ids start at 1.
     func newProducer() -> Int {
         producers += 1
         return producers
     }
 
-    // MARK: Transactions (the coordinator's side)
+    // MARK: Transaction coordinator
 
     enum Answer<Value> {
         case done(Value)
-        /// A later producer of this name, or the broker itself, ended this one.
+        /// The producer was fenced by a newer one with the same transactional id, or by a transaction timeout.
         case fenced
-        /// The transaction before is still being ended.
+        /// The previous transaction is still completing.
         case concurrent
-        /// Not of the present generation, or not of this group any more.
+        /// The member's generation is stale, or the member is no longer in the group.
         case refused(String)
         case tooLarge
     }
@@ -70,7 +71,7 @@ final class SimulatedCluster {
         return new
     }
 
-    /// InitProducerId: fences older producers of this name and ends what they had open.
+    /// Handles InitProducerId, which fences older producers with this id and aborts their open transaction.
     func initialize(_ id: String) -> Answer<Int> {
         let state = transaction(id)
         switch state.status {
@@ -96,7 +97,7 @@ final class SimulatedCluster {
             state.number += 1
             let number = state.number
             schedule.after(transactionMilliseconds + dice.int64(0...500)) { [unowned self] in
-                // The broker gives it up, and its producer with it.
+                // On timeout, the broker aborts the transaction and fences its producer.
                 guard state.number == number, state.status == .ongoing else { return }
                 schedule.trace.note(schedule.now, "broker: the transaction of \(id) timed out")
                 state.epoch += 1
@@ -106,7 +107,7 @@ final class SimulatedCluster {
         }
     }
 
-    /// Appends messages to one partition; the answer is their offsets.
+    /// Appends messages to one partition, and responds with their offsets.
     func produce(_ id: String, _ epoch: Int, _ partition: TopicPartition, _ messages: [LogEntry]) -> Answer<[Int64]> {
         switch open(id, epoch) {
         case .done(let state):
@@ -123,7 +124,7 @@ final class SimulatedCluster {
         }
     }
 
-    /// TxnOffsetCommit.
+    /// Handles TxnOffsetCommit.
     func send(_ id: String, _ epoch: Int, _ positions: [(TopicPartition, Int64)], _ membership: SimulatedMembership)
         -> Answer<Void>
     {
@@ -140,7 +141,7 @@ final class SimulatedCluster {
         }
     }
 
-    /// EndTxn: from here on it is decided.
+    /// Handles EndTxn. From this point on, the outcome of the transaction is final.
     func end(_ id: String, _ epoch: Int, _ fate: LogEntry.Fate) -> Answer<Void> {
         let state = transaction(id)
         if state.epoch != epoch { return .fenced }
@@ -153,7 +154,7 @@ final class SimulatedCluster {
         }
     }
 
-    /// The markers are written one by one, in any order.
+    /// Writes the transaction's markers one at a time, in random order.
     private func end(_ state: TransactionState, _ fate: LogEntry.Fate) {
         state.status = .ending
         let (logs, holder) = (state.logs, state.holder)
@@ -186,7 +187,7 @@ final class SimulatedCluster {
     }
 }
 
-/// One transactional id at its coordinator.
+/// The coordinator's state for one transactional id.
 private final class TransactionState {
     enum Status { case empty, ongoing, ending }
 
@@ -194,10 +195,10 @@ private final class TransactionState {
     let producer: Int
     var epoch = 0
     var status = Status.empty
-    /// Counts transactions.
+    /// The number of transactions that have been started.
     var number = 0
     var logs: [PartitionLog] = []
-    /// The group that holds its positions.
+    /// The group in which the transaction has pending offsets.
     var holder: SimulatedGroup?
 
     init(_ id: String, producer: Int) {

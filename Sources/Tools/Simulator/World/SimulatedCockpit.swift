@@ -1,4 +1,5 @@
-// The cockpit of a run: a process that follows the daemon. It is killed, stopped and cut off as others are, and asked all the time.
+// The simulated cockpit: a process that follows the daemon and is queried continuously. Like the other processes, it is
+// killed, paused and cut off from the brokers.
 import Codec
 import Engine
 import Model
@@ -6,16 +7,16 @@ import Rules
 import SnapshotStore
 import Worker
 
-/// Sendable because a simulation has one thread.
+/// This class can be `Sendable` because a simulation is single-threaded.
 final class SimulatedCockpit: @unchecked Sendable {
-    /// What a shard was when it was asked.
+    /// The state of a followed shard at the time of a query.
     struct Sight {
         var shard: Int32
-        /// Names the last batch that it held.
+        /// The chain digest of the last batch that the follower had applied.
         var chain: Digest
-        /// Digest of what it held.
+        /// The digest of the shard's state.
         var state: Digest
-        /// At which it was asked; nil before the first customer.
+        /// The time for which the query was evaluated, or nil before the first customer.
         var instant: Int64?
     }
 
@@ -26,10 +27,11 @@ final class SimulatedCockpit: @unchecked Sendable {
     private var isSound = false
     private var hasEnded = false
     private(set) var sights: [Sight] = []
-    /// Rules that the page may try on everybody.
+    /// The rule sets that the page may try out on all customers.
     private let rules: [Ruleset]
 
-    /// True for a third of all seeds, and with these dice for none that once found something without a cockpit (Tests/SimulatorTests/SeedTests.swift).
+    /// Returns true for the third of all seeds that have a cockpit. The stream number is chosen to exclude the
+    /// regression seeds that found a bug without a cockpit (Tests/SimulatorTests/SeedTests.swift).
     static func isDrawn(_ seed: UInt64) -> Bool { SeededRandom(seed, 48).one(in: 3) }
 
     init(_ world: World) {
@@ -39,7 +41,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         next(after: dice.int64(0...world.options.chaosMilliseconds / 2))
     }
 
-    // MARK: What befalls it
+    // MARK: Fault injection
 
     private func next(after milliseconds: Int64) {
         world.schedule.after(milliseconds) { [unowned self] in
@@ -78,7 +80,7 @@ final class SimulatedCockpit: @unchecked Sendable {
 
     func kill() { process?.kill() }
 
-    /// From here on nothing befalls it.
+    /// Stops injecting faults into the cockpit, and repairs those that are still active.
     func heal() {
         isSound = true
         process?.pointsLeft = nil
@@ -86,7 +88,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         if process?.isPaused == true { process?.goOn() }
     }
 
-    /// The run is over.
+    /// Kills the cockpit for good at the end of the run.
     func end() {
         hasEnded = true
         kill()
@@ -101,7 +103,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         }
     }
 
-    // MARK: What it sees
+    // MARK: Queries
 
     private func look(_ shard: AskedShard, _ name: String) {
         guard let chain = shard.chain else { preconditionFailure("who follows reads a journal") }
@@ -121,7 +123,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         }
     }
 
-    /// All that the page asks, about some of the customers: by the rules in force, or by others.
+    /// Runs all of the page's queries on a sample of the customers, with either the current rules or another rule set.
     private func ask(_ shard: AskedShard) {
         let instant = shard.instant ?? 0
         var reader = CustomerReader(shard.engine, Query(to: dice.pick([shard.engine.rules] + rules)), at: instant)
@@ -139,7 +141,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         }
     }
 
-    /// The last batch of every journal was seen.
+    /// True if the last batch of every journal has been observed.
     var hasSeenAll: Bool {
         (0..<world.options.shards).allSatisfy { shard in
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard))
@@ -148,7 +150,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         }
     }
 
-    /// For people.
+    /// The progress of each followed shard, for use in a violation message.
     var standing: String {
         guard let process, !process.isDead else { return "it is dead" }
         return process.followers.flatMap(\.status.shards).map {
@@ -158,7 +160,7 @@ final class SimulatedCockpit: @unchecked Sendable {
 }
 
 extension SimulatedProcess {
-    /// Begins to follow the daemon, as `rfmd cockpit` does.
+    /// Starts following the daemon, as `rfmd cockpit` does.
     func follow(_ dice: SeededRandom, observe: @escaping @Sendable (FollowerEvent) -> Void) {
         let (world, process) = (world, self)
         if world.options.hasIntake { intakeFollower = SimulatedIntakeFollower(world, self) }

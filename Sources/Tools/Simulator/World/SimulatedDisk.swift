@@ -1,14 +1,14 @@
-// The folder of snapshots on a disk that loses what was not synced, fills up, rots, and is slow.
+// The snapshot directory on a simulated disk, which can lose unsynced data, fill up, corrupt bits and be slow.
 import Glibc
 import SnapshotStore
 
-/// What everybody sees is one thing; what a loss of power leaves is another: synced contents and names, and of the rest whatever chance
-/// keeps, torn and in any order.
+/// A disk that tracks the visible state and the durable state separately. A power loss keeps the synced contents and
+/// names. Each unsynced write is kept, torn or lost at random.
 final class SimulatedDisk: @unchecked Sendable {
     private final class File {
         var content: [UInt8] = []
         var synced: [UInt8] = []
-        /// Writes since the last sync.
+        /// The writes since the last sync.
         var writes: [(offset: Int, bytes: [UInt8])] = []
         var modified: Int64
         var holder: Int32?
@@ -38,16 +38,16 @@ final class SimulatedDisk: @unchecked Sendable {
     private var lastHandle: Int32 = 1_000
 
     var isFull = false
-    /// fsync says no, and the data is lost.
+    /// If true, fsync fails and makes nothing durable.
     var isBroken = false
-    /// What is read says no.
+    /// If true, reads fail.
     var isUnreadable = false
-    /// How long an fsync may take, ms.
+    /// The maximum duration of an fsync, in ms.
     var syncMilliseconds: Int64 = 3
-    /// Bits that fell over.
+    /// The number of bits that were flipped.
     private(set) var rotten = 0
     private(set) var wipes = 0
-    /// Files that lie under another's name.
+    /// The number of snapshots that were copied to a wrong name.
     private(set) var misnamed = 0
 
     init(_ world: World, dice: SeededRandom) {
@@ -55,17 +55,17 @@ final class SimulatedDisk: @unchecked Sendable {
         self.dice = dice
     }
 
-    /// Names of everything there is, in order.
+    /// The names of all files, sorted.
     var listing: [String] { names.keys.sorted() }
 
     func isFolder(_ number: Int32) -> Bool { handles[number].map { $0.file == nil } ?? false }
 
     // MARK: Faults
 
-    /// The power fails: every process is dead.
+    /// Simulates a power loss. All processes must already be dead.
     func losePower() {
         for change in changes {
-            // A journaling file system keeps changes of names in order, up to some point.
+            // A journaling file system keeps a prefix of the directory changes, in order.
             if dice.one(in: 3) { break }
             SimulatedDisk.apply(change, to: &syncedNames)
         }
@@ -85,7 +85,7 @@ final class SimulatedDisk: @unchecked Sendable {
         }
     }
 
-    /// One bit of one snapshot falls over; false if there is none.
+    /// Flips one bit of one snapshot. Returns false if there is no snapshot.
     func rot() -> Bool {
         let snapshots = listing.filter { $0.hasSuffix(".snapshot") }
         guard !snapshots.isEmpty, let file = names[dice.pick(snapshots)], !file.content.isEmpty else { return false }
@@ -97,7 +97,7 @@ final class SimulatedDisk: @unchecked Sendable {
         return true
     }
 
-    /// Somebody copies a snapshot to the name of another shard, batch or chain; false if there is none.
+    /// Copies a snapshot to the name of another shard, batch or chain. Returns false if no copy was made.
     func misname() -> Bool {
         let snapshots = listing.filter { $0.hasSuffix(".snapshot") }
         guard !snapshots.isEmpty else { return false }
@@ -119,7 +119,7 @@ final class SimulatedDisk: @unchecked Sendable {
         return true
     }
 
-    /// Somebody deletes every snapshot.
+    /// Deletes every snapshot.
     func wipe() {
         wipes += 1
         for name in listing where name.hasSuffix(".snapshot") {
@@ -128,7 +128,7 @@ final class SimulatedDisk: @unchecked Sendable {
         }
     }
 
-    /// What a process held open is closed.
+    /// Closes all files that `process` has open.
     func forget(_ process: SimulatedProcess) {
         for (number, handle) in handles.sorted(by: { $0.key < $1.key }) where handle.process === process {
             close(number)
@@ -154,9 +154,9 @@ final class SimulatedDisk: @unchecked Sendable {
         content.replaceSubrange(offset..<end, with: bytes)
     }
 
-    // MARK: Calls
+    // MARK: System calls
 
-    /// The system calls as `process` makes them.
+    /// Returns the system calls for `process` to use.
     func calls(_ process: SimulatedProcess) -> FileCalls {
         var calls = FileCalls()
         let name: @Sendable (String) -> String = { path in String(path.dropFirst(SimulatedDisk.folder.count + 1)) }
@@ -204,7 +204,7 @@ final class SimulatedDisk: @unchecked Sendable {
         return calls
     }
 
-    /// A place where a process may die; false if it has.
+    /// Passes a crash point at the start of a system call. Returns false if the process is dead.
     private func enter(_ process: SimulatedProcess) -> Bool {
         process.point("file")
         return !process.isDead

@@ -1,7 +1,8 @@
-// The consumer group at its coordinator: static members, the eager protocol, range assignment, generations, sessions.
+// The coordinator of a consumer group: static membership, the eager protocol, range assignment, generations and
+// sessions.
 import Worker
 
-/// Group metadata of one generation.
+/// The consumer group metadata of one generation.
 final class SimulatedMembership: Membership {
     let group: SimulatedGroup
     let instance: String
@@ -16,12 +17,12 @@ final class SimulatedMembership: Membership {
     }
 }
 
-/// Sendable because a simulation has one thread.
+/// This class can be `Sendable` because a simulation is single-threaded.
 final class SimulatedGroup: @unchecked Sendable {
     private final class Member {
         let instance: String
         var id: Int
-        /// nil once it is gone without a word.
+        /// The member's client, or nil if it has disappeared without leaving the group.
         var client: SimulatedSource?
         let topics: [String]
         var seenAt: Int64
@@ -44,7 +45,7 @@ final class SimulatedGroup: @unchecked Sendable {
     private let dice: SeededRandom
     private(set) var generation = 0
     private var isPreparing = false
-    /// By instance name, in the order of the names.
+    /// The members, sorted by instance name.
     private var members: [Member] = []
     private var lastID = 0
     private(set) var committed: [TopicPartition: Int64] = [:]
@@ -53,7 +54,7 @@ final class SimulatedGroup: @unchecked Sendable {
     var sessionMilliseconds: Int64 = 3_000
     var partitions: [String: Int32] = [:]
 
-    /// `name` is for the trace.
+    /// Creates a group. `name` is only used in the trace.
     init(_ name: String, _ schedule: Schedule, dice: SeededRandom) {
         self.name = name
         self.schedule = schedule
@@ -64,13 +65,13 @@ final class SimulatedGroup: @unchecked Sendable {
 
     // MARK: Members
 
-    /// JoinGroup. The answer comes as `SimulatedSource.joined`.
+    /// Handles JoinGroup. The response is delivered through `SimulatedSource.joined`.
     func join(_ client: SimulatedSource) {
         if let member = member(client.instance) {
             member.seenAt = schedule.now
             let isSame = member.client === client && member.id == client.member
             if !isSame {
-                // A static member that comes back: whoever had the name before is fenced.
+                // A static member rejoins, which fences the previous holder of its name.
                 lastID += 1
                 member.id = lastID
                 if let old = member.client, old !== client, old.isJoining {
@@ -97,8 +98,8 @@ final class SimulatedGroup: @unchecked Sendable {
         finishIfAllJoined()
     }
 
-    /// A request to join that was held back arrives behind its repetition: the coordinator takes it for another process of this name, and its
-    /// answer reaches nobody.
+    /// Delivers a delayed JoinGroup request after its own retry. The coordinator treats it as another process with this
+    /// name, and the response reaches no client.
     func joinAgain(_ name: String) {
         guard let member = members.first(where: { $0.instance.hasPrefix(name) && $0.client != nil }) else { return }
         lastID += 1
@@ -114,15 +115,15 @@ final class SimulatedGroup: @unchecked Sendable {
         return generation == self.generation ? .fine : .unknown
     }
 
-    /// The client is gone without a word: its session runs out by itself.
+    /// Disconnects a client without leaving the group, so that its session times out.
     func forget(_ client: SimulatedSource) {
         for member in members where member.client === client { member.client = nil }
     }
 
-    /// A coordinator that comes (back) up counts sessions from then on.
+    /// Restarts all session timeouts, as a coordinator does when it comes back up.
     func renewSessions() { for member in members { member.seenAt = schedule.now } }
 
-    /// Called now and then: sessions end.
+    /// Removes the members whose sessions have timed out. This is called periodically.
     func expireSessions() {
         let gone = members.filter { member in
             let isWaiting = isPreparing && member.hasJoined && member.client != nil
@@ -160,7 +161,7 @@ final class SimulatedGroup: @unchecked Sendable {
         }
     }
 
-    /// Range: of each topic its members get contiguous parts, in the order of their names.
+    /// Computes the range assignment: each topic's subscribers get contiguous partitions, in the order of their names.
     private func deal() {
         for member in members { member.assignment = [] }
         for (topic, count) in partitions.sorted(by: { $0.key < $1.key }) {
@@ -182,23 +183,23 @@ final class SimulatedGroup: @unchecked Sendable {
         schedule.after(dice.delay(40)) { client?.joined(member: id, generation: generation, assignment) }
     }
 
-    // MARK: Positions
+    // MARK: Offsets
 
-    /// Why positions of this membership are not taken; nil if they are.
+    /// Returns the reason why this member may not commit offsets, or nil if it may.
     func problem(of membership: SimulatedMembership) -> String? {
         guard let member = member(membership.instance) else { return "unknown member" }
         if member.id != membership.member { return "another member has this instance's name" }
         return membership.generation == generation ? nil : "generation \(membership.generation), not \(generation)"
     }
 
-    /// Of whoever is a member now.
+    /// The group metadata of an arbitrary current member.
     var anyMembership: SimulatedMembership? {
         members.first.map {
             SimulatedMembership(of: self, instance: $0.instance, member: $0.id, generation: generation)
         }
     }
 
-    /// Positions of a transaction that is not ended.
+    /// Stores the offsets of an open transaction until it ends.
     func hold(_ positions: [(TopicPartition, Int64)], producer: Int) {
         if let place = held.firstIndex(where: { $0.producer == producer }) {
             held[place].positions += positions
@@ -213,18 +214,18 @@ final class SimulatedGroup: @unchecked Sendable {
         if fate == .committed { for (partition, position) in positions { committed[partition] = position } }
     }
 
-    /// True if a transaction that is not ended holds a position of one of these.
+    /// Returns true if an open transaction has a pending offset for any of these partitions.
     func isUnstable(_ partitions: [TopicPartition]) -> Bool {
         held.contains { $0.positions.contains { partitions.contains($0.0) } }
     }
 
-    /// Somebody (retention of positions) makes them absent.
+    /// Removes all committed offsets, as offset retention does.
     func forgetPositions() { committed = [:] }
 
-    /// The topic is deleted.
+    /// Removes the committed offsets of a deleted topic.
     func forgetPositions(of topic: String) { committed = committed.filter { $0.key.topic != topic } }
 
-    /// The member that has a partition now.
+    /// Returns the instance name of the member that currently owns `partition`.
     func owner(of partition: TopicPartition) -> String? {
         members.first { $0.assignment.contains(partition) }?.instance
     }

@@ -1,11 +1,11 @@
-// The intake of a simulated process, and what all processes hear of it.
+// The intake of a simulated process, the schema registry, and the reader of the intake's watermark.
 import Codec
 import Intake
 import Model
 import Worker
 
 enum SimulatedIntake {
-    /// One transactional id for the whole group.
+    /// The transactional id that all members of the group share.
     static let transactionalID = "\(World.group)/intake"
 
     static func stage(_ process: SimulatedProcess, _ world: World, _ observer: any WorkerObserver) -> IntakeStage {
@@ -55,7 +55,8 @@ enum SimulatedIntake {
                 observer: observer))
     }
 
-    /// Sources hold what other inputs hold, but anywhere and without keys, and some of it as a text in a record of Avro.
+    /// Returns the mapping of a source. Sources hold the same records as other inputs, but without keys and on any
+    /// partition. Some records are wrapped as a string in an Avro record.
     private static func mapping(_ topic: String, _ money: MoneyRules) -> SourceMapping {
         let fields = Field.allCases.map { ($0, [SourceMapping.Source.at(paths($0.name), .init())]) }
         let events = [SourceMapping.Kind.purchase, .refund, .order, .click].map { kind in
@@ -73,11 +74,11 @@ enum SimulatedIntake {
     }
 }
 
-/// A schema registry, which may be away.
+/// A schema registry that can become unavailable.
 final class SimulatedRegistry: SchemaSource {
-    /// Holds the event as text.
+    /// The Avro field that holds the event as a string.
     static let field = "text"
-    /// There is one schema under so many numbers, so that it is asked for more than once.
+    /// The ids of the only schema. There are many, so that the intake has to fetch it more than once.
     private static let schemas: ClosedRange<Int> = 1...20
     private let world: World
     private let process: SimulatedProcess
@@ -91,7 +92,8 @@ final class SimulatedRegistry: SchemaSource {
         return .schema(RegisteredSchema(text: #"{"type":"record","name":"Event","fields":\#(fields)}"#))
     }
 
-    /// What a serializer makes of a text: a zero, the schema's number, and then the length, as Avro writes numbers, before the bytes.
+    /// Encodes a string in the registry's wire format: a zero byte, the schema id, the length as an Avro number, and
+    /// the bytes.
     static func packed(_ text: String, _ dice: SeededRandom) -> [UInt8] {
         var (bytes, length) = ([0, 0, 0, 0, UInt8(dice.int(schemas))], text.utf8.count * 2)
         while length > 127 {
@@ -102,14 +104,14 @@ final class SimulatedRegistry: SchemaSource {
     }
 }
 
-/// Hears from committed records until when the intake has read its sources, as IntakeFollower of KafkaTransport does.
+/// Reads the intake's `read-until` watermark from committed records, as `IntakeFollower` in KafkaTransport does.
 final class SimulatedIntakeFollower {
     private let world: World
     private unowned let process: SimulatedProcess
-    /// nil until a broker was reached: then it begins at the end.
+    /// The next offset to read. It is nil until a broker has been reached, and reading then starts at the end offset.
     private var position: Int64?
     private var latest: (readUntil: Int64, heardAt: Int64)?
-    /// A word that is older says nothing about today, ms.
+    /// The age after which a watermark is ignored as stale, in ms.
     private static let patience: Int64 = 2_000
 
     init(_ world: World, _ process: SimulatedProcess) {

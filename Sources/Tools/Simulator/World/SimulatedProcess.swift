@@ -1,42 +1,42 @@
-// One process of rfmd in a simulation: its clock, its folder, its workers, and how it dies.
+// One simulated rfmd process: its clock, its snapshot storage, its workers, and the ways in which it can die.
 import Codec
 import Model
 import SnapshotStore
 import Synchronization
 import Worker
 
-/// Sendable because a simulation has one thread.
+/// This class can be `Sendable` because a simulation is single-threaded.
 final class SimulatedProcess: @unchecked Sendable {
     let world: World
     let name: String
-    /// Differs within the group, unless an operator errs.
+    /// The instance name. It is unique within the group, unless the operator makes a mistake.
     let instance: String
     private(set) var version: Int
     let rebuilds: Bool
 
     var fibers: [Fiber] = []
     private(set) var isDead = false
-    /// Stopped as by SIGSTOP: `held` are fibers that would go on.
+    /// True if the process is paused, as by SIGSTOP. Its runnable fibers then wait in `pausedFibers`.
     private(set) var isPaused = false
     var held: [Fiber] = []
-    /// It alone reaches no broker.
+    /// True if this process alone cannot reach the brokers.
     var isCutOff = false
-    /// The next commit of one of its producers does not return.
+    /// If true, the next commit by one of this process's producers hangs.
     var hasSilentClient = false
-    /// It dies at this call of a port, counted down.
+    /// The number of crash points that the process still passes before it is killed.
     var pointsLeft: Int?
 
-    /// Machine clock against true time, ms, and the same of the clock that never jumps.
+    /// The offset of the wall clock from true time, in ms. `uptime` is the same for the monotonic clock.
     var skew: Int64
     private let uptime: Int64
     private var unwound: Int64 = 0
 
     private(set) var clock: TrustedClock
     private(set) var workers: [Worker] = []
-    /// nil in runs without sources; so is who hears of it.
+    /// The intake. It is nil in runs without sources, and so is `intakeFollower`.
     private(set) var intake: IntakeStage?
     var intakeFollower: SimulatedIntakeFollower?
-    /// Of a cockpit, which has no workers.
+    /// The followers of a cockpit process, which has no workers.
     var followers: [Follower] = []
     private var hasEnded = 0
     private var observer: Observer
@@ -65,7 +65,7 @@ final class SimulatedProcess: @unchecked Sendable {
     var cannotReachBrokers: Bool { isCutOff || world.cluster.isAway }
 
     private func makeClock() -> TrustedClock {
-        // The workers of a dead process come down by themselves: nothing lasts long any more.
+        // Time races ahead for a dead process, so that its workers run into their timeouts and unwind.
         let elapsed: @Sendable () -> Int64 = { [unowned self] in
             if isDead { unwound += 20_000 }
             if world.dice.one(in: 32) { world.schedule.pass(1) }
@@ -77,7 +77,7 @@ final class SimulatedProcess: @unchecked Sendable {
             pause: { [unowned self] in world.schedule.wait($0) })
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     func start() {
         let vault: FileSnapshotStorage
@@ -153,7 +153,7 @@ final class SimulatedProcess: @unchecked Sendable {
     private func ended() {
         hasEnded += 1
         if isDead { return }
-        // As `rfmd run` does: when one ends by itself, the others are stopped.
+        // As in `rfmd run`, when one worker or the intake ends, the others are stopped.
         requestStop()
         guard hasEnded == workers.count + (intake == nil ? 0 : 1) else { return }
         let endings = workers.compactMap(\.ending) + [intake?.ending].compactMap { $0 }
@@ -162,7 +162,7 @@ final class SimulatedProcess: @unchecked Sendable {
         world.schedule.after(0) { [self] in world.processEnded(self, endings) }
     }
 
-    /// Every worker recovered its shards and reads.
+    /// True if every worker has recovered its shards and is consuming.
     var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
 
     func requestStop() {
@@ -171,7 +171,7 @@ final class SimulatedProcess: @unchecked Sendable {
         for follower in followers { follower.requestStop() }
     }
 
-    /// A place where it may die; every call of a port is one.
+    /// Marks a point at which the process may be killed. Every port call is such a point.
     func point(_ what: @autoclosure () -> String) {
         guard let left = pointsLeft, !isDead else { return }
         if left > 0 {
@@ -183,7 +183,7 @@ final class SimulatedProcess: @unchecked Sendable {
         world.processDied(self)
     }
 
-    /// kill -9. Its fibers come down before anything else happens.
+    /// Kills the process, as SIGKILL does. Its fibers are unwound before any other fiber runs.
     func kill() {
         if isDead { return }
         isDead = true
@@ -194,7 +194,7 @@ final class SimulatedProcess: @unchecked Sendable {
         world.schedule.after(0) { [self] in world.schedule.unwind(self) }
     }
 
-    /// At the end of a run: what refers to each other lets go.
+    /// Breaks the reference cycles at the end of a run.
     func dispose() {
         workers = []
         (intake, intakeFollower, followers) = (nil, nil, [])
@@ -212,12 +212,12 @@ final class SimulatedProcess: @unchecked Sendable {
     }
 }
 
-/// Notes what a worker tells.
+/// Records worker events in the trace and the statistics.
 private struct Observer: WorkerObserver, @unchecked Sendable {
     let world: World
     let name: String
 
-    /// Written out, because the text that the language makes of a value costs more than all the rest of a run's trace.
+    /// Describes an event without reflection, which would cost more than all the rest of a run's trace.
     private static func text(_ event: WorkerEvent) -> String {
         switch event {
         case .assigned(let shards): "shards " + shards.map { String($0) }.joined(separator: ", ")

@@ -1,25 +1,25 @@
-// A member of the simulated group: the RecordSource of a worker in a simulation.
+// The simulated consumer, which is a member of the simulated group and serves as a worker's `RecordSource`.
 import Model
 import Worker
 
-/// What librdkafka's own threads do (heartbeats, fetching, asking for ends) is done by timers here, as long as the process runs and is
-/// not cut off.
+/// A consumer that uses timers for the work of librdkafka's background threads: heartbeats, fetching and end offset
+/// requests. The timers only act while the process is running and can reach the brokers.
 ///
-/// Sendable because a simulation has one thread.
+/// This class can be `Sendable` because a simulation is single-threaded.
 final class SimulatedSource: RecordSource, @unchecked Sendable {
     private enum State: Equatable {
-        /// To join with the next beat.
+        /// The consumer joins the group with its next heartbeat.
         case out
         case joining
         case member
-        /// The worker was told and has not yet given its partitions up.
+        /// The worker has been notified of a revocation, and has not given up its partitions yet.
         case revoking
         case replaced
     }
 
     private let world: World
     private let process: SimulatedProcess
-    /// nil for who only follows: nothing is dealt out to it.
+    /// The consumer group, or nil for a follower, which assigns its partitions itself.
     private let group: SimulatedGroup?
     let instance: String
     let topics: [String]
@@ -30,22 +30,23 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     var isJoining: Bool { state == .joining }
     private var events: [GroupEvent] = []
     private var positions: [TopicPartition: Int64] = [:]
-    /// The end that was told last, of each partition.
+    /// The last end offset that `take` reported for each partition.
     private var toldEnd: [TopicPartition: Int64] = [:]
     private var answers: [TopicPartition: EndAnswer] = [:]
     private var assignment = 0
-    /// It was told an assignment and has not yet said what to read: like librdkafka, it hears of no other before that.
+    /// True if the worker has received an assignment and has not yet called `assign` or `unassign`. Like librdkafka,
+    /// the consumer reports no further rebalance until then.
     private var owesAnswer = false
     private var isRung = false
     private var waiting: Fiber?
     private var isDown = false
-    /// A deliberate defect: records of transactions that are not committed are given out, too.
+    /// True if a mutation makes this consumer also deliver the records of uncommitted transactions.
     private var seesUncommitted: Bool {
         world.mutation == (group == nil ? .uncommittedFollowed : .uncommittedRead)
     }
 
     convenience init(_ world: World, _ process: SimulatedProcess, worker: Int, topics: [String]) {
-        // A member with other inputs is another member (docs/development/decisions/0007).
+        // A worker with different inputs joins as a different member (docs/development/decisions/0007).
         let instance = "\(process.instance)-\(worker)" + (topics.count < world.options.topics.count ? "-less" : "")
         self.init(world, process, world.cluster.group, instance: instance, topics: topics)
     }
@@ -88,7 +89,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         isRung = false
     }
 
-    /// Records may have arrived; told a little later.
+    /// Wakes the worker after a short delay, because records may have arrived.
     func noteArrival(_ partition: TopicPartition) {
         guard positions[partition] != nil else { return }
         schedule.after(world.dice.delay(30)) { [weak self] in self?.ring() }
@@ -109,7 +110,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         ring()
     }
 
-    // MARK: The group
+    // MARK: Group membership
 
     private func beat(after milliseconds: Int64) {
         schedule.after(milliseconds) { [weak self] in
@@ -134,7 +135,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         }
     }
 
-    /// One question to the coordinator.
+    /// Sends one request to the coordinator: a JoinGroup or a heartbeat.
     private func speak() {
         guard let group else { return }
         switch state {
@@ -153,7 +154,8 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         }
     }
 
-    /// Another client joined under this name. Told at once to one that waits for its own join, to others with their next beat.
+    /// Fences this consumer because another client has joined under its name. A consumer that is waiting for its
+    /// JoinGroup response learns this immediately, and any other with its next heartbeat.
     func replaced() {
         if isLost || state == .replaced { return }
         state = .replaced
@@ -165,7 +167,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         push(.revoked(lost: lost))
     }
 
-    /// The group's answer to a join.
+    /// Handles the JoinGroup response.
     func joined(member: Int, generation: Int, _ assigned: [TopicPartition]) {
         guard let group, !isLost, state == .joining, member == self.member else { return }
         state = .member
@@ -256,9 +258,9 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
             }
             next += 1
         }
-        // Markers and aborted records behind the last one.
+        // Skip the markers and aborted records that follow the last record.
         while next < stable && !log.entries[Int(next)].isVisible && !seesUncommitted { next += 1 }
-        // Often only the broker's next answer shows them.
+        // Often the consumer only sees those with the next fetch response.
         if records.count > count, let last = records.last, world.dice.one(in: 2) { next = last.offset + 1 }
         positions[partition] = next
         guard next == stable, toldEnd[partition] != next else { return nil }
@@ -270,7 +272,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
 
     func headers(of record: RawRecord) -> [RecordHeader] { world.entry(record.message)?.headers ?? [] }
 
-    // MARK: Where inputs end
+    // MARK: End offsets
 
     private func probe(after milliseconds: Int64) {
         schedule.after(milliseconds) { [weak self] in
@@ -284,7 +286,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         let number = assignment
         for partition in positions.keys.sorted(by: { $0.description < $1.description }) {
             let askedAt = process.clock.now()
-            // Heard before the question, as the real prober does it.
+            // Read the watermark before requesting the end offset, as the real prober does.
             let isEvents = partition.topic == World.outputs.events
             let readUntil = isEvents ? process.intakeFollower?.readUntil : nil
             schedule.after(world.dice.delay(20)) { [weak self] in

@@ -1,19 +1,19 @@
-// Everything of one run: brokers, disk, processes, and what the auditor is to know of them.
+// The state of one run: the brokers, the disk, the processes, and the facts that the auditor needs about them.
 import Codec
 import Model
 import Worker
 
-/// Sendable because a simulation has one thread.
+/// This class can be `Sendable` because a simulation is single-threaded.
 final class World: @unchecked Sendable {
     static let group = "shop"
     static let source = "/rfmd/simulated/shop"
     static let outputs = OutputTopics(
         ladders: [:], warnings: "rfm.churn-warnings", deadLetters: "rfm.dead-letters", journal: "rfm.journal",
         versions: "rfm.versions")
-    /// Where the intake writes down what it remembers.
+    /// The partition in which the intake stores its state.
     static let intakeNotes = TopicPartition(topic: outputs.intake, partition: 0)
     static let eventTopics = ["rfm.tier-changes", "rfm.lifecycle-changes", "rfm.value-changes", "rfm.churn-warnings"]
-    /// True time begins 20 s before midnight, so that a day ends in most runs.
+    /// The true time at the start of a run. It is 20 s before midnight, so that most runs cross a day boundary.
     private static let begin: Int64 = 1_772_409_580_000
 
     let options: Options
@@ -27,28 +27,30 @@ final class World: @unchecked Sendable {
     let mutation: Mutation?
 
     private var sources: [SimulatedSource] = []
-    /// All there ever were: what they began may outlive them.
+    /// Every process that was ever started. They are kept because their timers and requests may outlive them.
     private var processes: [SimulatedProcess] = []
     private var inputs: [TopicPartition] = []
-    /// What the intake reads.
+    /// The partitions that the intake reads.
     private(set) var sourcePartitions: [TopicPartition] = []
-    /// Records of sources that were deleted when the intake had not written down that it had read them.
+    /// The offsets of source records that were deleted before the intake had committed them as read.
     private(set) var losses: [TopicPartition: [Range<Int64>]] = [:]
-    /// True time when a partition was added to a source, ms.
+    /// The true time at which each new partition was added to a source, in ms.
     private(set) var births: [TopicPartition: Int64] = [:]
-    /// Answers to the question where an input ends.
+    /// All responses to end offset requests, by partition.
     private(set) var answers: [TopicPartition: [EndAnswer]] = [:]
-    /// No schema is to be had.
+    /// True while the schema registry is unavailable.
     var isRegistryAway = false
-    /// Of a hundred answers; of a hundred commits, whose question or answer is lost for good.
+    /// The percentage of responses that are lost. `inDoubtCommitPercent` is the percentage of commits whose request or
+    /// response is lost on every attempt.
     var lostAnswers = 0
     var doubtfulCommits = 0
-    /// How far a clock that is rightly believed may be ahead of true time, ms.
+    /// The maximum by which a clock that a worker may rightly trust is ahead of true time, in ms.
     var mostSkew: Int64 = 50
 
-    // What happened, for the auditor and for people.
+    // The results of the run, for the auditor and for the report.
     var statistics = Statistics()
-    /// True time when a worker last began a new life, or was fenced, or will have found that its client says nothing more, ms.
+    /// The true time of the latest disruption, in ms: a worker started a new session, was fenced, or will have detected
+    /// that its producer hangs.
     private(set) var lastTrouble = Int64.min
     private(set) var problems: [String] = []
     var onEnd: (SimulatedProcess, [WorkerEnding]) -> Void = { _, _ in }
@@ -77,7 +79,7 @@ final class World: @unchecked Sendable {
             for index in 0..<options.shards { inputs.append(TopicPartition(topic: topic, partition: index)) }
         }
         for partition in inputs { watch(partition) }
-        // For followers.
+        // Followers also wait for records in the journal.
         for index in 0..<options.shards { watch(TopicPartition(topic: World.outputs.journal, partition: index)) }
         if options.hasIntake { beginSources() }
         keepSessions()
@@ -89,7 +91,7 @@ final class World: @unchecked Sendable {
         }
     }
 
-    // MARK: Sources of the intake
+    // MARK: Intake sources
 
     private func beginSources() {
         cluster.create(World.outputs.intake, partitions: 1)
@@ -114,7 +116,7 @@ final class World: @unchecked Sendable {
         watch(partition)
     }
 
-    /// The next offset that the intake reads there, as it wrote down last.
+    /// Returns the next offset that the intake reads from a source partition, according to its last committed state.
     func position(ofSource partition: TopicPartition) -> Int64 {
         let name = Array("positions/\(partition.topic)".utf8)
         let note = cluster.log(World.intakeNotes).entries.last { entry in
@@ -129,7 +131,7 @@ final class World: @unchecked Sendable {
         losses[partition, default: []].append(offsets)
     }
 
-    /// Every record of the sources is read, and its event can be read.
+    /// True if the intake has consumed every source record, and no open transaction hides any of its events.
     var hasReadSources: Bool {
         sourcePartitions.allSatisfy { partition in
             let log = cluster.log(partition)
@@ -148,7 +150,7 @@ final class World: @unchecked Sendable {
         }
     }
 
-    // MARK: Records by number (a RawRecord names its record by an opaque pointer)
+    // MARK: Record handles (a RawRecord refers to its message by an opaque pointer)
 
     func number(_ partition: TopicPartition, _ offset: Int64) -> OpaquePointer? {
         guard let index = inputs.firstIndex(of: partition) else { return nil }
@@ -161,7 +163,7 @@ final class World: @unchecked Sendable {
         return cluster.log(inputs[number >> 40 - 1]).original[number & (1 << 40 - 1)]
     }
 
-    // MARK: Told by the parts
+    // MARK: Notifications from the components
 
     func add(_ process: SimulatedProcess) { processes.append(process) }
 
@@ -190,7 +192,7 @@ final class World: @unchecked Sendable {
         problems.append(problem)
     }
 
-    /// Ends the run: what refers to each other lets go.
+    /// Ends the run: kills all processes and breaks the reference cycles.
     func dispose() {
         for process in processes {
             process.kill()
@@ -205,7 +207,7 @@ final class World: @unchecked Sendable {
     }
 }
 
-/// How much of what can happen did happen.
+/// Counters that show how much of the possible behaviour a run has covered.
 public struct Statistics: Sendable {
     public var seeds = 0
     public var steps = 0
@@ -226,11 +228,11 @@ public struct Statistics: Sendable {
     public var refusals = 0
     public var jumps = 0
     public var versions = 0
-    /// How often a process got the intake, had to wait with a record of a source, and went on behind lost ones.
+    /// How often a process became the intake, had to wait at a source record, and skipped lost source records.
     public var intakes = 0
     public var intakeWaits = 0
     public var sourcesLost = 0
-    /// How often a follower was asked, and let go of a shard.
+    /// How often a follower was queried, and how often it dropped a shard.
     public var asked = 0
     public var letGo = 0
 
@@ -272,10 +274,10 @@ public struct Statistics: Sendable {
         milliseconds += other.milliseconds
     }
 
-    /// For another process, which adds it to its own.
+    /// The counters as a flat list, which a child process passes to its parent.
     public var numbers: [Int] { Statistics.fields.map { self[keyPath: $0] } + [Int(milliseconds)] }
 
-    /// nil if these are not the numbers of one.
+    /// Restores the counters from `numbers`. Returns nil if the list has the wrong length.
     public init?(numbers: [Int]) {
         guard numbers.count == Statistics.fields.count + 1 else { return nil }
         for (field, number) in zip(Statistics.fields, numbers) { self[keyPath: field] = number }
