@@ -39,10 +39,12 @@ import Testing
     @Test func writesOneLineForPeople() {
         let pipe = Pipe()
         let logger = Logger(format: .text, descriptor: pipe.writing, clock: Clock().clock)
-        logger.warning("a record was rejected", [("topic", "shop.events"), ("customer", "Ann Lee"), ("reason", "")])
+        logger.warning(
+            .recordsRejected, "a record was rejected",
+            [("topic", "shop.events"), ("customer", "Ann Lee"), ("reason", "")])
         #expect(
             pipe.text()
-                == "2026-11-23T10:00:00.123Z WARN a record was rejected topic=shop.events customer=\"Ann Lee\" reason=\"\"\n"
+                == "2026-11-23T10:00:00.123Z WARN a record was rejected code=records_rejected topic=shop.events customer=\"Ann Lee\" reason=\"\"\n"
         )
     }
 
@@ -50,7 +52,7 @@ import Testing
     func aValueDoesNotForgeALine(format: LogFormat) throws {
         let pipe = Pipe()
         Logger(format: format, descriptor: pipe.writing, clock: Clock().clock).error(
-            "two\nlines", [("customer", LoggerTests.forged), ("bad name\n", "x")])
+            .fatalError, "two\nlines", [("customer", LoggerTests.forged), ("bad name\n", "x")])
         let text = pipe.text()
         #expect(text.utf8.filter { $0 == 0x0A }.count == 1 && text.hasSuffix("\n"))
         #expect(
@@ -63,45 +65,55 @@ import Testing
             #expect(object["customer"] == LoggerTests.forged)
             #expect(object["message"] == "two\nlines")
             #expect(object["level"] == "error")
+            #expect(object["code"] == "fatal_error")
         } else {
             #expect(text.contains("customer=\"c1\\n<3>forged level=error\\r\\u001b[2J\\u2028\\u0085\\\"=\\\\ end\""))
         }
     }
 
+    @Test func aFieldCannotReplaceTheCode() {
+        let entry = LogEntry(level: .notice, code: .ready, message: "m", fields: [("code", "7")], at: 0)
+        #expect(entry.line(.priority) == "<5>m code=ready field_code=7\n")
+        #expect(entry.line(.json).hasSuffix(#""message":"m","code":"ready","field_code":"7"}"# + "\n"))
+        let fields = entry.journalFields.map { String(decoding: $0, as: UTF8.self) }
+        #expect(fields.filter { $0.hasPrefix("RFMD_") } == ["RFMD_CODE=ready", "RFMD_FIELD_CODE=7"])
+    }
+
     @Test func prioritiesAreThoseOfSyslog() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, minimum: .debug, descriptor: pipe.writing, clock: Clock().clock)
-        for level in LogLevel.allCases { logger.log(level, "m\(level.rawValue)") }
-        #expect(pipe.text() == "<3>m3\n<4>m4\n<5>m5\n<6>m6\n<7>m7\n")
+        for level in LogLevel.allCases { logger.log(level, .ready, "m\(level.rawValue)") }
+        #expect(
+            pipe.text() == "<3>m3 code=ready\n<4>m4 code=ready\n<5>m5 code=ready\n<6>m6 code=ready\n<7>m7 code=ready\n")
     }
 
     @Test func lessUrgentThanTheMinimumIsNotWritten() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, minimum: .notice, descriptor: pipe.writing, clock: Clock().clock)
-        for level in LogLevel.allCases { logger.log(level, "m\(level.rawValue)") }
-        #expect(pipe.text() == "<3>m3\n<4>m4\n<5>m5\n")
+        for level in LogLevel.allCases { logger.log(level, .ready, "m\(level.rawValue)") }
+        #expect(pipe.text() == "<3>m3 code=ready\n<4>m4 code=ready\n<5>m5 code=ready\n")
     }
 
     @Test func aRepeatedWarningIsToldOnceInTenSeconds() {
         let pipe = Pipe()
         let clock = Clock()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: clock.clock)
-        for attempt in 0..<1_000 { logger.warning("no broker answers", [("attempt", String(attempt))]) }
-        logger.log(.warning, "no broker answers", id: "another")
-        logger.info("told each time")
-        logger.info("told each time")
-        #expect(
-            pipe.text()
-                == "<4>no broker answers attempt=0\n<4>no broker answers\n<6>told each time\n<6>told each time\n")
+        for attempt in 0..<1_000 { logger.warning(.brokersUnreachable, "no broker", [("attempt", String(attempt))]) }
+        logger.log(.warning, .brokersUnreachable, "no broker", id: "another")
+        logger.info(.shardRecovered, "never suppressed")
+        logger.info(.shardRecovered, "never suppressed")
+        let warning = "<4>no broker code=brokers_unreachable"
+        let info = "<6>never suppressed code=shard_recovered"
+        #expect(pipe.text() == "\(warning) attempt=0\n\(warning)\n\(info)\n\(info)\n")
         clock.advance(9_999)
-        logger.warning("no broker answers")
+        logger.warning(.brokersUnreachable, "no broker")
         #expect(pipe.text() == "")
         clock.advance(1)
-        logger.warning("no broker answers")
-        #expect(pipe.text() == "<4>no broker answers suppressed=1000\n")
+        logger.warning(.brokersUnreachable, "no broker")
+        #expect(pipe.text() == "\(warning) suppressed=1000\n")
         clock.advance(10_000)
-        logger.warning("no broker answers")
-        #expect(pipe.text() == "<4>no broker answers\n")
+        logger.warning(.brokersUnreachable, "no broker")
+        #expect(pipe.text() == "\(warning)\n")
     }
 
     @Test func theEndHidesNothing() {
@@ -109,38 +121,41 @@ import Testing
         let clock = Clock()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: clock.clock)
         for number in 0..<5 {
-            logger.error("snapshot could not be written", [("shard", String(number))])
+            logger.error(.snapshotWriteFailed, "write failed", [("shard", String(number))])
             clock.advance(1)
-            logger.warning("told once")
+            logger.warning(.journalTrimFailed, "trim failed")
             clock.advance(1)
             if number == 0 { logger.flush() }
         }
-        #expect(pipe.text() == "<3>snapshot could not be written shard=0\n<4>told once\n")
+        let error = "<3>write failed code=snapshot_write_failed"
+        let warning = "<4>trim failed code=journal_trim_failed"
+        #expect(pipe.text() == "\(error) shard=0\n\(warning)\n")
         logger.flush()
-        let told = "<3>snapshot could not be written shard=4 suppressed=3\n<4>told once suppressed=3\n"
-        #expect(pipe.text() == told)
+        #expect(pipe.text() == "\(error) shard=4 suppressed=3\n\(warning) suppressed=3\n")
         logger.flush()
         #expect(pipe.text() == "")
     }
 
+    /// Suppression goes by the text, so different messages with the same code do not suppress each other.
     @Test func manyDifferentWarningsAreAllTold() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: Clock().clock)
-        for number in 0..<1_000 { logger.warning("w\(number)") }
+        for number in 0..<1_000 { logger.warning(.configWarning, "w\(number)") }
         #expect(pipe.text().split(separator: "\n").count == 1_000)
     }
 
     @Test func journalFieldsAreFramedAndNotEscaped() {
         let entry = LogEntry(
-            level: .warning, message: "rejected", fields: [("customer.id", LoggerTests.forged)], at: 0,
-            file: "A/B.swift", line: 7)
+            level: .warning, code: .recordsRejected, message: "rejected", fields: [("customer.id", LoggerTests.forged)],
+            at: 0, file: "A/B.swift", line: 7)
         let fields = entry.journalFields.map { String(decoding: $0, as: UTF8.self) }
         #expect(fields.contains("PRIORITY=4"))
+        #expect(fields.contains("RFMD_CODE=records_rejected"))
         #expect(fields.contains("SYSLOG_IDENTIFIER=rfmd"))
         #expect(fields.contains("CODE_FILE=A/B.swift") && fields.contains("CODE_LINE=7"))
         #expect(fields.contains("RFMD_CUSTOMER_ID=\(LoggerTests.forged)"))
         let message = fields.first { $0.hasPrefix("MESSAGE=") }
-        #expect(message?.hasPrefix("MESSAGE=rejected customer.id=\"c1\\n<3>forged") == true)
+        #expect(message?.hasPrefix("MESSAGE=rejected code=records_rejected customer.id=\"c1\\n<3>forged") == true)
         #expect(message?.contains("\n") == false)
         let id = fields.first { $0.hasPrefix("MESSAGE_ID=") }
         #expect(id?.count == "MESSAGE_ID=".count + 32)
@@ -153,10 +168,13 @@ import Testing
         let pipe = Pipe()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: Clock().clock)
         DispatchQueue.concurrentPerform(iterations: 8) { thread in
-            for number in 0..<50 { logger.info("line", [("thread", String(thread)), ("number", String(number))]) }
+            for number in 0..<50 {
+                logger.info(.ready, "line", [("thread", String(thread)), ("number", String(number))])
+            }
         }
         let lines = Set(pipe.text().split(separator: "\n").map(String.init))
-        let expected = Set((0..<8).flatMap { thread in (0..<50).map { "<6>line thread=\(thread) number=\($0)" } })
+        let expected = Set(
+            (0..<8).flatMap { thread in (0..<50).map { "<6>line code=ready thread=\(thread) number=\($0)" } })
         #expect(lines == expected)
     }
 }

@@ -3,6 +3,7 @@ import Model
 
 package struct LogEntry: Sendable {
     package var level: LogLevel
+    package var code: LogCode
     package var message: String
     package var fields: [(name: String, value: String)]
     /// Milliseconds since the Unix epoch.
@@ -11,10 +12,11 @@ package struct LogEntry: Sendable {
     package var line: Int
 
     package init(
-        level: LogLevel, message: String, fields: [(name: String, value: String)], at: Int64, file: String = "",
-        line: Int = 0
+        level: LogLevel, code: LogCode, message: String, fields: [(name: String, value: String)], at: Int64,
+        file: String = "", line: Int = 0
     ) {
         self.level = level
+        self.code = code
         self.message = message
         self.fields = fields
         self.at = at
@@ -36,19 +38,29 @@ package struct LogEntry: Sendable {
         }
     }
 
+    /// The fields as they are written: the code first, and then the others with sanitised names. A field that is itself
+    /// named `code` becomes `field_code`, so that it cannot be mistaken for the message's code.
+    private var outputFields: [(name: String, value: String)] {
+        var result: [(name: String, value: String)] = [(name: "code", value: code.rawValue)]
+        for field in fields {
+            let key = LogEntry.name(field.name)
+            result.append((name: key == "code" ? "field_code" : key, value: field.value))
+        }
+        return result
+    }
+
     /// The message, followed by its fields in logfmt.
     private var sentence: String {
-        fields.reduce(LogEntry.escaped(message, quotes: false)) {
-            "\($0) \(LogEntry.name($1.name))=\(LogEntry.logfmt($1.value))"
+        outputFields.reduce(LogEntry.escaped(message, quotes: false)) {
+            "\($0) \($1.name)=\(LogEntry.logfmt($1.value))"
         }
     }
 
     private var json: String {
         var text =
             "{\"time\":\"\(CivilTime.text(at))\",\"level\":\"\(level)\",\"message\":\"\(LogEntry.escaped(message, quotes: true))\""
-        for (name, value) in fields {
+        for (name, value) in outputFields {
             // A field with a reserved name would appear twice in the object, and parsers keep the last one.
-            let name = LogEntry.name(name)
             let key = ["time", "level", "message"].contains(name) ? "field_\(name)" : name
             text += ",\"\(key)\":\"\(LogEntry.escaped(value, quotes: true))\""
         }
@@ -60,12 +72,11 @@ package struct LogEntry: Sendable {
     package var journalFields: [[UInt8]] {
         var all = [
             "MESSAGE=\(sentence)", "PRIORITY=\(level.rawValue)", "SYSLOG_IDENTIFIER=rfmd",
-            // The same message has the same id in every build.
-            "MESSAGE_ID=\(Digest(of: Array(message.utf8)))",
+            "MESSAGE_ID=\(code.messageID(text: message))",
         ]
         if !file.isEmpty { all += ["CODE_FILE=\(file)", "CODE_LINE=\(line)"] }
-        all += fields.map {
-            "RFMD_\(String(LogEntry.name($0.name).uppercased().map { $0 == "." || $0 == "-" ? "_" : $0 }))=\($0.value)"
+        all += outputFields.map {
+            "RFMD_\(String($0.name.uppercased().map { $0 == "." || $0 == "-" ? "_" : $0 }))=\($0.value)"
         }
         return all.map { Array($0.utf8) }
     }

@@ -27,9 +27,9 @@ package enum LogLevel: Int32, Sendable, CaseIterable, Comparable {
 package enum LogFormat: Sendable, Equatable {
     /// Structured fields, sent to the systemd journal with sd_journal_sendv.
     case journal
-    /// `<4>message key=value`, the format that systemd reads from a pipe.
+    /// `<4>message code=name key=value`, the format that systemd reads from a pipe.
     case priority
-    /// `2026-11-25T10:00:00.123Z WARN message key=value`.
+    /// `2026-11-25T10:00:00.123Z WARN message code=name key=value`.
     case text
     /// One JSON object per line.
     case json

@@ -57,14 +57,13 @@ package final class Logger: Sendable {
     /// Logs a message. `message` should be constant, with variable data in `fields`. Errors and warnings with the same
     /// `id` (by default the message) are written at most once per `repeatInterval`.
     package func log(
-        _ level: LogLevel, _ message: String, _ fields: [(String, String)] = [], id: String? = nil,
-        file: String = #fileID,
-        line: Int = #line
+        _ level: LogLevel, _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], id: String? = nil,
+        file: String = #fileID, line: Int = #line
     ) {
         if level < minimum { return }
         var entry = LogEntry(
-            level: level, message: message, fields: fields.map { (name: $0.0, value: $0.1) }, at: clock.wall(),
-            file: file, line: line)
+            level: level, code: code, message: message, fields: fields.map { (name: $0.0, value: $0.1) },
+            at: clock.wall(), file: file, line: line)
         if level >= .warning {
             guard let suppressed = take(id ?? message, entry) else { return }
             entry.note(suppressed: suppressed)
@@ -90,29 +89,34 @@ package final class Logger: Sendable {
         }
     }
 
-    package func error(_ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line)
-    {
-        log(.error, message, fields, file: file, line: line)
+    package func error(
+        _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line
+    ) {
+        log(.error, code, message, fields, file: file, line: line)
     }
 
     package func warning(
-        _ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line
+        _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line
     ) {
-        log(.warning, message, fields, file: file, line: line)
+        log(.warning, code, message, fields, file: file, line: line)
     }
 
-    package func notice(_ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line)
-    {
-        log(.notice, message, fields, file: file, line: line)
+    package func notice(
+        _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line
+    ) {
+        log(.notice, code, message, fields, file: file, line: line)
     }
 
-    package func info(_ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line) {
-        log(.info, message, fields, file: file, line: line)
+    package func info(
+        _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line
+    ) {
+        log(.info, code, message, fields, file: file, line: line)
     }
 
-    package func debug(_ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line)
-    {
-        log(.debug, message, fields, file: file, line: line)
+    package func debug(
+        _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], file: String = #fileID, line: Int = #line
+    ) {
+        log(.debug, code, message, fields, file: file, line: line)
     }
 
     /// Returns the number of repeats of `id` that were suppressed since it was last written, or nil if `entry` must be

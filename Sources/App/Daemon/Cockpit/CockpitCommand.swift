@@ -41,20 +41,22 @@ struct CockpitCommand {
         let logger = Logger()
         self.logger = logger
         signals = StopSignals { asker in
-            logger.warning("the cockpit reads a new configuration at its next start: restart it")
+            logger.warning(
+                .cockpitReloadUnsupported, "the cockpit reads a new configuration at its next start: restart it")
             ReloadAnswer.send("this is a cockpit: restart it", to: asker)
         }
     }
 
     private func fail(_ text: String) -> Int32 {
-        logger.log(.error, "the cockpit cannot go on", [("reason", text)], id: text)
+        logger.log(.error, .cockpitFatalError, "the cockpit cannot go on", [("reason", text)], id: text)
         notifier.status(text)
         return ExitCode.failed
     }
 
     private func run() -> Int32 {
         logger.notice(
-            "the cockpit starts", [("version", programVersion), ("group", configuration.settings.kafka.group)])
+            .cockpitStarting, "the cockpit starts",
+            [("version", programVersion), ("group", configuration.settings.kafka.group)])
         if let problem = ProcessSetup.limitProblem() { return fail(problem) }
         ProcessSetup.keepFreedMemory()
         let watch = DaemonWatch(configuration.settings.listen.flatMap { ListenAddress($0.value) })
@@ -73,7 +75,7 @@ struct CockpitCommand {
         }
         notifier.stopping()
         service.stop()
-        logger.notice("stopped")
+        logger.notice(.stopped, "stopped")
         return ExitCode.done
     }
 }

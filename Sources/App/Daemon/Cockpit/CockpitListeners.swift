@@ -54,24 +54,28 @@ final class CockpitListeners {
         } catch {
             throw HTTPFailure(text: "cockpit.listen: cannot listen at \(settings.listen.value): \(error.text)")
         }
-        logger.notice("the cockpit answers", [("at", page?.address ?? ""), ("link", "rfmd cockpit link")])
+        logger.notice(
+            .cockpitListening, "the cockpit answers", [("at", page?.address ?? ""), ("link", "rfmd cockpit link")])
     }
 
     /// Opens or closes the page's listener as users are added and removed. Call it periodically.
     func goOn() {
         if page != nil && !isAllowed {
             page = nil
-            logger.notice("the cockpit is heard on this machine alone", [("reason", "nobody can sign in any more")])
+            logger.notice(
+                .cockpitLocalOnly, "the cockpit is heard on this machine alone",
+                [("reason", "nobody can sign in any more")])
         }
         guard page == nil else { return }
         if isAllowed {
             do throws(HTTPFailure) { try listen() } catch {
-                logger.log(.error, "the cockpit cannot go on", [("reason", error.text)], id: error.text)
+                logger.log(
+                    .error, .cockpitListenFailed, "the cockpit cannot go on", [("reason", error.text)], id: error.text)
             }
         } else if !hasComplained {
             hasComplained = true
             logger.warning(
-                "nobody can reach the cockpit",
+                .cockpitNoUsers, "nobody can reach the cockpit",
                 [("reason", "cockpit.listen is beyond this machine, and nobody can sign in: rfmd cockpit user NAME")])
         }
     }

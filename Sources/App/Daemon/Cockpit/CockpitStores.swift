@@ -24,7 +24,7 @@ struct CockpitStores {
         lock = open("\(folder)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         if lock < 0 {
             logger.warning(
-                "the cockpit has no history and takes no ticks",
+                .cockpitFolderUnwritable, "the cockpit has no history and takes no ticks",
                 [("reason", "\(folder): \(String(cString: strerror(errno)))")])
             (ticks, history) = (nil, nil)
         } else {

@@ -9,24 +9,28 @@ struct FollowerLog: Sendable {
         switch event {
         case .follows(let shard, let point, let batches):
             logger.info(
-                "follows the daemon",
+                .followerStarted, "follows the daemon",
                 [
                     ("shard", String(shard)), ("from", WorkerLog.text(point)),
                     ("batches_to_apply_again", String(batches)),
                 ])
         case .away(let shard, let reason):
-            logger.notice("cannot follow the daemon at the moment", [("shard", String(shard)), ("reason", reason)])
+            logger.notice(
+                .followerShardUnavailable, "cannot follow the daemon at the moment",
+                [("shard", String(shard)), ("reason", reason)])
         case .differs(let shard, let reason):
             logger.log(
-                .error, "the daemon's batch came out otherwise here", [("shard", String(shard)), ("reason", reason)],
+                .error, .followerReplayMismatch, "the daemon's batch came out otherwise here",
+                [("shard", String(shard)), ("reason", reason)],
                 id: "differs \(shard)")
         case .snapshotUnusable(let shard, let reason):
-            logger.info("snapshot cannot be used", [("shard", String(shard)), ("reason", reason)])
+            logger.info(
+                .followerSnapshotUnusable, "snapshot cannot be used", [("shard", String(shard)), ("reason", reason)])
         case .connection(let problem):
             if let problem {
-                logger.warning("the brokers cannot be reached", [("reason", problem)])
+                logger.warning(.followerBrokersUnreachable, "the brokers cannot be reached", [("reason", problem)])
             } else {
-                logger.notice("the brokers can be reached again")
+                logger.notice(.followerBrokersReconnected, "the brokers can be reached again")
             }
         }
     }
@@ -34,7 +38,7 @@ struct FollowerLog: Sendable {
     var library: @Sendable (Int32, String, String) -> Void {
         { [logger] level, facility, text in
             logger.log(
-                level <= 4 ? .warning : .debug, "librdkafka", [("facility", facility), ("text", text)],
+                level <= 4 ? .warning : .debug, .librdkafka, "librdkafka", [("facility", facility), ("text", text)],
                 id: "librdkafka \(facility)")
         }
     }

@@ -41,7 +41,8 @@ struct HistorySetup {
 
     private var complain: @Sendable (String) -> Void {
         { [logger] reason in
-            logger.log(.warning, "the history stands still", [("reason", reason)], id: "history \(reason)")
+            logger.log(
+                .warning, .historyStalled, "the history stands still", [("reason", reason)], id: "history \(reason)")
         }
     }
 }

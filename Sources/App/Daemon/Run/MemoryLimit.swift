@@ -70,6 +70,7 @@ enum MemoryLimit {
         let memory = bytes()
         guard let budget = limits.bytes else {
             logger.notice(
+                .stateUnbounded,
                 "the state is not bounded: what does not fit into memory ends this process, and with limits.bytes_per_shard is refused",
                 [("fits", fitting(partitions: partitions, memory: memory)), ("partitions", String(partitions))])
             return
@@ -77,10 +78,11 @@ enum MemoryLimit {
         let word = word(bytesPerShard: budget, partitions: partitions, memory: memory)
         if word.isTooMuch {
             logger.warning(
+                .stateLimitExceedsMemory,
                 "limits.bytes_per_shard does not protect this process: with all partitions its state may be larger than the memory",
                 word.fields)
         } else {
-            logger.notice("the state is bounded", word.fields)
+            logger.notice(.stateBounded, "the state is bounded", word.fields)
         }
     }
 }

@@ -100,7 +100,7 @@ final class Reload {
 
     private func take(_ next: Configuration) {
         guard let target else { preconditionFailure("nothing is at work") }
-        for doubt in next.doubts { logger.warning(doubt.message, [("key", doubt.key)]) }
+        next.logWarnings(to: logger)
         if next.version.limits != running.version.limits {
             MemoryLimit.tellBudget(
                 next.version.limits, partitions: Int(target.service.environment.partitions), logger)
@@ -108,14 +108,15 @@ final class Reload {
         target.service.take(next)
         target.health.noteTaken(next)
         running = next
-        logger.notice("a new configuration is in force", [("rules", next.version.digest.short)])
+        logger.notice(.configReloaded, "a new configuration is in force", [("rules", next.version.digest.short)])
         end(ReloadAnswer.taken)
     }
 
     private func refuse(_ reasons: [String]) {
         for reason in reasons {
             logger.log(
-                .error, "a new configuration is refused, and the one before stays in force", [("reason", reason)],
+                .error, .configRejected, "a new configuration is refused, and the one before stays in force",
+                [("reason", reason)],
                 id: "refused \(reason)")
         }
         target?.health.noteRefused()

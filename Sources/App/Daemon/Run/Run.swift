@@ -51,13 +51,13 @@ struct Run {
             bootstrap: settings.kafka.bootstrap, group: settings.kafka.group, instance: configuration.instance,
             properties: settings.kafka.properties.map { ($0.name, $0.value.value) }, onLog: logLibrary)
         logger.notice(
-            "rfmd starts",
+            .starting, "rfmd starts",
             [
                 ("version", programVersion), ("engine", String(Engine.number)), ("instance", client.instance),
                 ("group", client.group),
                 ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
             ])
-        for doubt in configuration.doubts { logger.warning(doubt.message, [("key", doubt.key)]) }
+        configuration.logWarnings(to: logger)
         do throws(Stop) {
             if let problem = ProcessSetup.limitProblem() { throw .failed(problem) }
             let health = HealthAnswers(loopLimit: Run.loopLimit, configuration)
@@ -66,7 +66,7 @@ struct Run {
             ProcessSetup.keepFreedMemory()
             let vault = try makeVault(client.instance)
             let (topics, cluster) = try prepareTopics(client)
-            for note in topics.notes { logger.warning(note) }
+            for note in topics.notes { logger.warning(note.code, note.message) }
             client.largestRecord = topics.largestInput
             client.largestBatch = topics.largestBatch
             MemoryLimit.tellBudget(configuration.version.limits, partitions: Int(topics.partitions), logger)
@@ -85,8 +85,8 @@ struct Run {
             switch error {
             case .asked:
                 notifier.stopping()
-                logger.notice("stopping: nothing was begun yet")
-                logger.notice("stopped")
+                logger.notice(.stoppingBeforeStart, "stopping: nothing was begun yet")
+                logger.notice(.stopped, "stopped")
                 return ExitCode.done
             case .failed(let text): return fail(text)
             }
@@ -100,7 +100,7 @@ struct Run {
     }
 
     private func fail(_ text: String) -> Int32 {
-        logger.log(.error, "rfmd cannot go on", [("reason", text)], id: text)
+        logger.log(.error, .fatalError, "rfmd cannot go on", [("reason", text)], id: text)
         notifier.status(text)
         return ExitCode.failed
     }
@@ -110,7 +110,7 @@ struct Run {
         let usual: LogLevel = configuration.settings.kafka.properties.contains { $0.name == "debug" } ? .info : .debug
         return { [logger] level, facility, text in
             logger.log(
-                level <= 4 ? .warning : usual, "librdkafka", [("facility", facility), ("text", text)],
+                level <= 4 ? .warning : usual, .librdkafka, "librdkafka", [("facility", facility), ("text", text)],
                 id: "librdkafka \(facility)")
         }
     }
@@ -122,7 +122,8 @@ struct Run {
         ProcessMetrics.noteStart()
         do throws(HTTPFailure) {
             let server = try HTTPServer(at: address) { health.answer($0) }
-            logger.notice("figures and health are answered over HTTP", [("at", "\(server.address)/metrics")])
+            logger.notice(
+                .httpListening, "figures and health are answered over HTTP", [("at", "\(server.address)/metrics")])
             return server
         } catch { throw .failed("http.listen: cannot listen at \(listen.value): \(error.text)") }
     }
@@ -182,11 +183,12 @@ struct Run {
             if signals.wait(milliseconds: 200) {
                 if wasAsked {
                     logger.warning(
+                        .stopForced,
                         "asked to stop again: stopping at once, what is in hand is applied again at the next start")
                     return ExitCode.failed
                 }
                 wasAsked = true
-                logger.notice("stopping: committing what is in hand and writing last snapshots")
+                logger.notice(.stopping, "stopping: committing what is in hand and writing last snapshots")
             }
             if !isStopping { reload.goOn() }
             if !isStopping && (wasAsked || service.failed) {
@@ -194,7 +196,7 @@ struct Run {
                 notifier.stopping()
                 // The reason is logged now and again at exit, because the other workers may take a minute to stop.
                 if let reason = service.failure, service.endings == nil {
-                    logger.error("a worker cannot go on: the others are stopped", [("reason", reason)])
+                    logger.error(.workerFailed, "a worker cannot go on: the others are stopped", [("reason", reason)])
                 }
                 service.requestStop()
             }
@@ -207,7 +209,7 @@ struct Run {
             if !isReady && service.isReady {
                 isReady = true
                 start.end()
-                logger.notice("ready: records flow")
+                logger.notice(.ready, "ready: records flow")
             }
             if !isReady && !isStopping && isAlive {
                 let isAway = service.workers.contains { $0.status.connectionProblem != nil }
@@ -238,6 +240,7 @@ struct Run {
             case .stopped: break
             case .stoppedUncommitted(let text):
                 logger.warning(
+                    .stoppedUncommitted,
                     "stopped without a last commit; nothing is lost, it is applied again at the next start",
                     [("reason", text)])
             case .fenced(let text):
@@ -251,7 +254,7 @@ struct Run {
                 code = ExitCode.configuration
             }
         }
-        if code == ExitCode.done { logger.notice("stopped", totals) }
+        if code == ExitCode.done { logger.notice(.stopped, "stopped", totals) }
         return code
     }
 }

@@ -40,7 +40,7 @@ final class Service: Sendable {
             isCurrent: { identity, genesis in
                 identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
             },
-            onFailure: { logger.warning("the journal could not be trimmed", [("reason", $0)]) })
+            onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
         let most = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
         let ahead = FetchAhead(partitions: most)

@@ -91,11 +91,12 @@ final class WaitingForBrokers {
         (reason, isWaiting) = (problem, true)
         notifier.status("waiting for the brokers at \(bootstrap): \(problem)")
         guard reminder.isDue(at: TrustedClock.monotonic()) else { return }
-        logger.warning("no broker can be reached: waiting", [("bootstrap", bootstrap), ("problem", problem)])
+        logger.warning(
+            .brokersUnreachable, "no broker can be reached: waiting", [("bootstrap", bootstrap), ("problem", problem)])
     }
 
     /// Reports again. It prefers the connection error from librdkafka, if there was one, to a mere request timeout.
     func tellAgain(_ problem: String) { tell(reason ?? problem) }
 
-    func end() { if reminder.end() { logger.notice("brokers can be reached") } }
+    func end() { if reminder.end() { logger.notice(.brokersReachable, "brokers can be reached") } }
 }

@@ -6,6 +6,7 @@ import KafkaTransport
 import Model
 import Rules
 import Settings
+import Telemetry
 import Worker
 
 struct TopicPreparation: Sendable {
@@ -14,6 +15,13 @@ struct TopicPreparation: Sendable {
         case refused(String)
         /// A request to the brokers failed. The caller retries if the failure is retriable.
         case transport(TransportFailure)
+    }
+
+    /// A problem that does not prevent start-up. The message's text determines its MESSAGE_ID in the systemd journal
+    /// (`LogCode.messageID`), so rewording it changes that id.
+    struct Warning: Equatable {
+        var code: LogCode
+        var message: String
     }
 
     struct Result {
@@ -25,8 +33,7 @@ struct TopicPreparation: Sendable {
         var largestInput: Int
         /// The largest record batch that all existing output topics accept, in bytes.
         var largestBatch = Int.max
-        /// Problems that are logged as warnings and do not prevent start-up.
-        var notes: [String] = []
+        var notes: [Warning] = []
 
         /// Raises `largestInput` for a topic whose records may become dead letters. `configuration` is that topic's.
         mutating func noteLargest(_ configuration: [String: String]) {
@@ -128,9 +135,10 @@ struct TopicPreparation: Sendable {
             guard let most = Int(configuration["max.message.bytes"] ?? "") else { continue }
             result.largestBatch = min(result.largestBatch, most)
             if topic.name == outputs.deadLetters, most < result.largestInput + Limits.letterMarginBytes {
-                result.notes.append(
+                let message =
                     "max.message.bytes of '\(topic.name)' is \(most): a record that is nearly as large as an input takes is cut short there. "
-                        + "Raise it to \(result.largestInput + Limits.letterMarginBytes)")
+                    + "Raise it to \(result.largestInput + Limits.letterMarginBytes)"
+                result.notes.append(Warning(code: .deadLetterTopicTooSmall, message: message))
             }
         }
         let absent = wanted.filter { existing[$0.name] == nil }
@@ -171,20 +179,21 @@ struct TopicPreparation: Sendable {
     /// Returns a warning for each setting of rfmd's own topics that weakens exactly-once delivery.
     static func weaknesses(
         _ own: [String], _ replicas: [String: Int32], _ configurations: [String: [String: String]]
-    ) -> [String] {
-        func note(_ weakness: String, _ isWeak: (String) -> Bool) -> String? {
+    ) -> [Warning] {
+        func note(_ code: LogCode, _ weakness: String, _ isWeak: (String) -> Bool) -> Warning? {
             let names = own.filter(isWeak)
             if names.isEmpty { return nil }
-            return
+            let message =
                 "\(names.map { "'\($0)'" }.joined(separator: ", ")) \(names.count == 1 ? "has" : "have") \(weakness): when a broker goes away, "
                 + "events can be lost or shown twice. Exactly-once needs three replicas and min.insync.replicas=2 (docs/operating.md)"
+            return Warning(code: code, message: message)
         }
         return [
-            note("one replica") { replicas[$0] == 1 },
-            note("min.insync.replicas=1") {
+            note(.topicSingleReplica, "one replica") { replicas[$0] == 1 },
+            note(.topicMinInsyncReplicas, "min.insync.replicas=1") {
                 replicas[$0, default: 0] > 1 && configurations[$0]?["min.insync.replicas"] == "1"
             },
-            note("unclean.leader.election.enable=true") {
+            note(.topicUncleanElection, "unclean.leader.election.enable=true") {
                 replicas[$0, default: 0] > 1 && configurations[$0]?["unclean.leader.election.enable"] == "true"
             },
         ].compactMap(\.self)

@@ -1,0 +1,27 @@
+// Logs the warnings about a configuration, each with its code.
+import KafkaTransport
+import Settings
+import Telemetry
+
+extension Configuration {
+    /// Logs the same warnings that `rfmd validate` prints.
+    func logWarnings(to logger: Logger) {
+        for warning in doubts { logger.warning(logCode(forKey: warning.key), warning.message, [("key", warning.key)]) }
+    }
+
+    /// Returns the code of the warning about `key`. The key identifies the warning, because its text may be reworded.
+    private func logCode(forKey key: String) -> LogCode {
+        switch key {
+        case "kafka.properties.transaction.timeout.ms":
+            let property = settings.kafka.properties.first { $0.name == "transaction.timeout.ms" }
+            let timeout = Int64(property?.value.value ?? "") ?? 0
+            return timeout < ClientOptions.transactionTimeout ? .transactionTimeoutShort : .transactionTimeoutLong
+        case "kafka.properties.statistics.interval.ms": return .statisticsIgnored
+        case "kafka.properties.sasl.mechanism", "kafka.properties.sasl.mechanisms": return .scramUnsupported
+        case "schema_registry.url": return .registryPasswordUnencrypted
+        case "preset": return .noRules
+        case "snapshots.folder": return .snapshotFolderUnwritable
+        default: return key.hasPrefix("ladders.") ? .rungUnreachable : .configWarning
+        }
+    }
+}

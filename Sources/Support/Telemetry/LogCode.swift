@@ -1,0 +1,104 @@
+// The stable codes of all log messages. docs/operating.md describes them.
+
+/// Identifies a log message independently of its wording. Alerts match on the raw values, so never change or reuse one.
+package enum LogCode: String, Sendable, CaseIterable {
+    // MARK: Start-up, reload and shutdown
+
+    case starting
+    case httpListening = "http_listening"
+    case ready
+    case stoppingBeforeStart = "stopping_before_start"
+    case stopping
+    case stopForced = "stop_forced"
+    case stopped
+    case stoppedUncommitted = "stopped_uncommitted"
+    case workerFailed = "worker_failed"
+    case fatalError = "fatal_error"
+    case configReloaded = "config_reloaded"
+    case configRejected = "config_rejected"
+
+    // MARK: Configuration warnings
+
+    case transactionTimeoutShort = "transaction_timeout_short"
+    case transactionTimeoutLong = "transaction_timeout_long"
+    case statisticsIgnored = "statistics_ignored"
+    case scramUnsupported = "scram_unsupported"
+    case registryPasswordUnencrypted = "registry_password_unencrypted"
+    case noRules = "no_rules"
+    case rungUnreachable = "rung_unreachable"
+    case snapshotFolderUnwritable = "snapshot_folder_unwritable"
+    case configWarning = "config_warning"
+
+    // MARK: Topics and memory
+
+    case topicSingleReplica = "topic_single_replica"
+    case topicMinInsyncReplicas = "topic_min_insync_replicas"
+    case topicUncleanElection = "topic_unclean_election"
+    case deadLetterTopicTooSmall = "dead_letter_topic_too_small"
+    case stateBounded = "state_bounded"
+    case stateUnbounded = "state_unbounded"
+    case stateLimitExceedsMemory = "state_limit_exceeds_memory"
+    case stateLimitReached = "state_limit_reached"
+
+    // MARK: Brokers and the consumer group
+
+    case librdkafka
+    case brokersUnreachable = "brokers_unreachable"
+    case brokersReachable = "brokers_reachable"
+    case brokersReconnected = "brokers_reconnected"
+    case shardsAssigned = "shards_assigned"
+    case shardsRevoked = "shards_revoked"
+    case groupInputsDiffer = "group_inputs_differ"
+    case groupWaiting = "group_waiting"
+
+    // MARK: Recovery and snapshots
+
+    case workerRestarting = "worker_restarting"
+    case hangingTransaction = "hanging_transaction"
+    case shardRecovered = "shard_recovered"
+    case shardCaughtUp = "shard_caught_up"
+    case shardRebuilt = "shard_rebuilt"
+    case snapshotUnusable = "snapshot_unusable"
+    case snapshotWriteFailed = "snapshot_write_failed"
+    case snapshotWritten = "snapshot_written"
+    case journalTrimFailed = "journal_trim_failed"
+
+    // MARK: Records, rules and time
+
+    case rulesVersionActivated = "rules_version_activated"
+    case recordsRejected = "records_rejected"
+    case recordKindsSkipped = "record_kinds_skipped"
+    case inputNeedsIntake = "input_needs_intake"
+    case deadLettersTruncated = "dead_letters_truncated"
+    case clockJumped = "clock_jumped"
+    case recordsAheadOfClock = "records_ahead_of_clock"
+    case inputsUnavailable = "inputs_unavailable"
+    case inputsAvailable = "inputs_available"
+
+    // MARK: The intake
+
+    case intakeStarted = "intake_started"
+    case intakeInputTakenOver = "intake_input_taken_over"
+    case intakeNoEvents = "intake_no_events"
+    case intakeBlocked = "intake_blocked"
+    case intakeRecordsLost = "intake_records_lost"
+
+    // MARK: The cockpit
+
+    case cockpitStarting = "cockpit_starting"
+    case cockpitListening = "cockpit_listening"
+    case cockpitLocalOnly = "cockpit_local_only"
+    case cockpitNoUsers = "cockpit_no_users"
+    case cockpitListenFailed = "cockpit_listen_failed"
+    case cockpitFatalError = "cockpit_fatal_error"
+    case cockpitReloadUnsupported = "cockpit_reload_unsupported"
+    case cockpitFolderUnwritable = "cockpit_folder_unwritable"
+    case historyStalled = "history_stalled"
+    case customersExported = "customers_exported"
+    case followerStarted = "follower_started"
+    case followerShardUnavailable = "follower_shard_unavailable"
+    case followerReplayMismatch = "follower_replay_mismatch"
+    case followerSnapshotUnusable = "follower_snapshot_unusable"
+    case followerBrokersUnreachable = "follower_brokers_unreachable"
+    case followerBrokersReconnected = "follower_brokers_reconnected"
+}
