@@ -1,4 +1,4 @@
-// `rfmd bench`: what can be measured, and in which order.
+// Lists the benchmarks of `rfmd bench` and runs the selected ones in order.
 
 package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
@@ -6,7 +6,7 @@ package struct Bench {
         case endToEnd = "end-to-end"
         case latency, asked
 
-        /// Needs a broker.
+        /// Whether the benchmark needs a Kafka broker.
         package var isOfKafka: Bool { [.endToEnd, .latency, .asked].contains(self) }
     }
 
@@ -15,7 +15,8 @@ package struct Bench {
     private let bootstrap: String?
     private let rate: Int
 
-    /// Without `bootstrap` what needs a broker starts one from `KAFKA_HOME`. `rate`: events a second of the latency.
+    /// If `bootstrap` is nil, benchmarks that need a broker start one from `KAFKA_HOME`. `rate` is the input rate of
+    /// the latency benchmarks, in events per second.
     package init(customers: Int, events: Int, bootstrap: String?, rate: Int) {
         self.bootstrap = bootstrap
         self.rate = rate
@@ -23,10 +24,10 @@ package struct Bench {
         self.events = events
     }
 
-    /// Measures one part after the other, and tells the figures of each. Throws why a part cannot be measured.
+    /// Runs the benchmarks in order and passes the measurements of each to `report`. Throws if a benchmark fails.
     package func measure(_ parts: [Part], tell: ([Figure]) -> Void) throws(Problem) {
         for part in parts {
-            // The measurement of snapshots restores one, too, and tells both figures.
+            // The snapshot benchmark also runs the restore and reports both results.
             if part == .restore && parts.contains(.snapshot) { continue }
             do throws(BenchFailure) { tell(try figures(part, parts)) } catch {
                 throw Problem(text: "\(part.rawValue): \(error.message)")

@@ -1,14 +1,14 @@
-// What was measured: figures with their units and what each is compared with, as a table for people or as JSON.
+// Benchmark measurements with their units and baselines, formatted as a table or as JSON.
 import Model
 
 package struct Figure: Sendable {
-    /// The same name in the table's JSON and in docs/development/performance.md.
+    /// The name used in the table, in the JSON output and in docs/development/performance.md.
     var name: String
     var value: Double
     var unit: String
-    /// `value` divided by a limit or a peer that was taken in the same run.
+    /// `value` divided by a baseline from the same run, which is either a hardware limit or a comparable program.
     var ratio: Double?
-    /// What it was divided by, for people.
+    /// A human-readable description of the baseline.
     var dividedBy: String?
 
     init(_ name: String, _ value: Double, _ unit: String) {
@@ -35,14 +35,14 @@ package struct Figure: Sendable {
         return rows.map { row in
             let cells = zip(row, widths).enumerated().map { column, cell in
                 let space = String(repeating: " ", count: cell.1 - cell.0.count)
-                // Numbers end in one line, words begin in one.
+                // Numbers are right-aligned and text is left-aligned.
                 return column == 1 || column == 3 ? space + cell.0 : cell.0 + space
             }
             return trimmed(cells.joined(separator: "  ")) + "\n"
         }.joined()
     }
 
-    /// So that the tables of several parts stand in line.
+    /// Minimum column widths, so that the tables of different benchmarks line up.
     private static let leastWidths = [26, 10, 16, 7, 0]
 
     private static func trimmed(_ text: String) -> String {
@@ -67,7 +67,7 @@ package struct Figure: Sendable {
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 
-    /// Three digits that say something, and no more than what was measured.
+    /// Formats a value with three significant digits. Whole numbers and values of 100 or more get no decimals.
     private static func text(_ value: Double) -> String {
         guard value.isFinite else { return "0" }
         if value.magnitude >= 100 || value == value.rounded() { return String(Int64(value.rounded())) }

@@ -1,14 +1,16 @@
-// The records of a measurement: native JSON of 200 bytes, each a function of its number alone, so that it can be read again.
+// Generates benchmark records as 200 bytes of native JSON. Each record depends only on its number, so it can be read
+// again.
 import Model
 
-/// First every customer places his orders, spread over the first days; then, for one day, customers by chance click, and one of eight
-/// events is a purchase. Times grow with the numbers.
+/// A workload in two phases. First, every customer places their orders, spread over the first days. Then comes one day
+/// of mixed events from random customers, in which one event in eight is a purchase and the rest are clicks. Event
+/// times increase with the record number.
 struct Workload: Sendable {
     let customers: Int
     var ordersEach = 4
-    /// Over how many days the orders are spread.
+    /// The number of days over which the initial orders are spread.
     var orderDays: Int64 = 60
-    /// The day, from the first on, on which the mixed events begin.
+    /// The day on which the mixed events begin, counted from the start of the workload.
     var mixedDay: Int64 = 60
     let mixed: Int
 
@@ -28,14 +30,15 @@ struct Workload: Sendable {
     struct Event {
         var isPurchase: Bool
         var customer: Int
-        /// ms.
+        /// The event time, in ms.
         var time: Int64
     }
 
     @inline(__always)
     func event(_ number: Int) -> Event {
         if number < mixedFrom {
-            // Neighbours in time are not neighbours in memory: each customer's four orders are spread over the time.
+            // Cycle through the customers, so that each customer's orders are spread over the period and are not
+            // applied one after another.
             let step = max(1, orderDays * CivilTime.millisecondsPerDay / Int64(mixedFrom + 1))
             return Event(isPurchase: true, customer: number % customers, time: Workload.start + step * Int64(number))
         }
@@ -48,7 +51,7 @@ struct Workload: Sendable {
     }
 }
 
-/// Writes records of a workload one after the other, each in the same few places of a text.
+/// Writes the records of a workload by copying a template and overwriting a few fields at fixed offsets.
 final class RecordWriter {
     private let template: [UInt8]
     private var second: Int64 = .min
@@ -61,12 +64,12 @@ final class RecordWriter {
     init() {
         var text = Array(RecordWriter.text.utf8)
         precondition(text.count <= Workload.recordBytes)
-        // Padded inside, where any record may have space.
+        // Pad with spaces before the closing brace, where JSON allows white space.
         text.insert(contentsOf: repeatElement(0x20, count: Workload.recordBytes - text.count), at: text.count - 1)
         template = text
     }
 
-    /// Where the customer's id stands in a record.
+    /// The byte range of the customer id within a record.
     static let idRange = (place(of: "\"customer_id\":\"")..<place(of: "\"customer_id\":\"") + Workload.idBytes)
 
     private static func place(of key: String) -> Int {
@@ -86,7 +89,7 @@ final class RecordWriter {
         record.copyMemory(from: template, byteCount: Workload.recordBytes)
         let places = RecordWriter.places
         if !event.isPurchase {
-            // A shorter word, and the rest of its place as space behind the text.
+            // "click" is shorter than "purchase", so spaces after the comma fill the remaining bytes.
             let word: StaticString = "click\",   "
             (record + places.kind).copyMemory(from: word.utf8Start, byteCount: 10)
         }

@@ -1,13 +1,14 @@
-// A flood of deadlines at one instant, with input going on.
+// Measures a burst of timers that are all due at the same time, while input keeps arriving.
 import Model
 import Worker
 
-/// Every customer orders once on the first day; at midnight 30 days later all of them change a rung, while they click and buy.
+/// Every customer orders once on the first day. At midnight 30 days later they all move to another rung, while clicks
+/// and purchases keep arriving.
 struct DeadlineBench {
     private let cluster: MemoryCluster
     private let gaps = Gaps()
 
-    /// More than is applied while the flood is worked off.
+    /// More events than the worker can apply while it works through the burst.
     private static let plenty = 2_000_000_000
 
     init(customers: Int) {
@@ -25,7 +26,7 @@ struct DeadlineBench {
         run.start()
         let customers = cluster.workload.mixedFrom
         let loading = try seconds(run, "the customers") { run.position >= customers }
-        // Each fires one deadline, which changes both ladders.
+        // Each customer has one timer, which changes their rung on both ladders.
         let before = run.worker.status.totals.events
         let due = before + 2 * UInt64(customers)
         _ = gaps.takeLongest()

@@ -1,4 +1,4 @@
-// How fast one core makes events of native records.
+// Measures how fast one core decodes native records into events.
 import CMemory
 import Codec
 import Model
@@ -7,7 +7,7 @@ enum DecodeBench {
     private static let recordsInMemory = 100_000
 
     static func measure(records count: Int) -> [Figure] {
-        // Purchases, as those have all fields.
+        // Use only purchases, because they have every field.
         let workload = Workload(customers: recordsInMemory, mixed: 0)
         let writer = RecordWriter()
         let bytes = UnsafeMutableRawPointer.allocate(
@@ -26,7 +26,7 @@ enum DecodeBench {
         }
         var read = 0
         for number in 0..<count {
-            // As a worker does it.
+            // Read ahead in the same way as a worker.
             if number == read { read += decoder.readAhead(count - number) { record(number + $0) } }
             guard case .event = decoder.decode(record(number)) else {
                 preconditionFailure("the bench's own records are usable")

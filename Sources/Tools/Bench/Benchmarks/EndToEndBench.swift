@@ -1,4 +1,4 @@
-// The whole daemon against a real broker: exactly once, from a topic that is full.
+// Measures the whole daemon against a real broker as it processes a prefilled topic exactly once.
 import Glibc
 
 struct EndToEndBench {
@@ -6,8 +6,8 @@ struct EndToEndBench {
     private let customers: Int
     private let events: Int
 
-    /// A shop that has been open for a while: of 64 events four are the orders with which a customer begins, the others are clicks and orders of one
-    /// day.
+    /// The minimum number of events per customer, chosen to model an established shop. Of 64 events, four are the
+    /// customer's initial orders and the rest are clicks and orders on a single day.
     private static let leastEventsEach = 64
     private static let turns = 3
 
@@ -28,8 +28,9 @@ struct EndToEndBench {
             broker.bootstrap, compression: compression)
         for number in 0..<events { try load.write(number) }
         try load.flush()
-        // The first of each warms the broker: its page cache, and its code, which it compiles while it runs. Then the best of three of each, by
-        // turns: what else uses the machine meanwhile, or memory that it shares with others, makes either up to a third slower.
+        // The first run of the daemon and of the raw reader warms up the broker's page cache and JIT compiler. Then
+        // they alternate, and the best of three runs counts. Other load on the machine, or memory shared with other
+        // tenants, can slow either one by up to a third.
         _ = try work(topic, as: "\(topic)-warm")
         _ = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
         var raw = (wall: Double.infinity, cpu: Double.infinity)
@@ -54,17 +55,17 @@ struct EndToEndBench {
         ]
     }
 
-    /// What a daemon did with a topic.
+    /// The results of one daemon run over a topic.
     private struct Work {
-        /// Events/s, from its first commit to its last; 0 if that was one.
+        /// Events per second between the first and the last commit, or 0 if there was only one commit.
         var rate = 0.0
-        /// Of the whole process.
+        /// The CPU time of the whole process.
         var cpuSeconds = Double.infinity
         var mostBytes = 0
-        /// Events that it wrote.
+        /// The number of events that the daemon emitted.
         var changes = 0.0
 
-        /// The best of each, perhaps of different runs; of the memory the most.
+        /// Keeps the best rate, the lowest CPU time and the highest memory use, which may come from different runs.
         mutating func takeBest(of other: Work) {
             rate = max(rate, other.rate)
             cpuSeconds = min(cpuSeconds, other.cpuSeconds)

@@ -1,4 +1,4 @@
-// How fast one core applies decoded events, and what a customer costs in memory.
+// Measures how fast one core applies decoded events, and how much memory a customer needs.
 import CMemory
 import Codec
 import Engine
@@ -6,8 +6,8 @@ import Glibc
 import Model
 import Rules
 
-/// The default rules and UTC, on a workload of orders and a timed day of mixed events. Decoded events lie in memory, some ten thousand at a
-/// time; the clock stands still while they are made.
+/// Runs the default rules in UTC on a workload of initial orders followed by a timed day of mixed events. Decoded
+/// events are prepared in memory, tens of thousands at a time, and preparing them is not timed.
 struct EngineBench {
     private let workload: Workload
     private let engine: Engine
@@ -15,27 +15,28 @@ struct EngineBench {
     private var sinceSlice = 0
     private var effects = 0
 
-    /// As the worker ends slices under load.
+    /// Matches the slice size of a worker under load.
     private static let eventsPerSlice = 10_000
     private static let eventsPerBatch = 1 << 16
 
-    /// What was measured of an engine.
+    /// The results of one engine run.
     private struct Run {
         var customers: Double
         var loadRate: Double
-        /// Timed events, and what they took in seconds.
+        /// The number of timed events. `elapsed` is the time they took, in seconds.
         var events: Int
         var took: (wall: Double, cpu: Double)
         var deadlines: Int
         var changes: Int
-        /// Bytes.
+        /// The growth of resident memory and the size of the state, both in bytes.
         var resident: Int
         var state: Int
     }
 
     static func measure(customers: Int, events: Int) -> [Figure] {
         let run = run(customers: customers, events: events)
-        // The engine has given its memory back: beside a hundred million customers there is no room for as much again.
+        // Measure the baseline only after the engine has freed its memory. With a hundred million customers there is no
+        // room for a second allocation of that size.
         let reads = randomReads(bytes: run.state, count: run.events)
         return [
             Figure("engine_customers", run.customers, "customers"),
@@ -52,7 +53,8 @@ struct EngineBench {
         ]
     }
 
-    /// An engine with everybody's orders and the day behind it, and then so many days of silence; ids are numbered from `first` on.
+    /// Returns an engine that has applied the whole workload and then gone `silentDays` days without input. Customer
+    /// ids are numbered from `first`.
     static func filled(customers: Int, events: Int, from first: Int, silentDays: Int64) -> Engine {
         var bench = EngineBench(customers: customers, events: events)
         bench.batch.firstCustomer = first
@@ -82,7 +84,8 @@ struct EngineBench {
         while !engine.isSettled { endSlice() }
         let resident = Machine.residentBytes() - emptyBytes
         let state = engine.stateBytes
-        // Up to the first click of all: with it come the pages of everybody's clicks, once in the life of a shard, and a lane touches them.
+        // Start timing after the very first click. That click allocates the pages for all customers' clicks, which
+        // happens only once per shard, and the daemon touches those pages on a background executor.
         let mixed = workload.mixedFrom..<workload.count
         let clicked = mixed.dropLast().first { !workload.event($0).isPurchase }.map { $0 + 1 } ?? mixed.lowerBound
         _ = apply(mixed.lowerBound..<clicked)
@@ -100,7 +103,7 @@ struct EngineBench {
         while next < numbers.upperBound {
             let end = min(next + EngineBench.eventsPerBatch, numbers.upperBound)
             batch.fill(next..<end, of: workload)
-            // In the daemon a lane does this (MemoryToucher).
+            // The daemon does this on a background executor (see `MemoryToucher`).
             while next >= workload.mixedFrom, let ahead = engine.takeMemoryAhead() { ahead.touch() }
             let (began, cpuBegan) = (Machine.seconds(), Machine.cpuSeconds)
             applyBatch()
@@ -132,10 +135,10 @@ struct EngineBench {
         engine.effectCount = 0
     }
 
-    /// How often a second one core reads a cache line at a place by chance that it knows ahead.
+    /// Returns how many cache lines per second one core can read from random addresses that it knows in advance.
     private static func randomReads(bytes: Int, count: Int) -> Double {
         let words = max(8, bytes / 8)
-        // On huge pages, as the state is.
+        // Use huge pages, as the engine's state does.
         guard let pages = rfmd_pages(words * 8, 0) else { preconditionFailure("the system has no memory left") }
         defer { rfmd_pages_free(pages, words * 8) }
         let memory = pages.bindMemory(to: UInt64.self, capacity: words)
@@ -152,14 +155,15 @@ struct EngineBench {
     }
 }
 
-/// Events as a decoder leaves them: texts beside numbers, `c000000000000001` and `e000000000000001`.
+/// Events in the form that the decoder produces: numbers, plus string ids such as `c000000000000001` and
+/// `e000000000000001`.
 private final class DecodedBatch {
     private struct Event: BitwiseCopyable {
-        // These two lie at the beginning.
+        // The two ids must come first, because they are addressed from the start of the struct.
         var customer: (UInt64, UInt64)
         var event: (UInt64, UInt64)
         var time: Int64
-        /// Minor units; negative of a click.
+        /// The amount in minor units, or a negative value for a click.
         var amount: Int64
     }
 
@@ -169,7 +173,7 @@ private final class DecodedBatch {
 
     init(capacity: Int) {
         events = .allocate(capacity: capacity)
-        // Touched now, so that this memory is not counted as the engine's later.
+        // Touch the memory now, so that it is not counted as the engine's memory later.
         memset(events, 0, capacity * MemoryLayout<Event>.stride)
     }
 
@@ -205,13 +209,14 @@ private final class DecodedBatch {
             occurredAt: time(place), amount: amount < 0 ? nil : amount)
     }
 
-    /// A letter and 15 digits.
+    /// Returns an id that consists of a letter and 15 digits.
     private static func text(_ number: Int, letter: UInt64) -> (UInt64, UInt64) {
         let (high, low) = UInt64(number).quotientAndRemainder(dividingBy: 100_000_000)
         return (eightDigits(high) & ~0xFF | letter, eightDigits(low))
     }
 
-    /// The text of a number below 10^8, its first digit in the lowest byte: halves are split four, two and one digit wide.
+    /// Returns the ASCII digits of a number below 10^8, with the first digit in the lowest byte. It halves the number
+    /// repeatedly, into groups of four digits, then two, then one.
     private static func eightDigits(_ number: UInt64) -> UInt64 {
         let fours = number / 10_000 | (number % 10_000) << 32
         let hundreds = (fours &* 10_486) >> 20 & 0x0000_007F_0000_007F

@@ -1,35 +1,39 @@
-// How long it takes from a record's place in its topic until its event can be read, beside a plain transactional copy.
+// Measures the time from when a record is appended to its topic until the resulting event can be read, and compares it
+// with a plain transactional copy.
 import Glibc
 import Model
 import Synchronization
 import Worker
 
-/// Every record is a new customer's first purchase, and so makes an event in the topic of the tier. Sent at a steady rate, for a while.
+/// Sends records at a steady rate for a fixed time. Every record is a new customer's first purchase, so each one
+/// produces an event in the tier topic.
 struct LatencyBench {
     private let broker: BenchBroker
-    /// Records a second.
+    /// Records per second.
     private let rate: Int
-    /// Records before those that are timed, and those.
+    /// The number of warm-up records, which are sent before the `timed` records.
     private let warmUp: Int
     private let timed: Int
-    /// A cockpit follows the daemon, and is asked once a second.
+    /// Whether a cockpit follows the daemon and is queried once per second.
     private let isAsked: Bool
 
     private static let warmUpSeconds = 3
     private static let seconds = 8
     private static let turns = 3
 
-    /// `events`: as many are timed, if that takes less than the usual seconds.
+    /// Times `events` records, or fewer if sending them would take longer than `seconds`.
     init(rate: Int, events: Int, isAsked: Bool = false, _ broker: BenchBroker) {
         (self.rate, self.isAsked) = (rate, isAsked)
         self.broker = broker
         timed = min(events, rate * LatencyBench.seconds)
-        // The whole of it however few are timed: both sides start meanwhile.
+        // Always warm up in full, however few records are timed, because the daemon or the copy is still starting
+        // during that time.
         warmUp = rate * LatencyBench.warmUpSeconds
     }
 
     func measure() throws(BenchFailure) -> [Figure] {
-        // By turns, and the middle of three: one pause of the broker is the p99 of a run.
+        // Alternate between the two and take the median of three runs, because a single broker pause can determine the
+        // p99 of a run.
         var (copies, daemons, answers): ([Latencies], [Latencies], [Double]) = ([], [], [])
         for _ in 0..<LatencyBench.turns {
             copies.append(try copyLatencies())
@@ -74,7 +78,7 @@ struct LatencyBench {
         return latencies
     }
 
-    /// Writes to `topic` on a thread of its own, and reads `output` until everything has come.
+    /// Produces to `topic` on a separate thread, and reads `output` until every record has arrived.
     private func run(_ topic: String, output: String) throws(BenchFailure) -> Latencies {
         let count = warmUp + timed
         let appended = AppendTimes(count: count)
@@ -87,7 +91,8 @@ struct LatencyBench {
         var (readAt, seen) = ([Double](repeating: 0, count: count), 0)
         let until = Machine.seconds() + Double(LatencyBench.warmUpSeconds + LatencyBench.seconds) + 120
         while seen < count || !sending.hasEnded {
-            // It waits that long even for records that have come, to give out more of them together.
+            // Keep the timeout short: librdkafka waits for all of it to fill a batch, even if some records have already
+            // arrived.
             reader.poll(timeout: 1) { value in
                 guard let number = LatencyBench.number(value), number < count else { return }
                 seen += 1
@@ -110,7 +115,8 @@ struct LatencyBench {
         return Latencies(milliseconds)
     }
 
-    /// Of the record that led to it: `"event_id":"e000000000000017"`, in a record and in an event.
+    /// Returns the number of the input record from `"event_id":"e000000000000017"`. That field appears both in the
+    /// record and in the event that it caused.
     private static func number(_ value: UnsafeRawBufferPointer) -> Int? {
         let key: StaticString = "\"event_id\":\"e"
         let length = key.utf8CodeUnitCount
@@ -127,7 +133,7 @@ struct LatencyBench {
     }
 }
 
-/// Quantiles of many.
+/// The median and the 99th percentile of a set of latencies.
 struct Latencies {
     let p50: Double
     let p99: Double
@@ -137,7 +143,7 @@ struct Latencies {
         (p50, p99) = (Latencies.quantile(0.5, of: sorted), Latencies.quantile(0.99, of: sorted))
     }
 
-    /// Of an odd number of runs.
+    /// Takes the median of each percentile over an odd number of runs.
     init(middleOf runs: [Latencies]) {
         p50 = Latencies.quantile(0.5, of: runs.map(\.p50).sorted())
         p99 = Latencies.quantile(0.5, of: runs.map(\.p99).sorted())
@@ -148,9 +154,9 @@ struct Latencies {
     }
 }
 
-/// Records at a steady rate, from a thread of its own.
+/// Sends records at a steady rate from its own thread.
 ///
-/// Sendable because the load is used by that thread alone.
+/// It is `Sendable` because only that thread uses `load`.
 private final class Sending: @unchecked Sendable {
     private let load: KafkaLoad
     private let count: Int
@@ -165,7 +171,7 @@ private final class Sending: @unchecked Sendable {
 
     var failure: String? { ending.withLock { $0.failure } }
 
-    /// Brokers have everything.
+    /// Whether sending has finished. If there is no `failure`, the brokers have acknowledged every record.
     var hasEnded: Bool { ending.withLock { $0.hasEnded } }
 
     func start() { SystemThread.detached("load") { [self] in send() } }

@@ -1,4 +1,4 @@
-// How long whoever asks the cockpit waits for an answer about all customers.
+// Measures how long the cockpit takes to answer a query over all customers.
 import Cockpit
 import Codec
 import Engine
@@ -7,8 +7,8 @@ import HTTPServer
 import Model
 import Rules
 
-/// A shard for each processor, as the cockpit shares them out, with the customers of the engine's measurement after two months without a sale: nearly
-/// everybody is overdue, and on the list of those to follow up.
+/// Uses one shard per processor, as the cockpit does. The shards hold the customers of the engine benchmark after two
+/// months without a sale, so nearly every customer is overdue and on the follow-up list.
 struct QueryBench {
     private let shards = FollowedShards()
     private let cockpit: Cockpit
@@ -65,7 +65,7 @@ struct QueryBench {
                 over: read, limit),
             Figure(
                 "question_overview_time",
-                // The figures of all views are counted by the first question, and kept.
+                // The first request computes the aggregates for all views, and they are cached afterwards.
                 try took(HTTPRequest("/v1/overview")), "s", over: read, limit),
             Figure(
                 "question_whatif_time", try fastest { _ in HTTPRequest("/v1/whatif", post: rules.encoded) }, "s",
@@ -73,7 +73,8 @@ struct QueryBench {
         ]
     }
 
-    /// Of three that differ: the answer to one is kept for a while.
+    /// Returns the time of the fastest of three requests. The requests should differ, because results are cached for a
+    /// while.
     private func fastest(_ question: (Int) -> HTTPRequest) throws(BenchFailure) -> Double {
         var best = Double.infinity
         for number in 0..<3 { best = min(best, try took(question(number))) }

@@ -1,4 +1,4 @@
-// Snapshots of a worker at full load, and coming back from one.
+// Measures writing snapshots while a worker is at full load, and restoring from a snapshot.
 import CMemory
 import Glibc
 import Model
@@ -6,14 +6,15 @@ import SnapshotStore
 import Synchronization
 import Worker
 
-/// A worker loads its customers, and goes on with mixed events while it writes snapshots; then a new one comes back from the last.
+/// A worker loads its customers and then keeps applying mixed events while it writes snapshots. A new worker then
+/// restores from the last snapshot.
 struct SnapshotBench {
     private let customers: Int
     private let cluster: MemoryCluster
     private let scratch: ScratchStorage
     private let gaps = Gaps()
 
-    /// Mixed events that are never used up.
+    /// Enough mixed events that the input never runs out.
     private static let plenty = 2_000_000_000
     private static let baselineSeconds = 3.0
 
@@ -43,12 +44,13 @@ struct SnapshotBench {
         return figures
     }
 
-    /// The longest stop while snapshots were written, ms, and how long was looked for it.
+    /// Returns the longest stall while snapshots were being written, in ms, and the length of the observation in
+    /// seconds.
     private func measureWriting(
         _ run: WorkerRun, _ figures: inout [Figure]
     ) throws(BenchFailure) -> (longest: Double, seconds: Double) {
         let stateBytes = SnapshotBench.stateBytes(run)
-        // The state grows by entries meanwhile.
+        // The state keeps growing during the measurement, because entries are added.
         let reserve = MemoryReserve(bytes: stateBytes / 2)
         defer { reserve.end() }
         cluster.arrive(upTo: .max)
@@ -68,7 +70,8 @@ struct SnapshotBench {
         return (watch.disturbed.any, watch.seconds)
     }
 
-    /// The longest stop that the machine itself makes, ms: a host may take processors away from a virtual machine while all are busy.
+    /// Returns the longest stall that the machine itself causes, in ms. A host may take processors away from a virtual
+    /// machine while all of them are busy.
     private func bareStop(within seconds: Double) throws(BenchFailure) -> Double {
         let newest = try newestSnapshot()
         do throws(SnapshotFailure) {
@@ -99,7 +102,7 @@ struct SnapshotBench {
     }
 
     private static let bareChunks = 64
-    /// Of the chunks in one file, before they are compressed.
+    /// The total size of the chunks in one file, before compression.
     private static let bareFileBytes = 1 << 30
 
     private func newestSnapshot() throws(BenchFailure) -> SnapshotIdentity {
@@ -112,17 +115,19 @@ struct SnapshotBench {
     private static func stateBytes(_ run: WorkerRun) -> Int { run.worker.status.shards.first?.stateBytes ?? 0 }
 
     private struct Watch {
-        /// Longest stops without and with a snapshot, ms.
+        /// The longest stalls without and with a snapshot in progress, in ms.
         var undisturbed, disturbed: (any: Double, own: Double)
-        /// How long the latter were looked for, and what the last snapshot took.
+        /// How long stalls were observed with snapshots in progress, and how long the last snapshot took.
         var seconds, snapshotSeconds: Double
-        /// Resident memory at the peak, less that before and what the state grew by meanwhile.
+        /// The peak resident memory, minus the resident memory before the snapshots and the growth of the state since
+        /// then.
         var extraBytes: Int
     }
 
     private func watch(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> Watch {
-        // Snapshots are written one after the other, with pauses in between that are longer than the time without any. What the
-        // allocator kept of earlier ones does not count as there.
+        // Wait for a snapshot to finish. The pause before the next one is longer than the baseline period, so the
+        // baseline fits into it. Then release the memory that the allocator kept from earlier snapshots, so that it
+        // does not count towards the baseline.
         let earlier = run.snapshotCount
         try run.wait(for: "a pause between snapshots") { run.snapshotCount > earlier }
         Machine.giveBackMemory()
@@ -148,7 +153,7 @@ struct SnapshotBench {
         let seconds = try restoreSeconds()
         reserve.end()
         let reading = try readSeconds()
-        // Once more with memory as it comes, when the host has had time to take it back.
+        // Restore again without a reserve, after the host has had time to reclaim the unused memory.
         Machine.pause(milliseconds: SnapshotBench.idleMilliseconds)
         let touching = SnapshotBench.touchSeconds(bytes: stateBytes)
         Machine.pause(milliseconds: SnapshotBench.idleMilliseconds)
@@ -159,10 +164,10 @@ struct SnapshotBench {
         ]
     }
 
-    /// After which a host has taken back what nobody uses.
+    /// The time after which a host has reclaimed unused memory.
     private static let idleMilliseconds: UInt32 = 5_000
 
-    /// From the start of a worker to its first new record.
+    /// Returns the time from the start of a worker until it applies its first new record.
     private func restoreSeconds() throws(BenchFailure) -> Double {
         let first = Int64(cluster.limit)
         let began = Machine.nanoseconds()
@@ -209,20 +214,22 @@ struct SnapshotBench {
     }
 }
 
-/// The longest time between two records that a worker applies, and how much processor time its thread took in any.
+/// Tracks the longest gap between two records that a worker applies, and the most CPU time that its thread used in any
+/// one gap.
 final class Gaps: Sendable {
     private let last = Atomic<Int64>(0)
     private let longest = Atomic<Int64>(0)
     private let longestOwn = Atomic<Int64>(0)
-    /// Processor time of the thread, ns, when it was last asked for.
+    /// The thread's CPU time at the last sample, in ns.
     private let cpu = Atomic<Int64>(0)
 
-    /// Asking costs a call of the system: every so many records, and behind what is a stop, in ns. So what a stop took of it is too much
-    /// by up to as many records.
+    /// Reading the CPU time costs a system call, so it is sampled only every `sampleInterval` records and after a gap
+    /// longer than `stallThreshold` ns. The CPU time of a stall can therefore include that of up to `sampleInterval`
+    /// records.
     private static let every: Int64 = 64
     private static let stop: Int64 = 1_000_000
 
-    /// Called by the worker's thread alone.
+    /// Only the worker's thread may call the probe.
     var probe: RecordProbe {
         { [self] number in
             let now = Machine.nanoseconds()
@@ -239,7 +246,8 @@ final class Gaps: Sendable {
         }
     }
 
-    /// ms; begins anew. `own`: of processor time, in stops of 1 ms and more.
+    /// Returns the longest gaps in ms and resets them. `wall` is elapsed time. `cpuTime` is CPU time, and covers only
+    /// stalls longer than 1 ms.
     func takeLongest() -> (any: Double, own: Double) {
         (
             Double(longest.exchange(0, ordering: .relaxed)) / 1e6,
@@ -248,7 +256,7 @@ final class Gaps: Sendable {
     }
 }
 
-/// A thread that does nothing but look at the clock, until it is told to end.
+/// A thread that does nothing but read the clock until it is stopped.
 private final class ClockWatch {
     let gaps: Gaps
     private let ends: Ending
@@ -275,7 +283,7 @@ private final class ClockWatch {
     }
 }
 
-/// When the first record from some number on was applied.
+/// Records when the first record with a number of at least `first` was applied.
 private final class Moment: Sendable {
     private let first: Int64
     private let seen = Atomic<Int64>(0)
@@ -290,7 +298,7 @@ private final class Moment: Sendable {
         }
     }
 
-    /// ns; nil if there was none yet.
+    /// The time in ns, or nil if no such record has been applied yet.
     var at: Int64? {
         let at = seen.load(ordering: .acquiring)
         return at == 0 ? nil : at

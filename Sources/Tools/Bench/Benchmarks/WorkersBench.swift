@@ -1,4 +1,5 @@
-// Whole workers, from records to sealed batches, with no broker: one, and two on cores of their own.
+// Measures complete workers without a broker, from records to sealed batches: first one worker, then two on separate
+// cores.
 import Model
 import Worker
 
@@ -13,7 +14,8 @@ struct WorkersBench {
 
     func measure() throws(BenchFailure) -> [Figure] {
         var (one, two) = (try run(workers: 1), try run(workers: 2))
-        // What disturbs a run makes it slower, never faster; the first run of a process has memory that was never touched.
+        // Keep the better of two runs. Interference only ever slows a run down, and the first run of a process uses
+        // memory that has never been touched.
         let (again, twoAgain) = (try run(workers: 1), try run(workers: 2))
         if again.rate > one.rate { one = again }
         if twoAgain.rate > two.rate { two = twoAgain }
@@ -26,9 +28,11 @@ struct WorkersBench {
         ]
     }
 
-    /// Mixed events a second, all workers together, and the processor time of one, ns, committers included. Each worker has customers
-    /// of its own. Before the clock runs as many mixed events go through as after it, so that memory is there, and the records of
-    /// those that count are made.
+    /// Returns the mixed events per second of all workers together, and the CPU time per event in ns, including the
+    /// committers.
+    ///
+    /// Each worker has its own customers. Before timing starts, the timed records are generated and the workers apply
+    /// the same number of untimed events, so that their memory is already allocated.
     private func run(workers: Int) throws(BenchFailure) -> (rate: Double, cpu: Double) {
         let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }

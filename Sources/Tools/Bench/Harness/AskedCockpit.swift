@@ -1,14 +1,14 @@
-// A cockpit beside the daemon that is asked about all customers once a second, as by people who look at its page.
+// Runs a cockpit next to the daemon and queries all customers once per second, to simulate users of its page.
 import Glibc
 import HTTPClient
 import Synchronization
 import Worker
 
-/// Sendable because its process is touched by the owner alone.
+/// It is `Sendable` because only the owner starts and stops the child process.
 final class AskedCockpit: @unchecked Sendable {
     private struct State {
         var stops = false
-        /// Of each answer, seconds.
+        /// The duration of each successful request, in seconds.
         var times: [Double] = []
         var problem: String?
     }
@@ -17,7 +17,7 @@ final class AskedCockpit: @unchecked Sendable {
     private let socket: String
     private let state = Mutex(State())
     private var thread: SystemThread?
-    /// SCHED_IDLE, which Glibc's module does not name.
+    /// `SCHED_IDLE`, which the Glibc module does not export.
     private static let idle: Int32 = 5
     init(_ daemon: BenchDaemon) throws(BenchFailure) {
         socket = daemon.socket
@@ -26,7 +26,8 @@ final class AskedCockpit: @unchecked Sendable {
         thread = SystemThread("questions") { [self] in ask() }
     }
 
-    /// It gets what nobody else wants, as by its unit. Only once it answers: on a busy machine it would take long to begin.
+    /// Gives the cockpit only idle CPU time, as its systemd unit does. This is called after the first response, because
+    /// at idle priority the cockpit would take a long time to start on a busy machine.
     private func giveWay() {
         guard let threads = opendir("/proc/\(process.pid)/task") else { return }
         defer { closedir(threads) }
@@ -43,7 +44,8 @@ final class AskedCockpit: @unchecked Sendable {
             number += 1
             var options = WebClient.Options(mostBytes: 1 << 24)
             (options.socket, options.mostMilliseconds) = (socket, 30_000)
-            // Another one each time, or it would be answered from memory: recency > NUMBER, the largest spenders first.
+            // Change the recency threshold each time, or the result would come from the cache. The query sorts by total
+            // spend, highest first.
             let question =
                 "http://localhost/v1/customers?where=recency+%3C+\(1_000 + number)&sort=-spend_total&sum=spend_total"
             let began = Machine.seconds()
@@ -63,7 +65,7 @@ final class AskedCockpit: @unchecked Sendable {
         }
     }
 
-    /// How long each answer took. Fails if there was none.
+    /// Stops the cockpit and returns the duration of each successful request. Throws if none succeeded.
     func stop() throws(BenchFailure) -> [Double] {
         state.withLock { $0.stops = true }
         thread?.join()

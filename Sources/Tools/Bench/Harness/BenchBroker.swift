@@ -1,4 +1,5 @@
-// The broker of a measurement: one that is there, or a single one that is started from a Kafka distribution and ended afterwards.
+// The broker for a benchmark: either an existing one, or a single node that is started from a Kafka distribution and
+// stopped afterwards.
 import Glibc
 import KafkaTransport
 import SnapshotStore
@@ -6,13 +7,13 @@ import Worker
 
 final class BenchBroker {
     let bootstrap: String
-    /// Holds its log and what children print.
+    /// Holds the broker's data and the output of child processes.
     let folder: ScratchFolder
     private let process: ChildProcess?
-    /// What the names of all topics begin with that were made for the measurement.
+    /// The name prefixes of all topics that were created for the benchmark.
     var topics: [String] = []
 
-    /// Uses the broker at `bootstrap`, or else starts one from `KAFKA_HOME`.
+    /// Uses the broker at `bootstrap`, or starts one from `KAFKA_HOME` if `bootstrap` is nil.
     init(bootstrap: String?) throws(BenchFailure) {
         do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw BenchFailure(message: error.text) }
         if let bootstrap {
@@ -41,7 +42,8 @@ final class BenchBroker {
         if let process { _ = process.wait(after: SIGKILL) } else { deleteTopics() }
     }
 
-    /// A broker that was there is left as it was, unless it is away by now.
+    /// Deletes the benchmark's topics from an existing broker. Errors are ignored, because the broker may be gone by
+    /// now.
     private func deleteTopics() {
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(ClientOptions(bootstrap: bootstrap, group: "rfmd-bench", instance: "bench"))
@@ -67,7 +69,7 @@ final class BenchBroker {
         """
     }
 
-    /// What a program said at the end.
+    /// Returns the last line of a program's log file.
     static func lastLine(of log: String) -> String {
         guard let file = fopen(log, "re") else { return "it said nothing" }
         defer { fclose(file) }
@@ -86,7 +88,7 @@ final class BenchBroker {
         fclose(file)
     }
 
-    /// One that nobody listens on at the moment.
+    /// Returns a port that is not in use at the moment.
     private static func freePort() throws(BenchFailure) -> Int {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }

@@ -1,4 +1,4 @@
-// The daemon as its users run it: this program itself, with a configuration for one topic.
+// Runs the daemon as a user would: this executable as a child process, configured with one input topic.
 import Glibc
 import KafkaTransport
 import SnapshotStore
@@ -10,11 +10,12 @@ final class BenchDaemon {
     private let process: ChildProcess
     private let log: String
     let configuration: String
-    /// Where a cockpit with this configuration answers.
+    /// The socket on which a cockpit with this configuration listens.
     let socket: String
     private let positions: GroupPositions
 
-    /// Reads `topic`, exactly once, with one worker. Its group is `name`, or the topic's name too, and so its output topics begin.
+    /// Starts a daemon with one worker that processes `topic` exactly once. `name` is its consumer group and the prefix
+    /// of its output topics, and defaults to the topic's name.
     init(_ topic: String, as name: String? = nil, _ broker: BenchBroker) throws(BenchFailure) {
         let name = name ?? topic
         configuration = "\(broker.folder.path)/\(name).yaml"
@@ -26,7 +27,7 @@ final class BenchDaemon {
             broker.bootstrap, group: name, topic: topic, partitions: BenchDaemon.partitions)
     }
 
-    /// Records up to the committed positions; fails if the daemon is not there any more.
+    /// Returns the sum of the committed offsets. Throws if the daemon has exited.
     func position() throws(BenchFailure) -> Int {
         if process.ended() != nil { throw BenchFailure(message: "the daemon ended: \(BenchBroker.lastLine(of: log))") }
         return positions.sum()
@@ -34,7 +35,7 @@ final class BenchDaemon {
 
     func stop() -> ChildProcess.Usage { process.wait(after: SIGTERM) }
 
-    /// Events that it wrote, as it says when it has stopped.
+    /// Returns the number of emitted events, which the daemon logs when it stops.
     func changes() throws(BenchFailure) -> Double {
         let last = BenchBroker.lastLine(of: log)
         let word = last.split(separator: " ").first { $0.hasPrefix("events=") }
@@ -44,8 +45,9 @@ final class BenchDaemon {
         return number
     }
 
-    /// Makes a topic of its own, whose records have the broker's time if `isStamped`, and `more` beside it. As long as a broker starts, there is
-    /// no answer.
+    /// Creates an input topic with a random name, and one more topic for each of `suffixes`. With `usesLogAppendTime`,
+    /// the broker sets the timestamps of the input records. Retries for 60 s, because a broker does not respond while
+    /// it is starting.
     static func makeTopic(
         _ broker: BenchBroker, isStamped: Bool = false, _ more: [String] = []
     ) throws(BenchFailure) -> String {

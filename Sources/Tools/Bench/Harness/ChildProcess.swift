@@ -1,18 +1,19 @@
-// Another program, started by a measurement and ended with it.
+// A child process that a benchmark starts. It is killed if it is still running when the benchmark ends.
 import Glibc
 
 final class ChildProcess {
     let pid: pid_t
     private var isOver = false
 
-    /// What it used, when it has ended.
+    /// The resource usage and exit status of a process that has exited.
     struct Usage {
         var cpuSeconds: Double
         var mostBytes: Int
         var status: Int32
     }
 
-    /// Starts `path`; what it prints goes to the file `log`. `environment` is added to this process's own.
+    /// Starts `path` and appends its stdout and stderr to the file `log`. `environment` is added to the environment of
+    /// this process.
     init(_ path: String, _ arguments: [String], log: String, environment: [String: String] = [:]) throws(BenchFailure) {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
@@ -24,7 +25,7 @@ final class ChildProcess {
         defer { posix_spawnattr_destroy(&attributes) }
         var ignored = sigset_t()
         sigemptyset(&ignored)
-        // What this process has blocked or ignored is not handed down.
+        // The child must not inherit this process's blocked signals or its ignored `SIGPIPE`.
         posix_spawnattr_setsigmask(&attributes, &ignored)
         sigaddset(&ignored, SIGPIPE)
         posix_spawnattr_setsigdefault(&attributes, &ignored)
@@ -47,7 +48,7 @@ final class ChildProcess {
         waitpid(pid, nil, 0)
     }
 
-    /// Waits for its end; `signal` asks for it.
+    /// Sends `signal`, if given, and waits for the process to exit.
     func wait(after signal: Int32? = nil) -> Usage {
         if let signal { kill(pid, signal) }
         var status: Int32 = 0
@@ -58,7 +59,7 @@ final class ChildProcess {
             cpuSeconds: ChildProcess.cpuSeconds(usage), mostBytes: usage.ru_maxrss << 10, status: status)
     }
 
-    /// nil as long as it runs.
+    /// Returns the usage if the process has exited, or nil if it is still running.
     func ended() -> Usage? {
         var status: Int32 = 0
         var usage = rusage()

@@ -1,10 +1,11 @@
-// librdkafka as plain as it can be used: what writes a measurement's input, and the reader that rfmd is compared with.
+// Minimal librdkafka clients: the producer that writes a benchmark's input, and the consumer that rfmd is compared
+// with.
 import CRDKafka
 import Glibc
 import KafkaTransport
 import Worker
 
-/// A client of librdkafka, destroyed with the object.
+/// Owns a librdkafka client and destroys it on deinit.
 final class KafkaClient {
     let pointer: OpaquePointer
 
@@ -13,7 +14,8 @@ final class KafkaClient {
     ) throws(BenchFailure) {
         let configuration: OpaquePointer = rd_kafka_conf_new()
         var text = [CChar](repeating: 0, count: 512)
-        // Errors alone: what is tried again by itself, as with a broker that has just started, is no news.
+        // Log only errors. Automatic retries, for example against a broker that has just started, are not worth
+        // reporting.
         for (name, value) in [("log_level", "3")] + properties {
             guard rd_kafka_conf_set(configuration, name, value, &text, text.count) == RD_KAFKA_CONF_OK else {
                 throw BenchFailure(message: "\(name): \(KafkaClient.string(text))")
@@ -33,7 +35,7 @@ final class KafkaClient {
     }
 }
 
-/// Writes records of a workload, each customer's to one partition.
+/// Produces the records of a workload. All records of one customer go to the same partition.
 final class KafkaLoad {
     private let workload: Workload
     private let partitions: Int
@@ -44,7 +46,8 @@ final class KafkaLoad {
     private let writer = RecordWriter()
     private let record = UnsafeMutableRawPointer.allocate(byteCount: Workload.recordBytes, alignment: 64)
 
-    /// `linger`: ms that a batch waits for more. `times` are told when each record was appended, by a broker whose topic has LogAppendTime.
+    /// `linger` is the producer's `linger.ms`. `times` receives the time at which the broker appended each record,
+    /// which requires a topic with `LogAppendTime`.
     init(
         _ workload: Workload, to topic: String, partitions: Int, _ bootstrap: String, compression: String,
         linger: Int = 20, times: AppendTimes? = nil
@@ -67,7 +70,7 @@ final class KafkaLoad {
         record.deallocate()
     }
 
-    /// Hands a record over; it carries the machine's time as its timestamp.
+    /// Enqueues a record, with the machine's current time as its timestamp.
     func write(_ number: Int) throws(BenchFailure) {
         let event = workload.event(number)
         writer.write(event, number: number, to: record)
@@ -84,10 +87,10 @@ final class KafkaLoad {
         }
     }
 
-    /// Learns what brokers have answered.
+    /// Processes pending delivery reports.
     func serve() { rd_kafka_poll(client.pointer, 0) }
 
-    /// Waits until the broker has everything.
+    /// Waits until all records have been delivered.
     func flush() throws(BenchFailure) {
         guard rd_kafka_flush(client.pointer, 120_000) == RD_KAFKA_RESP_ERR_NO_ERROR else {
             throw BenchFailure(message: "writing \(name): the broker does not take it")
@@ -95,9 +98,9 @@ final class KafkaLoad {
     }
 }
 
-/// When each record was appended, by the broker's clock.
+/// The time at which each record was appended, according to the broker's clock.
 ///
-/// Sendable because whoever reads does so when the load has been flushed.
+/// It is `Sendable` because the times are read only after the producer has been flushed.
 final class AppendTimes: @unchecked Sendable {
     private let times: UnsafeMutableBufferPointer<Int64>
 
@@ -108,10 +111,10 @@ final class AppendTimes: @unchecked Sendable {
 
     deinit { times.deallocate() }
 
-    /// ms since 1970.
+    /// Returns the append time of a record, in ms since 1970.
     func time(_ number: Int) -> Int64 { times[number] }
 
-    /// What a message carries to its delivery report.
+    /// Returns the opaque pointer that identifies a record in its delivery report.
     static func mark(_ number: Int) -> UnsafeMutableRawPointer? { UnsafeMutableRawPointer(bitPattern: number + 1) }
 
     fileprivate func listen(_ configuration: OpaquePointer) {
@@ -127,14 +130,14 @@ final class AppendTimes: @unchecked Sendable {
     }
 }
 
-/// Reads with `rd_kafka_consume_batch_queue`: what librdkafka itself allows.
+/// Consumes with `rd_kafka_consume_batch_queue`, to show the highest rate that librdkafka itself can reach.
 final class RawReader {
     private let client: KafkaClient
     private let queue: OpaquePointer?
     private static let most = 1_000
     private let messages = UnsafeMutablePointer<UnsafeMutablePointer<rd_kafka_message_t>?>.allocate(capacity: most)
 
-    /// Reads from the beginning of every partition.
+    /// Reads every partition from the beginning.
     init(_ topic: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
         client = try KafkaClient(
             RD_KAFKA_CONSUMER,
@@ -156,7 +159,7 @@ final class RawReader {
         messages.deallocate()
     }
 
-    /// Calls `body` with the values of a full batch, or of what has come after `timeout` ms.
+    /// Calls `body` with each value of one batch. Waits until the batch is full or `timeout` ms have passed.
     func poll(timeout: Int32, _ body: (UnsafeRawBufferPointer) -> Void) {
         let count = rd_kafka_consume_batch_queue(queue, timeout, messages, RawReader.most)
         for index in 0..<max(0, count) {
@@ -168,7 +171,8 @@ final class RawReader {
         }
     }
 
-    /// Reads so many records and discards them; seconds from the first one on, and of processor time.
+    /// Reads and discards `count` records. Returns the elapsed time since the first record and the CPU time, both in
+    /// seconds.
     static func read(_ count: Int, of topic: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) -> (
         wall: Double, cpu: Double
     ) {
@@ -189,7 +193,7 @@ final class RawReader {
     }
 }
 
-/// What a group has committed, seen from outside.
+/// Reads a consumer group's committed offsets without joining the group.
 final class GroupPositions {
     private let client: KafkaClient
     private let topic: String
@@ -201,7 +205,7 @@ final class GroupPositions {
         self.partitions = Int32(partitions)
     }
 
-    /// Records up to the committed positions of all partitions.
+    /// Returns the sum of the committed offsets of all partitions.
     func sum() -> Int {
         let list = rd_kafka_topic_partition_list_new(partitions)
         defer { rd_kafka_topic_partition_list_destroy(list) }

@@ -1,4 +1,4 @@
-// The machine as a measurement sees it: clocks, memory, processor time.
+// Clocks, memory use and CPU time for benchmarks.
 import CMemory
 import Glibc
 
@@ -15,13 +15,13 @@ enum Machine {
         return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 
-    /// Of this thread.
+    /// The CPU time of the calling thread.
     static var cpuSeconds: Double { seconds(CLOCK_THREAD_CPUTIME_ID) }
 
-    /// Of this process, all threads.
+    /// The CPU time of all threads of this process.
     static var processCPUSeconds: Double { seconds(CLOCK_PROCESS_CPUTIME_ID) }
 
-    /// Of this process, as the kernel counts it; 0 where it does not tell.
+    /// Returns the resident memory of this process as the kernel reports it, or 0 if it is not available.
     static func residentBytes() -> Int {
         guard let file = fopen("/proc/self/statm", "re") else { return 0 }
         defer { fclose(file) }
@@ -32,12 +32,12 @@ enum Machine {
         return numbers.count < 2 ? 0 : (Int(numbers[1]) ?? 0) * sysconf(Int32(_SC_PAGESIZE))
     }
 
-    /// So that memory which is kept for later does not count as used.
+    /// Returns the allocator's free memory to the system, so that it does not count as used.
     static func giveBackMemory() { rfmd_give_back() }
 
     static func pause(milliseconds: UInt32) { usleep(milliseconds * 1_000) }
 
-    /// Seconds of the fastest of three runs: what disturbs a run makes it slower, never faster.
+    /// Returns the time of the fastest of three runs, in seconds. Interference only ever slows a run down.
     static func fastest(_ body: () -> Void) -> Double {
         var best = Double.infinity
         for _ in 0..<3 {

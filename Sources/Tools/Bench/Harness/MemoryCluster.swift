@@ -1,13 +1,14 @@
-// A worker's ports with no broker behind them: records are made as they are taken or before a clock runs, and transactions are kept as
-// far as recovery needs them.
+// In-memory implementations of a worker's ports, with no broker. Records are generated on demand or before timing
+// starts. Only the parts of a transaction that recovery needs are stored.
 import Glibc
 import Model
 import Synchronization
 import Worker
 
-/// One input topic whose partitions all hold the same workload, one member a partition. What it commits outlives a worker.
+/// One input topic whose partitions all hold the same workload, with one group member per partition. Committed data
+/// outlives a worker.
 ///
-/// Sendable because everything that changes is touched with the lock held.
+/// It is `Sendable` because all mutable state is accessed under the lock.
 final class MemoryCluster: Sendable {
     static let input = "shop.events"
     static let outputs = OutputTopics(
@@ -18,20 +19,20 @@ final class MemoryCluster: Sendable {
     private struct Committed {
         var positions: [TopicPartition: Int64] = [:]
         var records: [TopicPartition: [(key: [UInt8]?, value: [UInt8]?)]] = [:]
-        /// Records from this number on have not arrived.
+        /// The end offset of the input. Records from this number on have not arrived yet.
         var limit: Int
     }
     private let committed: Mutex<Committed>
     fileprivate let prepared: PreparedRecords?
 
-    /// Records whose numbers are in `prepared` are made now and not when they are taken.
+    /// Records whose numbers are in `prepared` are generated now instead of when they are consumed.
     init(_ workload: Workload, limit: Int, prepared numbers: Range<Int>? = nil) {
         self.workload = workload
         prepared = numbers.map { PreparedRecords(workload, $0) }
         committed = Mutex(Committed(limit: limit))
     }
 
-    /// Lets records arrive, up to this number.
+    /// Makes the records below `limit` available.
     func arrive(upTo limit: Int) { committed.withLock { $0.limit = limit } }
 
     var limit: Int { committed.withLock { $0.limit } }
@@ -44,7 +45,7 @@ final class MemoryCluster: Sendable {
         committed.withLock { $0.records[partition] ?? [] }
     }
 
-    /// A record of a transaction that is kept.
+    /// A record from a transaction that the cluster stores.
     struct Kept {
         var partition: TopicPartition
         var key: [UInt8]?
@@ -52,7 +53,7 @@ final class MemoryCluster: Sendable {
         var isTracked: Bool
     }
 
-    /// What recovery reads: journal and versions.
+    /// Returns the records of `run` that recovery reads, which are those for the journal and versions topics.
     static func kept(_ run: MessageRun) -> [Kept] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]
@@ -64,7 +65,7 @@ final class MemoryCluster: Sendable {
         }
     }
 
-    /// Returns the offsets of the tracked records.
+    /// Stores the records and the input offsets, and returns the offsets of the tracked records.
     func commit(_ records: [Kept], _ inputs: InputPositions) -> [Int64] {
         committed.withLock { committed in
             var offsets: [Int64] = []
@@ -78,7 +79,7 @@ final class MemoryCluster: Sendable {
     }
 }
 
-/// Records in memory; nobody changes them.
+/// Pregenerated records. It is `Sendable` because they never change after initialisation.
 private final class PreparedRecords: @unchecked Sendable {
     let numbers: Range<Int>
     private let bytes: UnsafeMutableRawPointer
@@ -99,7 +100,7 @@ private final class PreparedRecords: @unchecked Sendable {
 
 private final class MemoryMembership: Membership {}
 
-/// Called on the worker's thread before each record is applied, with its number.
+/// Called on the worker's thread with each record's number, before the record is applied.
 typealias RecordProbe = @Sendable (Int64) -> Void
 
 final class MemorySource: RecordSource {
@@ -115,10 +116,11 @@ final class MemorySource: RecordSource {
         let flag = Atomic<Bool>(false)
     }
 
-    /// Records that one `take` gives out at most.
+    /// The maximum number of records that one `take` returns.
     private static let most = 4_096
 
-    /// Records of one `take`, whose memory is used again when the last is released; nil: those that were made before stay.
+    /// The records of one `take`. Their memory is reused once the last of them is released. `bytes` is nil for
+    /// pregenerated records, which stay in memory.
     private struct Chunk {
         let bytes: UnsafeMutableRawPointer?
         var left: Int

@@ -1,13 +1,15 @@
-// Memory that the machine has, held until a measurement needs it.
+// Keeps memory resident until a benchmark needs it.
 import CMemory
 import Synchronization
 import Worker
 
-/// A virtual machine may give memory that nobody uses back to its host within a second, and what it is given anew costs 2 s a GB and
-/// more: that is the host's time and not ours. This touches memory before a clock runs, and lets go of it as fast as the process
-/// grows, so that there is always some that the host has given.
+/// Keeps the host's page allocation time out of a measurement.
+///
+/// A virtual machine may return unused memory to its host within a second, and getting it back costs 2 s per GB or
+/// more. That time is the host's and not rfmd's. This class touches memory before timing starts and releases it as fast
+/// as the process grows, so there are always free pages that the host has already backed.
 final class MemoryReserve {
-    /// How far ahead of the process's growth it lets go, in bytes.
+    /// How far ahead of the process's growth the reserve is released, in bytes.
     private static let lead = 128 << 20
     private let state: State
     private let thread: SystemThread
@@ -29,13 +31,13 @@ final class MemoryReserve {
         thread = SystemThread("reserve") { MemoryReserve.letGo(start, whole, state) }
     }
 
-    /// Bytes that it still holds.
+    /// The number of bytes that are still reserved.
     var held: Int { state.held.load(ordering: .relaxed) }
 
-    /// As whole huge pages.
+    /// Rounds `bytes` down to a whole number of huge pages.
     private static func pages(_ bytes: Int) -> Int { max(0, bytes) & ~(2 << 20 - 1) }
 
-    /// Gives back what is left.
+    /// Releases the rest of the reserve.
     func end() {
         state.stops.store(true, ordering: .relaxed)
         thread.join()
@@ -54,7 +56,8 @@ final class MemoryReserve {
             }
             Machine.pause(milliseconds: 2)
         }
-        // Only at the end: while a process gives back addresses, its other threads wait as soon as they touch a new page.
+        // Unmap only at the end. While a process unmaps memory, its other threads block as soon as they touch a new
+        // page.
         rfmd_pages_free(UnsafeMutableRawPointer(bitPattern: start), bytes)
     }
 }

@@ -1,8 +1,8 @@
-// Snapshots of a measurement, gone when it is over.
+// Temporary snapshot storage for a benchmark.
 import SnapshotStore
 import Worker
 
-/// A vault in an empty folder, which is removed with the object.
+/// Snapshot storage in an empty folder, which is removed on deinit.
 final class ScratchStorage {
     let vault: FileSnapshotStorage
     private let folder: ScratchFolder

@@ -1,13 +1,14 @@
-// The least that exactly once takes: consume, produce, send the positions, commit, and again.
+// The minimal exactly-once loop, used as a baseline: consume, produce, send the offsets, commit and repeat.
 import CRDKafka
 import Glibc
 import KafkaTransport
 import Synchronization
 import Worker
 
-/// Copies a topic to another on a thread of its own, with as many records a transaction as have come meanwhile.
+/// Copies one topic to another on its own thread. Each transaction holds the records that arrived since the previous
+/// one.
 ///
-/// Sendable because clients are used by that thread alone, once it was started.
+/// It is `Sendable` because only that thread uses the clients once it has started.
 final class TransactionalCopy: @unchecked Sendable {
     private let consumer: KafkaClient
     private let producer: KafkaClient
@@ -47,7 +48,7 @@ final class TransactionalCopy: @unchecked Sendable {
         }
     }
 
-    /// Waits for its end; what went wrong, if anything did.
+    /// Stops the copy, waits for it to finish, and returns the error message if it failed.
     func stop() -> String? {
         stops.store(true, ordering: .relaxed)
         while !ending.withLock({ $0.hasEnded }) { Machine.pause(milliseconds: 1) }
@@ -71,7 +72,7 @@ final class TransactionalCopy: @unchecked Sendable {
         }
     }
 
-    /// One transaction.
+    /// Copies `messages` in one transaction.
     private func copy(
         _ messages: UnsafeBufferPointer<UnsafeMutablePointer<rd_kafka_message_t>?>, to topic: OpaquePointer?
     )

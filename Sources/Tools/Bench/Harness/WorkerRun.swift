@@ -1,4 +1,4 @@
-// A real worker on a cluster in memory: started, watched and stopped by a measurement.
+// A real worker on an in-memory cluster, which a benchmark starts, monitors and stops.
 import Codec
 import Engine
 import Model
@@ -7,7 +7,7 @@ import SnapshotStore
 import Synchronization
 import Worker
 
-/// What a measurement does not go on without.
+/// An error that ends a benchmark.
 struct BenchFailure: Error {
     var message: String
 }
@@ -18,7 +18,7 @@ final class WorkerRun {
     private let cluster: MemoryCluster
     private let partition: TopicPartition
 
-    /// Told by other threads.
+    /// Collects the worker's snapshot results and problems. It is called from other threads.
     private final class Watch: WorkerObserver {
         let snapshots = Mutex<[(customers: Int, milliseconds: Int64)]>([])
         let problem = Mutex<String?>(nil)
@@ -35,10 +35,10 @@ final class WorkerRun {
         }
     }
 
-    /// How long one step may take, in seconds.
+    /// The time limit for one `wait`, in seconds.
     private static let patience = 900.0
 
-    /// A housekeeper that leaves everything: a measurement's folder is removed whole.
+    /// A housekeeper that deletes nothing, because a benchmark's whole folder is removed at the end.
     private final class Untidy: Housekeeper {
         func tidy(
             group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
@@ -51,7 +51,7 @@ final class WorkerRun {
         maxFuture: 600_000, money: MoneyRules(currency: "CNY", exponent: 2),
         mappings: [.native(topic: MemoryCluster.input)])
 
-    /// `number` of the worker is the partition that it reads. A snapshot is written every `snapshotEvery` ms.
+    /// The worker's `number` is also the partition that it reads. A snapshot is written every `snapshotEvery` ms.
     init(
         _ cluster: MemoryCluster, number: Int = 0, vault: any SnapshotStorage, snapshotEvery: Int64 = 3_600_000,
         bounds: BatchBounds = BatchBounds(), clock: TrustedClock = TrustedClock(),
@@ -76,7 +76,7 @@ final class WorkerRun {
 
     func start() { worker.start() }
 
-    /// The next record that is not yet committed.
+    /// The committed offset, which is the number of the first uncommitted record.
     var position: Int { Int(cluster.positions([partition])[partition] ?? 0) }
 
     /// The last snapshot that was written, if there is one.
