@@ -20,7 +20,7 @@ struct CockpitCommand {
         case "link": return link(configuration)
         case "user": return UserCommand.run(invocation, configuration)
         case let other?:
-            printError("rfmd cockpit: '\(other)' is not known: there are link and user\n")
+            printError("rfmd cockpit: unknown subcommand '\(other)': expected link or user\n")
             return ExitCode.usage
         }
     }
@@ -42,20 +42,20 @@ struct CockpitCommand {
         self.logger = logger
         signals = StopSignals { asker in
             logger.warning(
-                .cockpitReloadUnsupported, "the cockpit reads a new configuration at its next start: restart it")
-            ReloadAnswer.send("this is a cockpit: restart it", to: asker)
+                .cockpitReloadUnsupported, "the cockpit cannot reload its configuration: restart it")
+            ReloadAnswer.send("the cockpit cannot reload its configuration: restart it", to: asker)
         }
     }
 
     private func fail(_ text: String) -> Int32 {
-        logger.log(.error, .cockpitFatalError, "the cockpit cannot go on", [("reason", text)], id: text)
+        logger.log(.error, .cockpitFatalError, "the cockpit cannot continue", [("reason", text)], id: text)
         notifier.status(text)
         return ExitCode.failed
     }
 
     private func run() -> Int32 {
         logger.notice(
-            .cockpitStarting, "the cockpit starts",
+            .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
         if let problem = ProcessSetup.limitProblem() { return fail(problem) }
         ProcessSetup.keepFreedMemory()

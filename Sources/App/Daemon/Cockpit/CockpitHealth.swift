@@ -21,7 +21,7 @@ final class CockpitHealth: Sendable {
             return HTTPResponse(200, metrics.text, type: MetricsText.type)
         case "/readyz", "/-/ready":
             guard let most = HealthCheck.most("behind", question) else {
-                return HTTPResponse(400, "behind is a number of seconds: /readyz?behind=60\n")
+                return HTTPResponse(400, "behind must be a number of seconds: /readyz?behind=60\n")
             }
             return HealthCheck.answer(ready(mostBehind: most), question)
         default:
@@ -40,7 +40,8 @@ final class CockpitHealth: Sendable {
         var checks: [HealthCheck] = [
             .init("brokers", followers.compactMap(\.connectionProblem).first),
             .init(
-                "shards", all.isEmpty ? "none is known yet" : reason.map { "\(away.count) of \(all.count) away; \($0)" }
+                "shards",
+                all.isEmpty ? "none is known yet" : reason.map { "\(away.count) of \(all.count) unavailable; \($0)" }
             ),
         ]
         if mostBehind < .max {

@@ -22,7 +22,7 @@ final class CockpitListeners {
         _ logger: Logger
     ) {
         guard let address = ListenAddress(settings.listen.value) else {
-            preconditionFailure("the configuration was checked")
+            preconditionFailure("cockpit.listen is invalid although the configuration was validated")
         }
         (self.settings, self.answers, self.health, self.people) = (settings, answers, health, people)
         (self.logger, wanted) = (logger, address)
@@ -55,7 +55,7 @@ final class CockpitListeners {
             throw HTTPFailure(text: "cockpit.listen: cannot listen at \(settings.listen.value): \(error.text)")
         }
         logger.notice(
-            .cockpitListening, "the cockpit answers", [("at", page?.address ?? ""), ("link", "rfmd cockpit link")])
+            .cockpitListening, "the cockpit is listening", [("at", page?.address ?? ""), ("link", "rfmd cockpit link")])
     }
 
     /// Opens or closes the page's listener as users are added and removed. Call it periodically.
@@ -63,20 +63,26 @@ final class CockpitListeners {
         if page != nil && !isAllowed {
             page = nil
             logger.notice(
-                .cockpitLocalOnly, "the cockpit is heard on this machine alone",
-                [("reason", "nobody can sign in any more")])
+                .cockpitLocalOnly, "the cockpit now listens only on its local socket",
+                [("reason", "the last user was removed")])
         }
         guard page == nil else { return }
         if isAllowed {
             do throws(HTTPFailure) { try listen() } catch {
                 logger.log(
-                    .error, .cockpitListenFailed, "the cockpit cannot go on", [("reason", error.text)], id: error.text)
+                    .error, .cockpitListenFailed, "the cockpit cannot listen: retrying", [("reason", error.text)],
+                    id: error.text)
             }
         } else if !hasComplained {
             hasComplained = true
             logger.warning(
-                .cockpitNoUsers, "nobody can reach the cockpit",
-                [("reason", "cockpit.listen is beyond this machine, and nobody can sign in: rfmd cockpit user NAME")])
+                .cockpitNoUsers, "the cockpit page is not being served",
+                [
+                    (
+                        "reason",
+                        "cockpit.listen is not a loopback address and there are no users: run rfmd cockpit user NAME"
+                    )
+                ])
         }
     }
 }

@@ -16,32 +16,35 @@ struct CockpitMetrics {
         var metrics = MetricsText()
         metrics.add(
             "rfmd_cockpit_build_info", .gauge, "The version of this program.", [([("version", programVersion)], 1)])
-        metrics.add("rfmd_cockpit_shards", .gauge, "Shards of the daemon that are known.", Double(shards.count))
+        metrics.add(
+            "rfmd_cockpit_shards", .gauge, "Number of the daemon's shards that the cockpit knows.", Double(shards.count)
+        )
         metrics.add(
             "rfmd_cockpit_shards_away", .gauge,
-            "Shards that cannot be asked at the moment: answers lack their customers.",
+            "Shards that are unavailable. Query results lack their customers.",
             Double(shards.count { $0.problem != nil }))
         metrics.add(
-            "rfmd_cockpit_behind_seconds", .gauge, "How far a shard is behind the daemon; absent while it is away.",
+            "rfmd_cockpit_behind_seconds", .gauge,
+            "How far a shard is behind the daemon; absent while it is unavailable.",
             each { $0.behind.map { Double($0) / 1_000 } })
         metrics.add(
-            "rfmd_cockpit_customers", .gauge, "Customers of a shard who can be asked about.",
+            "rfmd_cockpit_customers", .gauge, "Customers that can be queried in a shard.",
             each { Double($0.customers) })
         metrics.add(
-            "rfmd_cockpit_batches_compared_total", .counter, "Batches of the daemon that came out the same here.",
+            "rfmd_cockpit_batches_compared_total", .counter, "Replayed batches whose digest matched the daemon's.",
             Double(followers.reduce(0) { $0 + $1.compared }))
         metrics.add(
-            "rfmd_cockpit_defects_total", .counter, "Batches of the daemon that came out otherwise here.",
+            "rfmd_cockpit_defects_total", .counter, "Replayed batches whose digest did not match the daemon's.",
             Double(followers.reduce(0) { $0 + $1.differences }))
         metrics.add(
             "rfmd_cockpit_brokers_reachable", .gauge, "1 if the brokers can be reached.",
             !followers.isEmpty && followers.allSatisfy { $0.connectionProblem == nil } ? 1 : 0)
         metrics.add(
             "rfmd_cockpit_question_duration_seconds",
-            "How long an answer took, or, where it comes in parts, its beginning.",
+            "Time to respond to an API request. For a streamed response, the time until it starts.",
             questions)
         metrics.add(
-            "rfmd_cockpit_memory_limit_bytes", .gauge, "Memory that this process may have.", Double(memoryLimit))
+            "rfmd_cockpit_memory_limit_bytes", .gauge, "Memory limit of this process.", Double(memoryLimit))
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }

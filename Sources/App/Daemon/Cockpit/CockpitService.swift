@@ -35,7 +35,7 @@ final class CockpitService {
         options.daemon = { watch.report }
         options.exported = { [logger] person, question, rows in
             logger.notice(
-                .customersExported, "a list of customers was taken away",
+                .customersExported, "customer list exported",
                 [("person", person ?? "by link or socket"), ("question", question), ("customers", String(rows))])
         }
         cockpit = Cockpit(shards, options, ticks: stores.ticks)

@@ -24,12 +24,12 @@ struct CockpitStores {
         lock = open("\(folder)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         if lock < 0 {
             logger.warning(
-                .cockpitFolderUnwritable, "the cockpit has no history and takes no ticks",
+                .cockpitFolderUnwritable, "the cockpit is running without history and follow-up marks",
                 [("reason", "\(folder): \(String(cString: strerror(errno)))")])
             (ticks, history) = (nil, nil)
         } else {
             guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-                throw Failure(text: "another cockpit writes to \(folder): cockpit.folder must be its own")
+                throw Failure(text: "another cockpit writes to \(folder): each cockpit needs its own cockpit.folder")
             }
             do throws(DatabaseFailure) {
                 let limits = HistoryStore.Limits(

@@ -9,7 +9,7 @@ struct FollowerLog: Sendable {
         switch event {
         case .follows(let shard, let point, let batches):
             logger.info(
-                .followerStarted, "follows the daemon",
+                .followerStarted, "following the daemon",
                 [
                     ("shard", String(shard)), ("from", WorkerLog.text(point)),
                     ("batches_to_apply_again", String(batches)),
@@ -20,7 +20,7 @@ struct FollowerLog: Sendable {
                 [("shard", String(shard)), ("reason", reason)])
         case .differs(let shard, let reason):
             logger.log(
-                .error, .followerReplayMismatch, "the daemon's batch came out otherwise here",
+                .error, .followerReplayMismatch, "replay digest mismatch: please report this bug",
                 [("shard", String(shard)), ("reason", reason)],
                 id: "differs \(shard)")
         case .snapshotUnusable(let shard, let reason):

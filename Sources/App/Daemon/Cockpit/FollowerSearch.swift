@@ -38,7 +38,7 @@ final class FollowerSearch {
                     shards.wait(for: "there is no journal '\(journal)' yet: start rfmd run")
                 }
             } catch { shards.wait(for: error.text) }
-        } catch { shards.wait(for: "no answer from the brokers: \(error.text)") }
+        } catch { shards.wait(for: "no response from the brokers: \(error.text)") }
         nextTry = TrustedClock.monotonic() + FollowerSearch.pause
     }
 }

@@ -42,7 +42,8 @@ struct HistorySetup {
     private var complain: @Sendable (String) -> Void {
         { [logger] reason in
             logger.log(
-                .warning, .historyStalled, "the history stands still", [("reason", reason)], id: "history \(reason)")
+                .warning, .historyStalled, "the history is not being updated", [("reason", reason)],
+                id: "history \(reason)")
         }
     }
 }

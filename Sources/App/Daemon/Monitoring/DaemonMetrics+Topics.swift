@@ -45,7 +45,7 @@ extension DaemonMetrics {
         metrics.add("rfmd_events_received_total", .counter, "Records that were read.", received.samples)
         metrics.add("rfmd_events_rejected_total", .counter, "Records that were rejected.", rejected.samples)
         metrics.add(
-            "rfmd_events_duplicate_total", .counter, "Records that were known.", Double(topics.total.duplicates))
+            "rfmd_events_duplicate_total", .counter, "Records that were duplicates.", Double(topics.total.duplicates))
         metrics.add("rfmd_events_skipped_total", .counter, "Records that were skipped.", Double(topics.total.skipped))
 
         func add(_ name: String, _ help: String, _ value: (PartitionLag) -> Double?) {
@@ -56,10 +56,10 @@ extension DaemonMetrics {
             }
             metrics.add(name, .gauge, help, samples)
         }
-        add("rfmd_kafka_consumer_lag", "Records that wait in a partition; absent while that is not known.") {
+        add("rfmd_kafka_consumer_lag", "Consumer lag of a partition in records; absent while unknown.") {
             Double($0.records)
         }
-        add("rfmd_kafka_consumer_lag_seconds", "How old the oldest of them is.") {
+        add("rfmd_kafka_consumer_lag_seconds", "Age of the oldest unprocessed record in a partition.") {
             seconds(lag: $0.records, since: $0.since)
         }
     }
@@ -85,7 +85,7 @@ extension DaemonMetrics {
         for (tier, count) in shards.flatMap({ $0.tiers ?? [:] }) { customers.add(count, to: tier) }
         // A sum over only some shards would look as if customers had left.
         if shards.allSatisfy({ $0.tiers != nil }) {
-            metrics.add("rfmd_tier_customers", .gauge, "Customers of this process by their tier.", customers.samples)
+            metrics.add("rfmd_tier_customers", .gauge, "Customers in this process, by tier.", customers.samples)
         }
 
         let tiers = Set(shards.flatMap { ($0.tiers ?? [:]).keys })
@@ -103,11 +103,11 @@ extension DaemonMetrics {
         var errors = Series("sink", "reason")
         for kind in TransportFailure.kinds { errors.add(totals.failures[kind] ?? 0, to: DaemonMetrics.sink, kind) }
         metrics.add("rfmd_emitted_events_total", .counter, "Events that were sent.", emitted.samples)
-        metrics.add("rfmd_tier_changes_total", .counter, "Changes of tier that were sent.", changes.samples)
+        metrics.add("rfmd_tier_changes_total", .counter, "Tier changes that were emitted.", changes.samples)
         metrics.add("rfmd_churn_warnings_total", .counter, "Warnings that were raised and sent.", warnings.samples)
-        metrics.add("rfmd_emission_errors_total", .counter, "Transactions of workers that failed.", errors.samples)
+        metrics.add("rfmd_emission_errors_total", .counter, "Failed worker transactions.", errors.samples)
         metrics.add(
-            "rfmd_dlq_records_total", .counter, "Dead letters that were sent, also by the intake.",
+            "rfmd_dlq_records_total", .counter, "Dead letters that were sent, including the intake's.",
             byReason { totals.sent.letters[$0] ?? 0 })
     }
 }

@@ -35,13 +35,13 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_build_info", .gauge, "The version of this program, and the number of its engine.",
             [([("version", programVersion), ("engine", String(Engine.number))], 1)])
-        metrics.add("rfmd_ready", .gauge, "1 if /readyz says so: records flow.", isReady ? 1 : 0)
+        metrics.add("rfmd_ready", .gauge, "1 if /readyz reports that records are being processed.", isReady ? 1 : 0)
         metrics.add(
-            "rfmd_config_last_reload_successful", .gauge, "0 if the configuration that was read last was refused.",
+            "rfmd_config_last_reload_successful", .gauge, "0 if the last configuration reload was rejected.",
             settings.isOutdated ? 0 : 1)
         metrics.add(
             "rfmd_config_last_reload_success_timestamp_seconds", .gauge,
-            "When the configuration that is in force was read.", Double(settings.readAt) / 1_000)
+            "When the active configuration was loaded.", Double(settings.readAt) / 1_000)
         addRecords(to: &metrics)
         addInputs(to: &metrics)
         addOutputs(to: &metrics)
@@ -49,7 +49,7 @@ struct DaemonMetrics {
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
         if let intake { addIntake(intake, to: &metrics) }
-        metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory that this process may have.", Double(settings.memory))
+        metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory limit of this process.", Double(settings.memory))
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }
@@ -65,7 +65,7 @@ struct DaemonMetrics {
     private func addRecords(to metrics: inout MetricsText) {
         let (counts, totals) = StatusLine.sum(workers)
         metrics.add(
-            "rfmd_records_total", .counter, "Records that shards have read, by what became of them.",
+            "rfmd_records_total", .counter, "Records that shards have read, by result.",
             [
                 ([("result", "accepted")], Double(counts.accepted)),
                 ([("result", "duplicate")], Double(counts.duplicates)),
@@ -77,38 +77,38 @@ struct DaemonMetrics {
         metrics.add("rfmd_events_total", .counter, "Events that were sent.", Double(totals.events))
         metrics.add("rfmd_dead_letters_total", .counter, "Dead letters that were sent.", Double(totals.letters))
         metrics.add(
-            "rfmd_deadlines_fired_total", .counter, "Customers who were judged anew because time alone had passed.",
+            "rfmd_deadlines_fired_total", .counter, "Customer re-evaluations that a timer triggered.",
             Double(totals.deadlines))
         metrics.add("rfmd_batches_total", .counter, "Batches that were committed.", Double(totals.batches))
         metrics.add(
-            "rfmd_commit_duration_seconds", "From the end of a batch to the certainty that it is committed.",
+            "rfmd_commit_duration_seconds", "Time from sealing a batch until its commit is confirmed.",
             totals.commits)
         metrics.add(
-            "rfmd_event_lateness_seconds", "From when an event happened to the Kafka timestamp of its record.",
+            "rfmd_event_lateness_seconds", "Delay between an event's time and the Kafka timestamp of its record.",
             totals.lateness)
         metrics.add(
             "rfmd_event_processing_duration_seconds",
-            "From when a batch's first record is taken up to the certainty that it is committed.", totals.processing)
+            "Time from processing a batch's first record until its commit is confirmed.", totals.processing)
         metrics.add(
             "rfmd_emission_latency_seconds",
-            "From the Kafka timestamp of a batch's oldest record to the certainty that its events are sent.",
+            "Time from the Kafka timestamp of a batch's oldest record until its events are committed.",
             totals.emissions)
     }
 
     private func addTrouble(to metrics: inout MetricsText) {
         let totals = StatusLine.sum(workers).1
         metrics.add(
-            "rfmd_recoveries_total", .counter, "How often a worker began anew from the last commit.",
+            "rfmd_recoveries_total", .counter, "Worker restarts from the last commit.",
             Double(totals.recoveries))
         if let longest = workers.compactMap(\.recoveryMilliseconds).max() {
             for name in ["rfmd_restore_duration_seconds", "rfmd_recovery_duration_seconds"] {
                 metrics.add(
-                    name, .gauge, "How long the last recovery took, until every shard worked on new records.",
+                    name, .gauge, "How long the last recovery took, until every shard processed new records.",
                     Double(longest) / 1_000)
             }
         }
         metrics.add(
-            "rfmd_kafka_rebalances_total", .counter, "How often the group dealt out shards to a worker.",
+            "rfmd_kafka_rebalances_total", .counter, "Rebalances in which a worker received an assignment.",
             Double(totals.rebalances))
         metrics.add(
             "rfmd_snapshot_waits_total", .counter, "How often a worker waited for a slow snapshot.",
@@ -131,24 +131,24 @@ struct DaemonMetrics {
 
     private func addShards(to metrics: inout MetricsText) {
         metrics.add(
-            "rfmd_shards", .gauge, "Shards that this process has.", Double(workers.flatMap(\.shards).count))
-        add("rfmd_customers", "Customers of a shard.", to: &metrics) { Double($0.customers) }
-        add("rfmd_timers_pending", "Customers of a shard who have a deadline.", to: &metrics) { Double($0.deadlines) }
-        add("rfmd_state_bytes", "Memory of a shard's state.", to: &metrics) { Double($0.stateBytes) }
+            "rfmd_shards", .gauge, "Shards assigned to this process.", Double(workers.flatMap(\.shards).count))
+        add("rfmd_customers", "Customers in a shard.", to: &metrics) { Double($0.customers) }
+        add("rfmd_timers_pending", "Customers in a shard with a pending timer.", to: &metrics) { Double($0.deadlines) }
+        add("rfmd_state_bytes", "Memory used by a shard's state.", to: &metrics) { Double($0.stateBytes) }
         if let limit = settings.shardState {
             metrics.add(
-                "rfmd_state_limit_bytes", .gauge, "What the state of a shard may have (limits.bytes_per_shard).",
+                "rfmd_state_limit_bytes", .gauge, "Memory limit for a shard's state (limits.bytes_per_shard).",
                 Double(limit))
         }
         add(
             "rfmd_lag_records",
-            "Records of a shard's inputs that are not committed yet; absent while that is not known.", to: &metrics
+            "Records of a shard's inputs that are not committed yet; absent while unknown.", to: &metrics
         ) { $0.lag.map { Double($0) } }
         add(
-            "rfmd_lag_seconds", "How old the oldest of them is; 0 if there is none, absent while that is not known.",
+            "rfmd_lag_seconds", "Age of a shard's oldest uncommitted record; 0 if there is none, absent while unknown.",
             to: &metrics
         ) { shard in shard.lag.flatMap { seconds(lag: $0, since: shard.waitsSince) } }
-        add("rfmd_clock_timestamp_seconds", "Up to when a shard has judged its customers.", to: &metrics) {
+        add("rfmd_clock_timestamp_seconds", "Time up to which a shard has evaluated its customers.", to: &metrics) {
             $0.clock.map { Double($0) / 1_000 }
         }
     }
@@ -162,13 +162,15 @@ struct DaemonMetrics {
             "rfmd_snapshot_last_success_timestamp_seconds",
             "When this process wrote the last snapshot of a shard; absent before the first.", to: &metrics
         ) { $0.snapshot.map { Double(now - (elapsed - $0.writtenAt)) / 1_000 } }
-        add("rfmd_snapshot_size_bytes", "Size of that file.", to: &metrics) { $0.snapshot.map { Double($0.bytes) } }
-        add("rfmd_snapshot_duration_seconds", "How long it took to write it.", to: &metrics) {
+        add("rfmd_snapshot_size_bytes", "Size of a shard's last snapshot.", to: &metrics) {
+            $0.snapshot.map { Double($0.bytes) }
+        }
+        add("rfmd_snapshot_duration_seconds", "Time taken to write a shard's last snapshot.", to: &metrics) {
             $0.snapshot.map { Double($0.milliseconds) / 1_000 }
         }
         add(
             "rfmd_snapshot_unsaved_seconds",
-            "For how long something of a shard has been committed that no snapshot holds; 0 if the newest holds everything.",
+            "Age of a shard's oldest commit that is not in a snapshot; 0 if the newest snapshot is up to date.",
             to: &metrics
         ) { Double($0.unsavedSince.map { max(0, elapsed - $0) } ?? 0) / 1_000 }
         metrics.add(
@@ -186,21 +188,25 @@ struct DaemonMetrics {
         let unused = intake.unused.total
         metrics.add("rfmd_intake_here", .gauge, "1 if this process runs the intake.", intake.isHere ? 1 : 0)
         metrics.add(
-            "rfmd_intake_records_total", .counter, "Records of sources, by what became of them.",
+            "rfmd_intake_records_total", .counter, "Source records that the intake has read, by result.",
             [
                 ([("result", "used")], Double(intake.used)), ([("result", "skipped")], Double(unused.skipped)),
                 ([("result", "rejected")], Double(unused.rejected)),
             ])
         metrics.add(
-            "rfmd_intake_records_rejected_total", .counter, "Records of sources that were rejected, by reason.",
+            "rfmd_intake_records_rejected_total", .counter, "Source records that the intake rejected, by reason.",
             byReason { unused[$0] })
-        metrics.add("rfmd_intake_events_total", .counter, "Events that were made of them.", Double(intake.events))
+        metrics.add(
+            "rfmd_intake_events_total", .counter, "Events that the intake produced from source records.",
+            Double(intake.events))
         guard intake.isHere else { return }
-        metrics.add("rfmd_intake_waits", .gauge, "1 if a record cannot be read yet.", intake.problem == nil ? 0 : 1)
+        metrics.add(
+            "rfmd_intake_waits", .gauge, "1 if the intake is blocked by a record that it cannot read yet.",
+            intake.problem == nil ? 0 : 1)
         if let lag = intake.lag {
-            metrics.add("rfmd_intake_lag_records", .gauge, "Records that wait in the sources.", Double(lag))
+            metrics.add("rfmd_intake_lag_records", .gauge, "Unprocessed records in the sources.", Double(lag))
             if let seconds = seconds(lag: lag, since: intake.waitsSince) {
-                metrics.add("rfmd_intake_lag_seconds", .gauge, "How old the oldest of them is.", seconds)
+                metrics.add("rfmd_intake_lag_seconds", .gauge, "Age of the oldest unprocessed source record.", seconds)
             }
         }
         if let instant = intake.readUntil {

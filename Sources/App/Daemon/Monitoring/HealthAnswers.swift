@@ -37,22 +37,22 @@ final class HealthAnswers: Sendable {
             return HealthCheck.answer(live(service), question)
         case "/readyz", "/-/ready":
             guard let most = HealthCheck.most("lag", question) else {
-                return HTTPResponse(400, "lag is a number of records: /readyz?lag=10000\n")
+                return HTTPResponse(400, "lag must be a number of records: /readyz?lag=10000\n")
             }
             return HealthCheck.answer(live(service) + ready(service, mostLag: most), question)
         case "/version": return HTTPResponse(200, "\(programVersion)\n")
         case "/": return HTTPResponse(200, "rfmd \(programVersion)\n/metrics\n/livez\n/readyz?verbose\n/version\n")
-        default: return HTTPResponse(404, "there is /metrics, /livez, /readyz and /version\n")
+        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /livez, /readyz and /version\n")
         }
     }
 
     private func live(_ service: Service?) -> [HealthCheck] {
         let stood = service?.longestSinceTick ?? 0
-        return [.init("loops", stood < loopLimit ? nil : "one has not gone round for \(stood / 1_000) s")]
+        return [.init("loops", stood < loopLimit ? nil : "a loop has been stalled for \(stood / 1_000) s")]
     }
 
     private func ready(_ service: Service?, mostLag: Int64) -> [HealthCheck] {
-        guard let service else { return [.init("brokers", "none has answered yet")] }
+        guard let service else { return [.init("brokers", "no broker has responded yet")] }
         let workers = service.workers.map(\.status)
         let busy = Set(workers.map(\.phase)).subtracting([.running]).map(\.rawValue).sorted()
         var checks: [HealthCheck] = [

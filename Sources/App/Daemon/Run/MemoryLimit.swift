@@ -71,7 +71,7 @@ enum MemoryLimit {
         guard let budget = limits.bytes else {
             logger.notice(
                 .stateUnbounded,
-                "the state is not bounded: what does not fit into memory ends this process, and with limits.bytes_per_shard is refused",
+                "the state is not bounded: running out of memory ends this process; set limits.bytes_per_shard to reject records instead",
                 [("fits", fitting(partitions: partitions, memory: memory)), ("partitions", String(partitions))])
             return
         }
@@ -79,7 +79,7 @@ enum MemoryLimit {
         if word.isTooMuch {
             logger.warning(
                 .stateLimitExceedsMemory,
-                "limits.bytes_per_shard does not protect this process: with all partitions its state may be larger than the memory",
+                "limits.bytes_per_shard is too high: the state of all partitions may exceed the available memory",
                 word.fields)
         } else {
             logger.notice(.stateBounded, "the state is bounded", word.fields)

@@ -34,7 +34,7 @@ enum ProcessSetup {
     /// that of systemd's watchdog, because they have no faulting instruction that would run again.
     private static let crashed: @convention(c) (Int32) -> Void = { number in
         let text: StaticString =
-            "rfmd: ended by a defect, or because there is no memory left. SWIFT_BACKTRACE=enable=yes shows where.\n"
+            "rfmd: crashed because of a bug or a lack of memory. Set SWIFT_BACKTRACE=enable=yes for a stack trace.\n"
         _ = write(STDERR_FILENO, text.utf8Start, text.utf8CodeUnitCount)
         _ = raise(number)
     }
@@ -62,7 +62,7 @@ enum ProcessSetup {
             memory.rlim_cur < UInt(Limits.leastAddressBytes)
         {
             return
-                "only \(memory.rlim_cur >> 20) MiB of addresses are allowed, and at least \(Limits.leastAddressBytes >> 20) MiB are needed "
+                "the address space is limited to \(memory.rlim_cur >> 20) MiB, and at least \(Limits.leastAddressBytes >> 20) MiB are needed "
                 + "for threads and buffers: raise LimitAS= of the service, or ulimit -v. To bound memory, use MemoryMax="
         }
         return nil

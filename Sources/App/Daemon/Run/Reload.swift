@@ -61,7 +61,7 @@ final class Reload {
         case .refused(let text)?: refuse([text])
         case nil, .noBroker?, .looksAgain?:
             if TrustedClock.monotonic() >= attempt.endsAt {
-                refuse(["no broker answers: the topics of new ladders cannot be made"])
+                refuse(["no broker responds: cannot create the topics of the new ladders"])
             }
         }
     }
@@ -75,16 +75,18 @@ final class Reload {
             return refuse(error.problems.map(\.description))
         }
         guard let target else {
-            return refuse(["rfmd has not begun to work yet: restart it, and it starts with the new one"])
+            return refuse(["rfmd is still starting: restart it to use the new configuration"])
         }
         let keys = next.keysThatWantARestart(after: running)
         if !keys.isEmpty {
-            return refuse(["read at a start alone: \(keys.joined(separator: ", ")). Restart rfmd, or put them back"])
+            return refuse([
+                "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
+            ])
         }
         let problem = VersionSuccession.problem(
             of: (next.version, next.rules), after: (running.version, running.rules))
         if let problem {
-            return refuse([problem + ". As long as there are no customers, a restart takes it over"])
+            return refuse([problem + ". If there are no customers yet, a restart applies the change"])
         }
         let known = running.version.ladders.map(\.name)
         if next.version.ladders.allSatisfy({ known.contains($0.name) }) { return take(next) }
@@ -99,7 +101,7 @@ final class Reload {
     // MARK: Outcome
 
     private func take(_ next: Configuration) {
-        guard let target else { preconditionFailure("nothing is at work") }
+        guard let target else { preconditionFailure("a configuration was applied before the service started") }
         next.logWarnings(to: logger)
         if next.version.limits != running.version.limits {
             MemoryLimit.tellBudget(
@@ -108,14 +110,14 @@ final class Reload {
         target.service.take(next)
         target.health.noteTaken(next)
         running = next
-        logger.notice(.configReloaded, "a new configuration is in force", [("rules", next.version.digest.short)])
+        logger.notice(.configReloaded, "configuration reloaded", [("rules", next.version.digest.short)])
         end(ReloadAnswer.taken)
     }
 
     private func refuse(_ reasons: [String]) {
         for reason in reasons {
             logger.log(
-                .error, .configRejected, "a new configuration is refused, and the one before stays in force",
+                .error, .configRejected, "new configuration rejected: the previous one stays active",
                 [("reason", reason)],
                 id: "refused \(reason)")
         }

@@ -51,7 +51,7 @@ struct Run {
             bootstrap: settings.kafka.bootstrap, group: settings.kafka.group, instance: configuration.instance,
             properties: settings.kafka.properties.map { ($0.name, $0.value.value) }, onLog: logLibrary)
         logger.notice(
-            .starting, "rfmd starts",
+            .starting, "rfmd is starting",
             [
                 ("version", programVersion), ("engine", String(Engine.number)), ("instance", client.instance),
                 ("group", client.group),
@@ -85,7 +85,7 @@ struct Run {
             switch error {
             case .asked:
                 notifier.stopping()
-                logger.notice(.stoppingBeforeStart, "stopping: nothing was begun yet")
+                logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
                 logger.notice(.stopped, "stopped")
                 return ExitCode.done
             case .failed(let text): return fail(text)
@@ -100,7 +100,7 @@ struct Run {
     }
 
     private func fail(_ text: String) -> Int32 {
-        logger.log(.error, .fatalError, "rfmd cannot go on", [("reason", text)], id: text)
+        logger.log(.error, .fatalError, "rfmd cannot continue", [("reason", text)], id: text)
         notifier.status(text)
         return ExitCode.failed
     }
@@ -123,7 +123,7 @@ struct Run {
         do throws(HTTPFailure) {
             let server = try HTTPServer(at: address) { health.answer($0) }
             logger.notice(
-                .httpListening, "figures and health are answered over HTTP", [("at", "\(server.address)/metrics")])
+                .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])
             return server
         } catch { throw .failed("http.listen: cannot listen at \(listen.value): \(error.text)") }
     }
@@ -160,7 +160,7 @@ struct Run {
             switch question.word() {
             case nil: continue
             case .noBroker(let text)?: waiting.tellAgain(text)
-            case .looksAgain(let text)?: notifier.status("looking again: \(text)")
+            case .looksAgain(let text)?: notifier.status("retrying: \(text)")
             case .refused(let text)?: throw .failed(text)
             case .prepared(let result, let cluster)?:
                 question.end()
@@ -184,11 +184,12 @@ struct Run {
                 if wasAsked {
                     logger.warning(
                         .stopForced,
-                        "asked to stop again: stopping at once, what is in hand is applied again at the next start")
+                        "second stop signal: exiting immediately; uncommitted records are processed again at the next start"
+                    )
                     return ExitCode.failed
                 }
                 wasAsked = true
-                logger.notice(.stopping, "stopping: committing what is in hand and writing last snapshots")
+                logger.notice(.stopping, "stopping: committing pending records and writing final snapshots")
             }
             if !isStopping { reload.goOn() }
             if !isStopping && (wasAsked || service.failed) {
@@ -196,7 +197,7 @@ struct Run {
                 notifier.stopping()
                 // The reason is logged now and again at exit, because the other workers may take a minute to stop.
                 if let reason = service.failure, service.endings == nil {
-                    logger.error(.workerFailed, "a worker cannot go on: the others are stopped", [("reason", reason)])
+                    logger.error(.workerFailed, "a worker failed: stopping the other workers", [("reason", reason)])
                 }
                 service.requestStop()
             }
@@ -241,12 +242,12 @@ struct Run {
             case .stoppedUncommitted(let text):
                 logger.warning(
                     .stoppedUncommitted,
-                    "stopped without a last commit; nothing is lost, it is applied again at the next start",
+                    "stopped without a final commit; nothing is lost, uncommitted records are processed again at the next start",
                     [("reason", text)])
             case .fenced(let text):
                 code = fail(
-                    "the group took another process of the name '\(configuration.instance)' for this one. If there is one, give each its own "
-                        + "(instance); if there is none, a slow network delivered a request twice, and a new start goes on. Kafka says: \(text)"
+                    "fenced by another process with the instance name '\(configuration.instance)'. If there is one, give each process its own "
+                        + "name (instance). If there is none, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
                 )
             case .refused(let text), .defect(let text): code = fail(text)
             case .misconfigured(let text):

@@ -35,7 +35,7 @@ enum StatusLine {
         let records = intake.used + intake.skipped + intake.rejected
         var line = "intake lag \(lag), records \(records), events \(intake.events)"
         if intake.rejected > 0 { line += ", rejected \(intake.rejected)" }
-        if let problem = intake.problem { line += ", waits: \(problem)" }
+        if let problem = intake.problem { line += ", blocked: \(problem)" }
         return line
     }
 

@@ -72,8 +72,8 @@ struct TopicPreparation: Sendable {
             guard let partitions = existing[input] else {
                 return .failure(
                     .refused(
-                        "the input topic '\(input)' does not exist\(hint(input, existing)): create it, with as many partitions as the other inputs. Where the brokers have ACLs, it may "
-                            + "also be that this user must not see it: docs/operating.md lists the rights that he needs"
+                        "the input topic '\(input)' does not exist\(hint(input, existing)): create it, with as many partitions as the other inputs. If the brokers use ACLs, this user "
+                            + "may not be allowed to see it: docs/operating.md lists the required ACLs"
                     ))
             }
             if result.partitions == 0 { result.partitions = partitions }
@@ -81,7 +81,7 @@ struct TopicPreparation: Sendable {
                 return .failure(
                     .refused(
                         "the input topic '\(input)' has \(partitions) partitions and '\(inputs[0])' has \(result.partitions): inputs that are read directly "
-                            + "must have the same number, with the customer id as key. For any other add to it: intake: true"
+                            + "must have the same number, with the customer id as key. Set intake: true on any other input"
                     ))
             }
             let configuration = try admin.configuration(of: input)
@@ -92,8 +92,8 @@ struct TopicPreparation: Sendable {
             guard let partitions = existing[source] else {
                 return .failure(
                     .refused(
-                        "the input topic '\(source)' does not exist\(hint(source, existing)): create it. Where the brokers have ACLs, it may also be that this user must not see "
-                            + "it: docs/operating.md lists the rights that he needs"))
+                        "the input topic '\(source)' does not exist\(hint(source, existing)): create it. If the brokers use ACLs, this user may not be allowed to see "
+                            + "it: docs/operating.md lists the required ACLs"))
             }
             result.sourcePartitions += Int(partitions)
             result.noteLargest(try admin.configuration(of: source))
@@ -108,14 +108,14 @@ struct TopicPreparation: Sendable {
             return .failure(
                 .refused(
                     "the input topic '\(inputs[0])' has \(result.partitions) partitions and '\(outputs.events)', which holds the events of other inputs, "
-                        + "has \(events): add to that input: intake: true"))
+                        + "has \(events): set intake: true on that input"))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
             return .failure(
                 .refused(
-                    "the inputs have \(result.partitions) partitions, and had \(journal) when the journal '\(outputs.journal)' was made: "
-                        + "customers go to other partitions now than those that hold their state. Begin anew from the inputs with another "
-                        + "kafka.group and other outputs.topics"))
+                    "the inputs have \(result.partitions) partitions, and had \(journal) when the journal '\(outputs.journal)' was created: "
+                        + "customers no longer map to the partitions that hold their state. Recompute the state from the inputs with a new "
+                        + "kafka.group and new outputs.topics"))
         }
         let brokers = admin.brokerConfiguration() ?? [:]
         let wanted = specifications(result, brokers)
@@ -126,8 +126,8 @@ struct TopicPreparation: Sendable {
                 return .failure(
                     .refused(
                         "the topic '\(topic.name)' has \(partitions) partitions and must have \(topic.partitions)"
-                            + (topic.partitions == 1 ? "" : ", as the inputs")
-                            + ": delete it, or name another (outputs.topics)"))
+                            + (topic.partitions == 1 ? "" : ", like the inputs")
+                            + ": delete it, or choose another topic in outputs.topics"))
             }
             let configuration = try admin.configuration(of: topic.name)
             if let refusal = ownTopic(topic.name, configuration) { return .failure(.refused(refusal)) }
@@ -226,19 +226,19 @@ struct TopicPreparation: Sendable {
                 || value("message.timestamp.type") != "CreateTime"
         {
             return
-                "the topic '\(name)' holds what the intake made of all sources, and must keep it with their times: set retention.ms=-1, "
+                "the topic '\(name)' holds the intake's events from all sources, and must keep them with their original timestamps: set retention.ms=-1, "
                 + "retention.bytes=-1, message.timestamp.type=CreateTime (now \(value("retention.ms")), \(value("retention.bytes")), "
                 + "\(value("message.timestamp.type")))"
         }
         let isCompacted = name == outputs.versions || name == outputs.intake
         if isCompacted, value("cleanup.policy") != "compact" {
             return
-                "the topic '\(name)' must be compacted, or what rfmd remembers gets lost: set cleanup.policy=compact (now "
+                "the topic '\(name)' must be compacted, or rfmd loses the data that it stores there: set cleanup.policy=compact (now "
                 + "\(value("cleanup.policy")))"
         }
         if !isCompacted, value("cleanup.policy").contains("compact") {
             return
-                "the topic '\(name)' is compacted, so events of one customer, and letters without a key, get lost or are refused: set "
+                "the topic '\(name)' is compacted, so a customer's earlier events are lost and dead letters without a key are rejected: set "
                 + "cleanup.policy=delete"
         }
         return nil

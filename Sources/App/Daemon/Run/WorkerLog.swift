@@ -21,7 +21,7 @@ struct WorkerLog: WorkerObserver {
         case .waitingForGroup:
             logger.notice(
                 .groupWaiting,
-                "waiting for the group: it keeps the share of a member that ended until session.timeout.ms have passed",
+                "waiting for the group: a stopped member keeps its partitions until session.timeout.ms expires",
                 [here])
         case .revoked(let lost): logger.notice(.shardsRevoked, "shards revoked", [here, ("lost", String(lost))])
         case .recovered(let shard, let point, let batches):
@@ -37,12 +37,12 @@ struct WorkerLog: WorkerObserver {
                 [here, ("shard", String(shard)), ("batch", String(batch))])
         case .rebuilt(let shard, let lost):
             logger.log(
-                .warning, .shardRebuilt, "state given up and begun anew",
+                .warning, .shardRebuilt, "unrecoverable state discarded: rebuilding the shard",
                 [here, ("shard", String(shard)), ("lost", lost)],
                 id: "rebuilt \(shard)")
         case .versionInForce(let shard, let version):
             logger.notice(
-                .rulesVersionActivated, "a new version of the rules comes into force",
+                .rulesVersionActivated, "activating a new rules version",
                 [here, ("shard", String(shard)), ("version", version)])
         case .snapshotUnusable(let shard, let reason):
             logger.log(
@@ -63,13 +63,13 @@ struct WorkerLog: WorkerObserver {
         case .leftOpen(let partitions):
             logger.warning(
                 .hangingTransaction,
-                "transactions do not end: what an earlier life of this worker may have left open is aborted",
+                "hanging transaction: aborting any that an earlier session of this worker left open",
                 [
                     here,
                     (
                         "in",
                         partitions.isEmpty
-                            ? "the group's positions" : partitions.map(\.description).joined(separator: ",")
+                            ? "the group's offsets" : partitions.map(\.description).joined(separator: ",")
                     ),
                 ])
         case .connection(let problem?):
@@ -77,48 +77,48 @@ struct WorkerLog: WorkerObserver {
         case .connection(nil): logger.notice(.brokersReconnected, "brokers can be reached again", [here])
         case .reset(let reason, let delay):
             logger.warning(
-                .workerRestarting, "the worker recovers from the last commit",
+                .workerRestarting, "restarting the worker from its last commit",
                 [here, ("reason", reason), ("in_ms", String(delay))])
         case .rejected(let reasons):
             let counts = reasons.map { ($0.key.name, String($0.value)) }.sorted { $0.0 < $1.0 }
-            let remedy = reasons[.keyMismatch] == nil ? [] : [("remedy", "add to that input: intake: true")]
+            let remedy = reasons[.keyMismatch] == nil ? [] : [("remedy", "set intake: true on that input")]
             logger.warning(
                 .recordsRejected, "records were rejected: see the dead-letter topic", [here] + counts + remedy)
         case .kindsSkipped(let topic, let kinds):
             logger.notice(
                 .recordKindsSkipped,
-                "records of other kinds are skipped: those that are wanted belong into inputs[].kind",
+                "skipping records of unlisted kinds: add the kinds that you need to inputs[].kind",
                 [here, ("topic", topic), ("kinds", kinds.joined(separator: ","))])
         case .needsIntake(let topic, let need):
             logger.warning(
-                .inputNeedsIntake, "an input is read right by the intake alone: add to it the line intake: true",
+                .inputNeedsIntake, "input needs mapping: set intake: true",
                 [("topic", topic), ("because", need.rawValue)])
         case .limitReached(let reason, let shards):
             logger.log(
                 .error, .stateLimitReached,
-                "a limit is reached: what would add to these shards goes to the dead-letter topic",
+                "state limit reached: records that would grow these shards go to the dead-letter topic",
                 [
                     here, ("limit", reason.name), ("shards", shards.map { String($0) }.joined(separator: ",")),
                     ("meaning", reason.message),
                 ], id: "limit \(reason.name)")
         case .truncated(let letters):
             logger.error(
-                .deadLettersTruncated, "dead letters were too large for their topic and were cut short",
+                .deadLettersTruncated, "dead letters were too large for their topic and were truncated",
                 [here, ("letters", String(letters))])
         case .clockJumped(let by):
             logger.error(
-                .clockJumped, "the machine's clock jumped and is not believed until it has been steady",
+                .clockJumped, "the system clock jumped: ignoring it until it is stable",
                 [here, ("by_ms", String(by))])
         case .waitingForClock(let shard):
             logger.log(
                 .warning, .recordsAheadOfClock,
-                "records are days ahead of this machine's clock: they wait, in case it is set right",
+                "records are days ahead of the system clock: holding them in case the clock is corrected",
                 [here, ("shard", String(shard))], id: "clock \(shard)")
         case .inputsSilent(let partitions, let milliseconds):
             // Only the first few partitions are listed, because there may be hundreds.
             let named = partitions.prefix(8).map(\.description).joined(separator: ",")
             logger.log(
-                .error, .inputsUnavailable, "inputs cannot be read: their shards' clocks and deadlines stand still",
+                .error, .inputsUnavailable, "inputs cannot be read: the clocks and timers of their shards are paused",
                 [here, ("partitions", String(partitions.count)), ("first", named), ("for_ms", String(milliseconds))],
                 id: "silent \(worker)")
         case .inputsAnswer: logger.notice(.inputsAvailable, "all inputs can be read again", [here])
@@ -126,19 +126,19 @@ struct WorkerLog: WorkerObserver {
         case .sourceTakenOver(let topic):
             logger.notice(
                 .intakeInputTakenOver,
-                "an input that was read directly goes through the intake from here on; 'rfmd dlq replay' sends what was rejected before",
+                "an input that was read directly now goes through the intake; run 'rfmd dlq replay' to resend its rejected records",
                 [("topic", topic)])
         case .sourceWithoutEvents(let topic, let records):
             logger.warning(
-                .intakeNoEvents, "no record of a source is an event: is its format the right one?",
+                .intakeNoEvents, "no record of this source maps to an event: check its format",
                 [("topic", topic), ("records", String(records))])
         case .intakeWaits(let partition, let offset, let reason):
             logger.log(
-                .error, .intakeBlocked, "the intake waits: a record cannot be read yet",
+                .error, .intakeBlocked, "the intake is blocked: a record cannot be read yet",
                 [("partition", "\(partition)"), ("offset", String(offset)), ("reason", reason)], id: "intake waits")
         case .sourceLost(let partition, let from, let to):
             logger.log(
-                .warning, .intakeRecordsLost, "records of a source are lost: the intake goes on with what it holds",
+                .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",
                 [("partition", "\(partition)"), ("from", String(from)), ("to", String(to))], id: "lost \(partition)")
         }
     }

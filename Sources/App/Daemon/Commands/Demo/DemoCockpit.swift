@@ -33,8 +33,8 @@ struct DemoCockpit {
             service.goOn()
             if !isShown, service.isCaughtUp(within: 5_000), let link = service.link {
                 isShown = true
-                show("This shop in the cockpit: \(link)")
-                show("Ctrl-C ends it.")
+                show("Open this shop in the cockpit: \(link)")
+                show("Press Ctrl-C to stop.")
             }
             usleep(100_000)
         }

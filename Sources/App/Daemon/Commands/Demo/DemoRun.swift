@@ -62,7 +62,7 @@ final class DemoRun {
     private func isCancelled() -> Bool {
         if !isAsked && (signals.wait(milliseconds: 0) || outputIsLost) {
             isAsked = true
-            show("stopping, as asked")
+            show("stopping on request")
         }
         return isAsked
     }
@@ -93,7 +93,7 @@ final class DemoRun {
                 others: [(outputs.deadLetters, 4), (outputs.journal, 4), (outputs.versions, 1)])
         } catch { throw Failure(text: error.description) }
         show(
-            "rfmd demo: an embedded broker (its transactions are not real: this shows the flow, not the guarantee), invented shoppers, a day "
+            "rfmd demo: an embedded broker (its transactions are not real: this shows the flow, not the guarantee), simulated shoppers, one day "
                 + "every \(DemoShop.dayMilliseconds) ms for \(duration / 1_000) s, once rfmd has joined its group (about 4 s)"
         )
         let client = ClientOptions(bootstrap: shop.bootstrap, group: DemoRun.group, instance: "demo")
@@ -160,7 +160,7 @@ final class DemoRun {
         }
         guard isStarted else {
             throw Failure(
-                text: "rfmd did not get to work in \(DemoRun.startMilliseconds / 1_000) s: \(phases(service))")
+                text: "rfmd did not become ready in \(DemoRun.startMilliseconds / 1_000) s: \(phases(service))")
         }
         do throws(DemoFailure) {
             try shop.run(isCancelled: { service.failed || isCancelled() }, show: show)
@@ -237,7 +237,7 @@ final class DemoRun {
                 """)
         }
         if lag > 0 && !isAsked {
-            throw Failure(text: "\(lag) events were not worked off in \(DemoRun.catchUpMilliseconds / 1_000) s")
+            throw Failure(text: "\(lag) events were not processed in \(DemoRun.catchUpMilliseconds / 1_000) s")
         }
     }
 
@@ -249,6 +249,6 @@ final class DemoRun {
         if reasons.isEmpty { return "" }
         let all = reasons.map { "\($0.1) \($0.0)" }.joined(separator: ", ")
         return
-            "\nrejected      \(reasons.map(\.1).reduce(0, +)) faulty ones, sent on purpose, now in the dead-letter topic: \(all)"
+            "\nrejected      \(reasons.map(\.1).reduce(0, +)) invalid records, sent on purpose, now in the dead-letter topic: \(all)"
     }
 }

@@ -41,7 +41,7 @@ final class CustomerQueryRunner {
                 switch next() {
                 case .bytes(let bytes): all += bytes
                 case .end: return .init(status: Int(answer.status), body: all)
-                case .broken: throw CockpitFailure(text: "a shard was lost while it was read: try again")
+                case .broken: throw CockpitFailure(text: "a shard became unavailable during the query: try again")
                 }
             }
         }
@@ -52,19 +52,19 @@ final class CustomerQueryRunner {
         guard own != nil || live?.client.isAnswered == true, let status = try? ask(HTTPRequest("/v1/status")).text
         else { return }
         let away = status.ranges(of: #""state":"away""#).count
-        if away > 0 { printError("\(away) shards cannot be asked at the moment: their customers are missing\n") }
+        if away > 0 { printError("\(away) shards are unavailable: their customers are missing\n") }
         guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
         else { return }
         printError(
-            "this is as of \(CivilTime.text(TrustedClock.machine().real - seconds * 1_000)): the daemon has told nothing since\n"
+            "results are as of \(CivilTime.text(TrustedClock.machine().real - seconds * 1_000)): there has been no update from the daemon since then\n"
         )
     }
 
     private func makeState() throws(CockpitFailure) -> Cockpit {
         if let own { return own.cockpit }
-        guard let live else { preconditionFailure("a file's state is made at once") }
+        guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
-        printError("\(live.client.whyNot): making the state from snapshots and journal, which takes a while\n")
+        printError("\(live.client.whyNot): loading the state from the snapshots and the journal, which takes a while\n")
         let shards = FollowedShards()
         let cockpit = Cockpit(shards, .init(configuration))
         own = (shards, cockpit)
@@ -104,7 +104,7 @@ extension Cockpit.Options {
 
     init(
         customerLink: String? = nil, followUp: String? = nil,
-        ends: @escaping Ends = { _ in .failure(.init(text: "a file is asked, and nobody writes events to it")) }
+        ends: @escaping Ends = { _ in .failure(.init(text: "a state file has no event topics")) }
     ) {
         self.init(
             customerLink: customerLink, followUp: followUp, version: programVersion,
