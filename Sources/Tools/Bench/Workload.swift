@@ -75,7 +75,7 @@ final class RecordWriter {
     private static func place(of key: String) -> Int {
         let (text, key) = (Array(text.utf8), Array(key.utf8))
         guard let at = text.indices.first(where: { text[$0...].starts(with: key) }) else {
-            preconditionFailure("the template has \(key)")
+            preconditionFailure("the template does not contain \(key)")
         }
         return at + key.count
     }

@@ -25,13 +25,13 @@ struct DeadlineBench {
         let run = WorkerRun(cluster, vault: scratch.vault, probe: gaps.probe)
         run.start()
         let customers = cluster.workload.mixedFrom
-        let loading = try seconds(run, "the customers") { run.position >= customers }
+        let loading = try seconds(run, "the customers to load") { run.position >= customers }
         // Each customer has one timer, which changes their rung on both ladders.
         let before = run.worker.status.totals.events
         let due = before + 2 * UInt64(customers)
         _ = gaps.takeLongest()
         cluster.arrive(upTo: .max)
-        let fired = try seconds(run, "the deadlines") { run.worker.status.totals.events >= due }
+        let fired = try seconds(run, "the timers to fire") { run.worker.status.totals.events >= due }
         let longest = gaps.takeLongest().any
         let applied = run.position - customers
         cluster.arrive(upTo: run.position)

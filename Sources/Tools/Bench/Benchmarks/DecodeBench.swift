@@ -29,12 +29,12 @@ enum DecodeBench {
             // Read ahead in the same way as a worker.
             if number == read { read += decoder.readAhead(count - number) { record(number + $0) } }
             guard case .event = decoder.decode(record(number)) else {
-                preconditionFailure("the bench's own records are usable")
+                preconditionFailure("a generated record failed to decode")
             }
             amounts += decoder.event.pointee.amount ?? 0
         }
         let (seconds, cpu) = (Machine.seconds() - began, Machine.cpuSeconds - cpuBegan)
-        precondition(amounts > 0, "what was decoded is used")
+        precondition(amounts > 0, "the decoded amounts must have a positive sum")
         let reading = Machine.fastest { touch(bytes, count) } / Double(count)
         return [
             Figure(

@@ -41,7 +41,7 @@ struct EndToEndBench {
             daemon.takeBest(of: try work(topic, as: "\(topic)-\(turn)"))
         }
         guard daemon.rate > 0 else {
-            throw BenchFailure(message: "\(events) events are one commit: too few to measure a rate (--events)")
+            throw BenchFailure(message: "\(events) events fit in one commit: raise --events to measure a rate")
         }
         let count = Double(events)
         return [
@@ -82,7 +82,7 @@ struct EndToEndBench {
             let position = try daemon.position()
             if position > 0 && first == 0 { (first, began) = (position, Machine.seconds()) }
             if position >= events { break }
-            if Machine.seconds() > until { throw BenchFailure(message: "the daemon was not done in 600 s") }
+            if Machine.seconds() > until { throw BenchFailure(message: "the daemon did not finish within 600 s") }
             Machine.pause(milliseconds: 5)
         }
         let seconds = Machine.seconds() - began

@@ -75,7 +75,7 @@ struct EngineBench {
         workload = Workload(customers: customers, mixed: events)
         do throws(RulesetProblem) {
             engine = Engine(rules: try WorkerRun.version.ruleset(), key: 0x5EED)
-        } catch { preconditionFailure("the preset is refused: \(error)") }
+        } catch { preconditionFailure("the preset rules are invalid: \(error)") }
     }
 
     private mutating func run() -> Run {
@@ -120,7 +120,7 @@ struct EngineBench {
         for place in 0..<batch.count {
             if place + Engine.lookahead < batch.count { engine.announce(batch.customer(place + Engine.lookahead)) }
             guard case .accepted = engine.apply(batch.input(place), at: batch.time(place)) else {
-                preconditionFailure("the bench's own events are usable")
+                preconditionFailure("the engine rejected a generated event")
             }
             sinceSlice += 1
             if sinceSlice == EngineBench.eventsPerSlice { endSlice() }
@@ -139,7 +139,7 @@ struct EngineBench {
     private static func randomReads(bytes: Int, count: Int) -> Double {
         let words = max(8, bytes / 8)
         // Use huge pages, as the engine's state does.
-        guard let pages = rfmd_pages(words * 8, 0) else { preconditionFailure("the system has no memory left") }
+        guard let pages = rfmd_pages(words * 8, 0) else { preconditionFailure("out of memory") }
         defer { rfmd_pages_free(pages, words * 8) }
         let memory = pages.bindMemory(to: UInt64.self, capacity: words)
         memory.initialize(repeating: 1, count: words)
@@ -150,7 +150,7 @@ struct EngineBench {
                 sum &+= memory[Int(dice.next().multipliedFullWidth(by: UInt64(words)).high)]
             }
         }
-        precondition(sum > 0, "what was read is used")
+        precondition(sum > 0, "the words that were read must have a positive sum")
         return Double(count) / seconds
     }
 }

@@ -74,7 +74,7 @@ struct LatencyBench {
             topic, to: "\(topic).copy", partitions: BenchDaemon.partitions, broker.bootstrap)
         copy.start()
         let latencies = try run(topic, output: "\(topic).copy")
-        if let failure = copy.stop() { throw BenchFailure(message: "the plain copy: \(failure)") }
+        if let failure = copy.stop() { throw BenchFailure(message: "the baseline copy failed: \(failure)") }
         return latencies
     }
 
@@ -100,7 +100,7 @@ struct LatencyBench {
             }
             if let failure = sending.failure { throw BenchFailure(message: failure) }
             if Machine.seconds() > until {
-                throw BenchFailure(message: "\(seen) of \(count) records came out of \(output)")
+                throw BenchFailure(message: "timed out after reading \(seen) of \(count) records from \(output)")
             }
         }
         if let failure = sending.failure { throw BenchFailure(message: failure) }
@@ -110,7 +110,7 @@ struct LatencyBench {
         else {
             throw BenchFailure(
                 message:
-                    "not all records of \(topic) have a time, or one came before it: is the broker on this machine?")
+                    "a record of \(topic) has no timestamp or a negative latency: is the broker on this machine?")
         }
         return Latencies(milliseconds)
     }

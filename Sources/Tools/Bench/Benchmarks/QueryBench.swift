@@ -31,9 +31,9 @@ struct QueryBench {
                 rules: { bytes in
                     guard let version = bytes.withUnsafeBytes({ Version(encoded: $0) }),
                         let rules = try? version.ruleset()
-                    else { return .failure(.init(text: "the bench's own rules are whole")) }
+                    else { return .failure(.init(text: "the benchmark's rules are invalid")) }
                     return .success((version, rules))
-                }, ends: { _ in .failure(.init(text: "nobody writes events")) }))
+                }, ends: { _ in .failure(.init(text: "the benchmark has no output topics")) }))
     }
 
     func measure() throws(BenchFailure) -> [Figure] {
@@ -86,7 +86,9 @@ struct QueryBench {
         let answer = cockpit.answer(question)
         let seconds = Machine.seconds() - began
         if answer.status != 200 {
-            guard case .whole(let body) = answer.body else { preconditionFailure("a problem comes whole") }
+            guard case .whole(let body) = answer.body else {
+                preconditionFailure("an error response must not be streamed")
+            }
             throw BenchFailure(message: String(decoding: body, as: UTF8.self))
         }
         return seconds
@@ -96,7 +98,7 @@ struct QueryBench {
         let words = [UInt64](repeating: 1, count: max(8, bytes / 8))
         var sum: UInt64 = 0
         let seconds = Machine.fastest { for word in words { sum &+= word } }
-        precondition(sum > 0, "what was read is used")
+        precondition(sum > 0, "the words that were read must have a positive sum")
         return seconds
     }
 }

@@ -29,7 +29,7 @@ struct SnapshotBench {
         let run = WorkerRun(cluster, vault: scratch.vault, snapshotEvery: 5_000, probe: gaps.probe)
         run.start()
         let workload = cluster.workload
-        try run.wait(for: "the customers to be there") { run.position >= workload.mixedFrom }
+        try run.wait(for: "the customers to load") { run.position >= workload.mixedFrom }
         var figures = [Figure("snapshot_customers", Double(customers), "customers")]
         let stops = writing ? try measureWriting(run, &figures) : nil
         let stateBytes = SnapshotBench.stateBytes(run)

@@ -41,10 +41,10 @@ struct WorkersBench {
         let cluster = MemoryCluster(workload, limit: from, prepared: from..<workload.count)
         let runs = (0..<workers).map { WorkerRun(cluster, number: $0, vault: scratch.vault) }
         for run in runs { run.start() }
-        for run in runs { try run.wait(for: "the customers") { run.position >= from } }
+        for run in runs { try run.wait(for: "the customers to load") { run.position >= from } }
         let (began, cpuBegan) = (Machine.seconds(), Machine.processCPUSeconds)
         cluster.arrive(upTo: workload.count)
-        for run in runs { try run.wait(for: "the events") { run.position >= workload.count } }
+        for run in runs { try run.wait(for: "the events to be applied") { run.position >= workload.count } }
         let (seconds, cpu) = (Machine.seconds() - began, Machine.processCPUSeconds - cpuBegan)
         for run in runs { try run.stop() }
         let count = Double(workers * events)

@@ -72,7 +72,7 @@ final class AskedCockpit: @unchecked Sendable {
         thread = nil
         _ = process.wait(after: SIGTERM)
         let (times, problem) = state.withLock { ($0.times, $0.problem) }
-        if times.isEmpty { throw BenchFailure(message: "the cockpit answered nothing: \(problem ?? "")") }
+        if times.isEmpty { throw BenchFailure(message: "no cockpit query succeeded: \(problem ?? "")") }
         return times
     }
 }

@@ -22,7 +22,7 @@ final class BenchBroker {
             return
         }
         guard let home = getenv("KAFKA_HOME").map({ String(cString: $0) }) else {
-            throw BenchFailure(message: "needs a broker: give --bootstrap, or set KAFKA_HOME to a Kafka distribution")
+            throw BenchFailure(message: "needs a broker: pass --bootstrap, or set KAFKA_HOME to a Kafka distribution")
         }
         let ports = (try BenchBroker.freePort(), try BenchBroker.freePort())
         self.bootstrap = "127.0.0.1:\(ports.0)"
@@ -33,7 +33,9 @@ final class BenchBroker {
         let format = try ChildProcess(
             "\(home)/bin/kafka-storage.sh", ["format", "-t", "cmZtZC1iZW5jaC1icm9rZQ", "-c", configuration], log: log,
             environment: environment)
-        guard format.wait().status == 0 else { throw BenchFailure(message: "no storage for a broker: see \(log)") }
+        guard format.wait().status == 0 else {
+            throw BenchFailure(message: "cannot format the broker's storage: see \(log)")
+        }
         process = try ChildProcess(
             "\(home)/bin/kafka-server-start.sh", [configuration], log: log, environment: environment)
     }
@@ -71,9 +73,9 @@ final class BenchBroker {
 
     /// Returns the last line of a program's log file.
     static func lastLine(of log: String) -> String {
-        guard let file = fopen(log, "re") else { return "it said nothing" }
+        guard let file = fopen(log, "re") else { return "no output" }
         defer { fclose(file) }
-        var (last, line) = ("it said nothing", [CChar](repeating: 0, count: 2_048))
+        var (last, line) = ("no output", [CChar](repeating: 0, count: 2_048))
         while fgets(&line, Int32(line.count), file) != nil {
             last = String(decoding: line.prefix { $0 != 0 && $0 != 10 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         }

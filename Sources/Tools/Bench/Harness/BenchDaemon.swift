@@ -29,7 +29,7 @@ final class BenchDaemon {
 
     /// Returns the sum of the committed offsets. Throws if the daemon has exited.
     func position() throws(BenchFailure) -> Int {
-        if process.ended() != nil { throw BenchFailure(message: "the daemon ended: \(BenchBroker.lastLine(of: log))") }
+        if process.ended() != nil { throw BenchFailure(message: "the daemon exited: \(BenchBroker.lastLine(of: log))") }
         return positions.sum()
     }
 
@@ -40,7 +40,7 @@ final class BenchDaemon {
         let last = BenchBroker.lastLine(of: log)
         let word = last.split(separator: " ").first { $0.hasPrefix("events=") }
         guard let number = word.flatMap({ Double($0.dropFirst("events=".count)) }) else {
-            throw BenchFailure(message: "the daemon did not stop in order: \(last)")
+            throw BenchFailure(message: "the daemon did not shut down cleanly: \(last)")
         }
         return number
     }

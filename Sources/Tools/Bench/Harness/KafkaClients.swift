@@ -93,7 +93,7 @@ final class KafkaLoad {
     /// Waits until all records have been delivered.
     func flush() throws(BenchFailure) {
         guard rd_kafka_flush(client.pointer, 120_000) == RD_KAFKA_RESP_ERR_NO_ERROR else {
-            throw BenchFailure(message: "writing \(name): the broker does not take it")
+            throw BenchFailure(message: "writing \(name): timed out waiting for the broker to acknowledge")
         }
     }
 }
@@ -123,7 +123,7 @@ final class AppendTimes: @unchecked Sendable {
             guard let message, let opaque, message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR else { return }
             var kind = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE
             let time = rd_kafka_message_timestamp(message, &kind)
-            precondition(kind == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME, "the topic was made so")
+            precondition(kind == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME, "the topic must use LogAppendTime")
             let times = Unmanaged<AppendTimes>.fromOpaque(opaque).takeUnretainedValue().times
             times[Int(bitPattern: message.pointee._private) - 1] = time
         }
@@ -188,7 +188,7 @@ final class RawReader {
             }
             if Machine.seconds() > until { throw BenchFailure(message: "\(topic) could not be read in 300 s") }
         }
-        precondition(bytes > 0, "what was read is used")
+        precondition(bytes > 0, "the records that were read must not be empty")
         return (Machine.seconds() - began, Machine.processCPUSeconds - cpuBefore)
     }
 }

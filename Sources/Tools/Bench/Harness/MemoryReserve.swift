@@ -23,7 +23,7 @@ final class MemoryReserve {
 
     init(bytes: Int) {
         let whole = MemoryReserve.pages(bytes + MemoryReserve.lead)
-        guard let pages = rfmd_pages(whole, 0) else { preconditionFailure("the system has no memory left") }
+        guard let pages = rfmd_pages(whole, 0) else { preconditionFailure("out of memory") }
         for at in stride(from: 0, to: whole, by: 4_096) { pages.storeBytes(of: 1, toByteOffset: at, as: UInt8.self) }
         let start = UInt(bitPattern: pages)
         let state = State(whole)

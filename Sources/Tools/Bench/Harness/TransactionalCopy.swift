@@ -102,7 +102,7 @@ final class TransactionalCopy: @unchecked Sendable {
             rd_kafka_topic_partition_list_add(list, name, partition).pointee.offset = end
         }
         try TransactionalCopy.check(
-            rd_kafka_send_offsets_to_transaction(producer.pointer, list, membership, 30_000), "send positions")
+            rd_kafka_send_offsets_to_transaction(producer.pointer, list, membership, 30_000), "send offsets")
         try TransactionalCopy.check(rd_kafka_commit_transaction(producer.pointer, 30_000), "commit")
     }
 

@@ -88,11 +88,11 @@ final class WorkerRun {
         let until = Machine.seconds() + WorkerRun.patience
         while !isDone() {
             if Machine.seconds() > until {
-                throw BenchFailure(message: "waited \(Int(WorkerRun.patience)) s for \(what)")
+                throw BenchFailure(message: "timed out after \(Int(WorkerRun.patience)) s waiting for \(what)")
             }
             if let problem = watch.problem.withLock({ $0 }) { throw BenchFailure(message: problem) }
             if let ending = worker.ending {
-                throw BenchFailure(message: "waiting for \(what): the worker ended: \(ending)")
+                throw BenchFailure(message: "the worker exited while waiting for \(what): \(ending)")
             }
             Machine.pause(milliseconds: 1)
         }
@@ -102,7 +102,7 @@ final class WorkerRun {
         worker.requestStop()
         while worker.ending == nil { Machine.pause(milliseconds: 1) }
         guard case .stopped? = worker.ending else {
-            throw BenchFailure(message: "the worker did not stop in order")
+            throw BenchFailure(message: "the worker did not shut down cleanly")
         }
     }
 }
