@@ -1,12 +1,12 @@
-// Where a schema registry is, and as whom it is asked.
+// The URL and credentials of a schema registry.
 import CCurl
 
 package struct RegistryOptions: Sendable {
-    /// Without a slash at its end.
+    /// The base URL, without a trailing slash.
     package let url: String
     package let username: String?
     package let password: String?
-    /// A file with the authorities that may have signed its certificate; nil: the system's.
+    /// The path of the CA bundle that verifies the registry's certificate. Nil means the system's bundle.
     package let certificates: String?
 
     package init(url: String, username: String? = nil, password: String? = nil, certificates: String? = nil) {
@@ -14,14 +14,15 @@ package struct RegistryOptions: Sendable {
         (self.username, self.password, self.certificates) = (username, password, certificates)
     }
 
-    /// True if whoever is on the way can read the password: nobody is to this machine itself.
+    /// True if the password would cross the network unencrypted. Connections to localhost do not count.
     package var isOpen: Bool {
         guard password != nil, RegistryOptions.parts(url, [CURLUPART_SCHEME]) != ["https"] else { return false }
         let host = RegistryOptions.parts(url, [CURLUPART_HOST]).first.flatMap(\.self) ?? ""
         return host != "localhost" && host != "[::1]" && !host.hasPrefix("127.")
     }
 
-    /// What is wrong with an address, as libcurl reads it; nil if nothing is. It is not repeated, for it may hold a password.
+    /// Describes what is wrong with a URL as libcurl parses it, or returns nil if it is valid. The message omits the
+    /// URL, which may contain a password.
     package static func problem(_ url: String) -> String? {
         let found = parts(
             url, [CURLUPART_SCHEME, CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY, CURLUPART_FRAGMENT])
@@ -33,7 +34,7 @@ package struct RegistryOptions: Sendable {
         return nil
     }
 
-    /// Each nil if it is not there; all if `url` is no address.
+    /// Returns the requested parts of a URL. A missing part is nil, and all parts are nil if the URL is invalid.
     private static func parts(_ url: String, _ names: [CURLUPart]) -> [String?] {
         let address = curl_url()
         defer { curl_url_cleanup(address) }

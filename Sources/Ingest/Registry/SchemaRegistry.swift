@@ -1,15 +1,16 @@
-// Schemas from a registry that answers as Confluent's does, which Apicurio, Karapace and Redpanda do too.
+// A client for Confluent's schema registry API, which Apicurio, Karapace and Redpanda also implement.
 import HTTPClient
 import Intake
 import Model
 
-/// Asks for a schema once and keeps it, for what a number means never changes. Not for two threads at once.
+/// Fetches each schema once and caches it, because the schema for an id never changes. Not thread-safe.
 package final class SchemaRegistry: SchemaSource {
-    /// A question that takes longer goes on while the caller does other things; ms.
+    /// How long a call waits for a response, in ms. A slower request stays in flight while the caller does other work.
     private static let mostWait: Int64 = 500
-    /// After a question that failed, ms.
+    /// The delay before a failed request is retried, in ms.
     private static let pause: Int64 = 1_000
-    /// For so long a schema stays unknown, ms: it may come later, as to a copy of another registry.
+    /// How long a "not found" result is cached, in ms. The schema may appear later, for example in a replica of another
+    /// registry.
     private static let unknownMilliseconds: Int64 = 60_000
     private static let schemasKept = 1_000
     private static let mostReferences = 100
@@ -22,16 +23,17 @@ package final class SchemaRegistry: SchemaSource {
     private let clock: () -> Int64
     private let client: WebClient
     private var schemas: [UInt32: RegisteredSchema] = [:]
-    /// Until when nobody asks for them again.
+    /// For each unknown schema id, the time until which it is not requested again.
     private var unknown: [UInt32: Int64] = [:]
-    /// Of the questions that a schema with references takes, until it is whole.
+    /// The responses by path. A schema with references takes several requests, whose responses are kept until it is
+    /// complete.
     private var answers: [String: (status: Int, body: ByteBuffer)] = [:]
     private var asked = ""
     private var failure: (message: String, until: Int64)?
-    /// It has answered with a schema, so its address is right.
+    /// True once the server has returned a schema, which proves that the URL is correct.
     private var isRegistry = false
 
-    /// `clock` has ms for intervals.
+    /// `clock` returns milliseconds and is used only to measure intervals.
     package init(_ options: RegistryOptions, clock: @escaping () -> Int64) {
         (self.options, self.clock) = (options, clock)
         var client = WebClient.Options(mostBytes: Limits.schemaBytes)
@@ -60,7 +62,8 @@ package final class SchemaRegistry: SchemaSource {
         } catch { return .unreachable("schema registry \(options.url): \(error.message)") }
     }
 
-    /// Those that others need come first. One that is not there is left out: who reads the schema says what is missing.
+    /// Fetches referenced schemas recursively, dependencies first. A missing one is skipped, because the schema parser
+    /// reports what is missing.
     private func collect(
         _ references: [RegistryPage.Reference], _ seen: inout Set<RegistryPage.Reference>, _ texts: inout [String]
     ) throws(NoAnswer) {
@@ -73,7 +76,7 @@ package final class SchemaRegistry: SchemaSource {
         }
     }
 
-    /// A subject may hold any sign, a slash too.
+    /// Percent-encodes a subject, which may contain any character, including a slash.
     private static func escaped(_ subject: String) -> String {
         let digits = Array("0123456789ABCDEF")
         return subject.utf8.map { byte in
@@ -84,7 +87,7 @@ package final class SchemaRegistry: SchemaSource {
         }.joined()
     }
 
-    /// nil if the registry does not know it.
+    /// Fetches and parses a schema. Returns nil if the registry does not have it.
     private func page(_ path: String) throws(NoAnswer) -> RegistryPage? {
         let answer = try answer(path)
         switch answer.status {
@@ -95,8 +98,8 @@ package final class SchemaRegistry: SchemaSource {
             isRegistry = true
             return page
         case 404:
-            // A wrong address knows no schema either, and every record would be rejected for it. A registry says what is missing; a file server in
-            // its place has the folder at least.
+            // A wrong URL also returns 404, and would cause every record to be rejected. A real registry says in the
+            // body what is missing, and a file server that stands in for one at least has the directory.
             if !isRegistry && !RegistryPage.saysUnknown(answer.body.bytes) {
                 guard try self.answer("/schemas/ids/").status != 404 else {
                     throw failed("there is no registry at this address (Apicurio's ends with /apis/ccompat/v7)")
@@ -112,7 +115,7 @@ package final class SchemaRegistry: SchemaSource {
         while true {
             if let answer = answers[path] { return answer }
             if let failure, clock() < failure.until { throw NoAnswer(message: failure.message) }
-            // A question for another schema may still be on its way.
+            // A request for another schema may still be in flight.
             if !client.isAsking {
                 asked = path
                 client.ask(options.url + path)
@@ -125,7 +128,7 @@ package final class SchemaRegistry: SchemaSource {
         }
     }
 
-    /// Everything is asked anew after a while.
+    /// Records a failure and discards the responses so far. All requests are repeated after `retryDelay`.
     private func failed(_ message: String) -> NoAnswer {
         answers.removeAll()
         failure = (message, clock() + SchemaRegistry.pause)

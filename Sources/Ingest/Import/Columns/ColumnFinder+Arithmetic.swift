@@ -1,4 +1,5 @@
-// Holds the amount that names of columns gave against the other numbers of its rows: it may be the price of one, a count, or a part of the sum.
+// Checks the amount column, which was chosen by name, against the other numbers in its rows. It may turn out to be a
+// unit price, a quantity, or only part of the total.
 
 extension ColumnFinder {
     func checkAmount(_ columns: inout Columns) throws(Refusal) {
@@ -9,7 +10,8 @@ extension ColumnFinder {
         }
         if case .product = columns.amount { return }
         if columns.quantity == nil && !isSettled(.quantity) { try questionQuantity(columns) }
-        // A ledger of stock has a minus before what was sold: then it does not say that something came back.
+        // A stock ledger records sales as negative quantities. In such a table a negative quantity is not a return, so
+        // the column is ignored.
         if let quantity = columns.quantity {
             let sold = table.parsed.pairs(quantity, columns.amounts[0]).filter { $0.1 > 0 }
             if sold.count(where: { $0.0 < 0 }) * 2 > sold.count { columns.quantity = nil }
@@ -47,7 +49,7 @@ extension ColumnFinder {
         }
     }
 
-    /// The true sum may stand under a name that says nothing.
+    /// Checks whether the real total is in a column whose name is not recognised.
     private func checkForLargerSum(_ columns: inout Columns) throws(Refusal) {
         let amount = columns.amounts[0]
         let unknown = unknownColumns(beside: columns).filter {
@@ -58,7 +60,7 @@ extension ColumnFinder {
         }
         let isTotal = names[amount].has(.total) && !names[amount].has(.item)
         if let (column, way) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
-            // What price and quantity come to says nothing new.
+            // A column that merely equals price times quantity adds no information.
             if case .product = columns.amount, !way.hasParts { return }
             columns.amount = .column(column)
             columns.reasons[column] = "it is \(way.words)"
@@ -74,13 +76,14 @@ extension ColumnFinder {
         )
     }
 
-    /// How often the price of a product grows with its quantity, and how often it stays. nil if no column says what was bought.
+    /// Counts how often a product's price is proportional to its quantity (`grows`) and how often it is constant
+    /// (`stays`). Returns nil if no column identifies the product.
     func growth(of price: Int, with quantity: Int) -> (grows: Int, stays: Int)? {
         let product = names.indices.first {
             (names[$0].has(.item) || names[$0].plain.contains("categor")) && !looks[$0].isAmount && looks[$0].filled > 0
         }
         if let product { return growth(of: price, with: quantity, by: product) }
-        // Words under any other name are the products, if prices follow them.
+        // A text column with an unrecognised name is treated as the product if it predicts the price.
         return names.indices.lazy.filter { names[$0].concepts.isEmpty && looks[$0].filled > 0 && !looks[$0].isAmount }
             .prefix(3).map { growth(of: price, with: quantity, by: $0) }.first {
                 $0.grows >= 3 && $0.grows > 4 * $0.stays
@@ -104,12 +107,13 @@ extension ColumnFinder {
     private func isOfOnePiece(_ amount: Int, _ quantity: Int) -> Bool {
         let hasPrice = names.indices.contains { $0 != amount && names[$0].has(.price) && looks[$0].isAmount }
         guard !hasPrice, let (grows, stays) = growth(of: amount, with: quantity) else { return false }
-        // Two orders may come to the same by chance.
+        // Two orders may have the same amount by chance, so require several matches.
         let several = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
         return stays >= 3 && stays > 10 * grows && stays * 4 > several
     }
 
-    /// In many a language an amount is how many: then it is a small whole number, and a price stands beside it.
+    /// Returns the price column if `amount` looks like a quantity. In many languages the word for "amount" also means
+    /// "how many". Such a column holds small integers, and another column holds the price.
     private func price(beside amount: Int) -> Int? {
         guard isCount(amount), table.parsed.numbers(amount).contains(1), !names[amount].has(.price) else { return nil }
         return names.indices.first { column in
@@ -125,7 +129,7 @@ extension ColumnFinder {
         return pairs.count { $0.0 < $0.1 } * 5 > pairs.count * 4
     }
 
-    /// Whole numbers, most of them small, as they are written by who counts.
+    /// Returns true if the column looks like a count: all values are integers, and most are small.
     private func isCount(_ column: Int, upTo most: Double = 50) -> Bool {
         guard looks[column].isAmount, looks[column].values.keys.allSatisfy({ Int(CustomerText.number($0)) != nil })
         else {
@@ -135,7 +139,8 @@ extension ColumnFinder {
         return numbers.count { (1...most).contains(abs($0)) } * 4 > numbers.count * 3
     }
 
-    /// The one of `sums` that is one of the `bases` times its quantity, or with its taxes, its postage and its discount; and how.
+    /// Returns the column of `sums` that can be calculated from one of `bases` by applying the quantity, taxes,
+    /// shipping or discounts, together with the formula that matches.
     func sum(of bases: [Int], among sums: [Int]) -> (column: Int, way: Way)? {
         if sums.isEmpty { return nil }
         for base in bases {
@@ -156,16 +161,16 @@ extension ColumnFinder {
         return nil
     }
 
-    /// One way to add up the numbers of a row.
+    /// One way to calculate a total from the numbers in a row.
     struct Way {
-        /// By row.
+        /// The result for each row of the sample.
         var sums: [Double?]
         var words: String
-        /// Taxes, postage or a discount are in it.
+        /// True if the formula includes taxes, shipping or a discount.
         var hasParts = false
     }
 
-    /// The first is the column as it stands.
+    /// Returns the candidate formulas for a total. The first one is the `base` column unchanged.
     private func ways(toAddUp base: Int) -> [Way] {
         let parsed = table.parsed
         var ways = [Way(sums: parsed.numbers(base), words: "'\(names[base].text)'")]
@@ -191,15 +196,16 @@ extension ColumnFinder {
         return ways
     }
 
-    /// Each one doubles the ways to add them up.
+    /// The limit on tax, shipping and discount columns to try. Each one doubles the number of formulas.
     private static let mostParts = 5
 
-    /// A price without a quantity counts once. That is in doubt where it is a price for each of something, or a count stands beside it.
+    /// Refuses a price without a quantity column if it may be a unit price. Normally such a price counts once per row.
+    /// That is doubtful if its name says "per", or if another column looks like a count.
     private func questionQuantity(_ columns: Columns) throws(Refusal) {
         let price = columns.amounts[0]
         let name = names[price]
         guard name.hasAny([.price, .unit]), !name.hasAny([.total, .paid, .order, .invoice]) else { return }
-        // What came in is the same.
+        // Another column with the same values, such as the amount received, confirms the price.
         let isConfirmed = unknownColumns(beside: columns).contains {
             looks[$0].isAmount && table.parsed.numbers($0) == table.parsed.numbers(price)
         }
@@ -207,7 +213,7 @@ extension ColumnFinder {
         let isOfOne = name.plain.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
         let count = unknownColumns(beside: columns).first {
             guard looks[$0].values.count > 1, looks[$0].filled * 10 >= looks[price].filled * 9 else { return false }
-            // Numbers of rows are small too, in a short table.
+            // In a short table, row numbers are small integers too.
             if looks[$0].isOnceEach && abs($0 - price) > 2 { return false }
             let isBeside = abs($0 - price) <= 2
             return isCount($0, upTo: isBeside ? 200 : 10) && table.parsed.numbers($0).contains(1)
@@ -220,7 +226,8 @@ extension ColumnFinder {
                 + "\(way ?? "If a column says how many: --quantity COLUMN"). If each row is one: --quantity none")
     }
 
-    /// Then it is that of all the nights of a stay, say, and not of one.
+    /// Returns true if the price rises with the count. It is then a total, such as the price of a whole stay rather
+    /// than of one night.
     private func rises(_ price: Int, with count: Int) -> Bool {
         let rows = table.parsed.pairs(count, price).sorted { $0.0 < $1.0 }
         let (few, many) = (rows.prefix(rows.count / 3), rows.suffix(rows.count / 3))

@@ -1,4 +1,4 @@
-// Holds the customer that names of columns gave against the others who are named in his rows.
+// Checks the customer column, which was chosen by name, against other columns that identify people.
 
 extension ColumnFinder {
     func questionCustomer(_ columns: Columns) throws(Refusal) {
@@ -16,16 +16,16 @@ extension ColumnFinder {
         }
     }
 
-    /// Half of a name is named with its other half.
+    /// Returns the `--buyer` argument for a column. A first or last name is joined with the other half of the name.
     private func option(_ column: Int) -> String {
         fullName(column).map { "\(names[$0.given].text)+\(names[$0.family].text)".shellQuoted } ?? quoted(column)
     }
 
-    /// Another column for which more speaks, and what does.
+    /// Returns another column that is more likely to be the customer, with the reason.
     private func rival(beside columns: Columns) -> (column: Int, why: String)? {
         let (taken, told) = (columns.customers[0], Set(columns.told))
         let (own, rivals) = (names[taken].text, people.filter { !told.contains($0) })
-        // Beside numbers and addresses, who has only a name is a guest.
+        // Names do not compete with ids or email addresses, because a row that has only a name is a guest.
         let asGood = rivals.filter { looks[$0].isEmail || looks[taken].isWord }
         if !choices.isNamedOnce, let (rival, count, all) = namesMost(of: asGood, beside: columns) {
             return (rival, "'\(own)' names nobody for \(count) of \(all) orders, and '\(names[rival].text)' does")
@@ -40,7 +40,7 @@ extension ColumnFinder {
         }
         for rival in rivals where !names[rival].has(.other) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
-            // `Fee paid by the customer` has numbers too, and few of them.
+            // A column such as `Fee paid by the customer` is numeric too, but has few distinct values.
             let isWeak =
                 !names[taken].hasAny([.customer, .email, .phone, .login])
                 || isVague(taken) && !names[taken].has(.number) && looks[taken].isAmount
@@ -49,7 +49,7 @@ extension ColumnFinder {
             {
                 return (rival, "'\(names[rival].text)' tells more customers apart than '\(own)'")
             }
-            // An account may have several contacts who order.
+            // An account may have several contacts who place orders.
             if isVague(taken), names[taken].has(.customer),
                 !isCustomer || !isOfAnybody(rival) || looks[taken].values.count == 1,
                 spreads(taken, over: rival) || isCustomer && !names[taken].has(.number) && spreads(rival, over: taken)
@@ -60,7 +60,7 @@ extension ColumnFinder {
         return nil
     }
 
-    /// One whose name says as plainly that it is the customer, or more so, and that parts the rows otherwise.
+    /// Returns a column whose name indicates the customer at least as clearly, but that groups the rows differently.
     private func equal(to taken: Int, beside columns: Columns) -> Int? {
         let isQualified = names[taken].hasUnknownWord && !names[taken].has(.name) && isOfAnybody(taken)
         return names.indices.first { other in
@@ -73,7 +73,7 @@ extension ColumnFinder {
         }
     }
 
-    /// Why it may name nobody at all.
+    /// Returns a reason to suspect that the column does not identify customers at all, or nil if there is none.
     private func doubt(of taken: Int, _ columns: Columns) -> String? {
         if isVague(taken), looks[taken].values.count == 1, looks[taken].filled >= 5 {
             return "is the same in every row"
@@ -85,7 +85,8 @@ extension ColumnFinder {
         return "may name what was sold, for each has a price of its own"
     }
 
-    /// The rival that names the customer of most orders, where these name nobody; and of how many.
+    /// Returns the rival that identifies most orders for which the chosen columns are empty, with the number of such
+    /// orders and of all orders. Returns nil unless that covers more than half of all orders.
     private func namesMost(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, all: Int)? {
         let days = table.parsed.days(columns.times[0])
         let rows = table.sample.indices.filter { days[$0] != nil }
@@ -102,7 +103,7 @@ extension ColumnFinder {
         return (rival, count, orders.count)
     }
 
-    /// Most of its values that stand in several rows have several of the other column beside them.
+    /// Returns true if most of the repeated values of `column` occur with several different values of `other`.
     private func spreads(_ column: Int, over other: Int) -> Bool {
         let rows = table.sample.filter { row in [column, other].allSatisfy { CustomerText.identifier(row[$0]) != nil } }
         let groups = Dictionary(grouping: rows) { $0[column] }.values.filter { $0.count > 1 }
@@ -110,14 +111,14 @@ extension ColumnFinder {
         return further.reduce(0, +) >= 3 && further.count { $0 > 0 } * 2 >= groups.count
     }
 
-    /// Rows that are equal in one column are so in the other.
+    /// Returns true if rows that have the same value in `other` also have the same value in `column`.
     func isOfOneValue(_ column: Int, by other: Int) -> Bool {
         Dictionary(grouping: table.sample) { $0[other] }.values.allSatisfy { rows in
             rows.allSatisfy { $0[column] == rows[0][column] }
         }
     }
 
-    /// Columns that name somebody who may have bought, the receiver of the parcel too.
+    /// The columns that identify a person who may be the buyer, including the recipient of the shipment.
     private var people: [Int] {
         names.indices.filter { column in
             let (name, look) = (names[column], looks[column])
@@ -135,7 +136,7 @@ extension ColumnFinder {
 
     private static let receivers = ["shipping", "ship to", "recipient", "receiver", "empfanger", "收货人", "收件人"]
 
-    /// For a table in which none was found.
+    /// A hint for the error message when no customer column was found.
     var possibleBuyers: String {
         if let masked = names.indices.first(where: {
             looks[$0].isMasked && names[$0].hasAny([.customer, .email, .phone])
@@ -149,7 +150,7 @@ extension ColumnFinder {
         let unknown = full.filter {
             names[$0].concepts.subtracting(.name).isEmpty && looks[$0].isName && !known.contains($0)
         }
-        // Somebody comes again.
+        // A customer id repeats, because some customers order again.
         let numbers = full.filter {
             names[$0].concepts == .number && !looks[$0].isOnceEach && looks[$0].values.count > 1
         }

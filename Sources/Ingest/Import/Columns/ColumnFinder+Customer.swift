@@ -1,4 +1,4 @@
-// Which columns say who bought.
+// Finds the columns that identify the customer.
 
 extension ColumnFinder {
     func customers() -> [Int] {
@@ -13,7 +13,7 @@ extension ColumnFinder {
                 return 0
             }
             if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
-            // An account may be the buyer's, that of the books, or the shop's own.
+            // An account may be the buyer's, a bookkeeping account, or the shop's own.
             if ColumnFinder.accounts.contains(name.plain) {
                 let isOfBooks = look.values.keys.contains { value in
                     ColumnFinder.bookAccounts.contains(where: value.lowercased().contains)
@@ -21,14 +21,14 @@ extension ColumnFinder {
                 let isOne = look.values.count == 1 && look.filled > 1 || isOfBooks
                 if isOne && look.isEmail || (isOne || name.plain.hasSuffix("code")) && isBeside(column) { return 0 }
             }
-            // Who answers yes or no is nobody.
+            // Flags, masked values and amounts owed do not identify a customer.
             if look.isYesOrNo || look.isMasked || isOwed(column) || name.plain.hasPrefix("是否") { return 0 }
             if look.isAmount && ["payable", "receivable", "balance"].contains(where: name.plain.contains) { return 0 }
-            // Where few have one, their names tell more of them apart.
+            // If few rows have an email address or phone number, names distinguish more customers.
             let isRare = look.filled * 2 < named ?? 0
             if name.has(.email) { return look.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
             if name.has(.aside) { return 0 }
-            // Shopify writes `Phone` in one form, and `Billing Phone` as it was typed.
+            // Shopify normalises `Phone`, but exports `Billing Phone` as it was typed.
             if name.has(.phone) { return isRare ? 18 : name.plain == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
             if name.has(.login) { return 60 }
             if name.has(.name) {
@@ -37,7 +37,7 @@ extension ColumnFinder {
                 return isPerson && (look.isWord || look.isPhrase) ? 5 : 0
             }
             if name.has(.company) && !name.has(.customer) {
-                // All rows of a shop's own export have its number.
+                // In a shop's own export, every row has the shop's company number.
                 return look.values.count == 1 && look.filled > 1 ? 2 : name.has(.number) ? 28 : 14
             }
             guard name.has(.customer) else { return 0 }
@@ -53,7 +53,7 @@ extension ColumnFinder {
             return isTrait(column) ? 3 : look.isName || look.isWord ? 25 : 50
         }
         guard var first = best(score) else { return [] }
-        // Where they tell the same customers apart it is all one.
+        // Prefer an unambiguous name, unless both columns group the rows identically.
         if isVague(first), let plain = names.indices.first(where: { score($0) == score(first) && !isVague($0) }),
             !isOfOneValue(plain, by: first) || !isOfOneValue(first, by: plain)
         {
@@ -65,14 +65,15 @@ extension ColumnFinder {
         return score(first) < 30 ? [first] : [first] + others
     }
 
-    /// It need not be the buyer: an account may be the bank's, a user the cashier, and `Ped Cliente` his order.
+    /// Returns true if the name may refer to something other than the buyer. An account may be a bank account, a user
+    /// may be the cashier, and `Ped Cliente` is the customer's order.
     func isVague(_ column: Int) -> Bool {
         let name = names[column]
         return !name.hasAny([.email, .phone, .login, .name])
             && (name.hasUnknownWord || name.has(.paid) || isOfAnybody(column))
     }
 
-    /// No word of its name says that he buys.
+    /// Returns true if the name has only generic words such as "account" or "user", and none that implies a buyer.
     func isOfAnybody(_ column: Int) -> Bool {
         names[column].plain.split(separator: " ").filter { ColumnName(String($0)).has(.customer) }
             .allSatisfy(ColumnFinder.anybody.contains)
@@ -80,7 +81,8 @@ extension ColumnFinder {
 
     private static let anybody: Set<Substring> = ["account", "konto", "user", "userid", "contact", "partner", "from"]
 
-    /// Where a column has half of a name, and another one the rest: not every Ann is one customer.
+    /// Returns the first-name and last-name columns if `column` is one of such a pair. Both are needed, or every Ann
+    /// would be the same customer.
     func fullName(_ column: Int) -> (given: Int, family: Int)? {
         let own = " \(names[column].plain) "
         func partner(_ word: String, _ other: String) -> Int? {
@@ -99,12 +101,12 @@ extension ColumnFinder {
         return nil
     }
 
-    /// A first name may stand beside the whole one.
+    /// Returns true if `other` contains the value of `column` in most rows, as a full name contains the first name.
     private func isPart(_ column: Int, of other: Int) -> Bool {
         table.sample.count { !$0[column].isEmpty && $0[other].contains($0[column]) } * 2 > table.sample.count
     }
 
-    /// `First name`, `Billing last name`; and not that of an artist.
+    /// Returns true for `First name` or `Billing last name`, but not for the first name of an artist, for example.
     private func isHalfOfAName(_ column: Int) -> Bool {
         let plain = names[column].plain.replacing("billing ", with: "").replacing(" billing", with: "")
         return fullName(column) != nil && ColumnFinder.halves.contains { $0 == plain || $1 == plain }
@@ -117,7 +119,8 @@ extension ColumnFinder {
         ("voornaam", "achternaam"), ("imie", "nazwisko"), ("имя", "фамилия"),
     ]
 
-    /// `Customer age`, `Notas del comprador`: whatever the other word means, it holds no ids, and a column of addresses or names says who it is.
+    /// Returns true for an attribute of the customer, such as `Customer age` or `Notas del comprador`. Its name has an
+    /// unknown word, its values are not ids, and a column of email addresses or names identifies the customer.
     private func isTrait(_ column: Int) -> Bool {
         if looks[column].isNumbered && looks[column].values.keys.contains(where: { $0.count > 3 }) { return false }
         guard names[column].hasUnknownWord else { return false }
@@ -138,7 +141,7 @@ extension ColumnFinder {
         "receivable", "undeposited", "checking", "forderungen", "debitoren", "clients divers", "cuentas por cobrar",
     ]
 
-    /// Another column names whoever bought.
+    /// Returns true if a column other than `account` identifies the buyer.
     private func isBeside(_ account: Int) -> Bool {
         names.indices.contains { column in
             column != account && looks[column].filled * 2 > looks[account].filled
@@ -149,10 +152,10 @@ extension ColumnFinder {
         }
     }
 
-    /// Whose name it is they do not say; beside orders it is mostly the buyer's.
+    /// Column names that do not say whose name they hold. In a table of orders it is usually the buyer's.
     static let people: Set<String> = [
         "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
     ]
-    /// Whoever orders, where the name speaks of the order too.
+    /// Words for "the person who orders". They contain the word for "order", but refer to the customer.
     private static let orderers = ["besteller", "注文者", "주문자", "下单人"]
 }

@@ -1,4 +1,4 @@
-// Which columns hold the money of an order, and the currency.
+// Finds the columns that hold an order's amount and currency.
 import Intake
 import Model
 
@@ -6,7 +6,7 @@ extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {
         if let column = chosen(.amount) {
             if let quantity = chosen(.quantity) { return .product(price: column, quantity: quantity) }
-            // It answers which of two prices counts.
+            // Here `--amount` only selects one of several competing price columns.
             let isPrice = quantity != nil && totalsOfItems.isEmpty && !names[column].has(.total)
             if isPrice && rivalPrices.count > 1 && rivalPrices.contains(column) { return sumOfParts(price: column) }
             guard names[column].has(.unit), let quantity, quantity != column else { return .column(column) }
@@ -27,15 +27,15 @@ extension ColumnFinder {
             let isPlain = AmountWords.plain.contains { name.plain.contains($0) }
             if ColumnFinder.documents.contains(where: name.plain.contains) && !name.has(.total) && !isPlain { return 0 }
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
-            // `Sales order no`.
+            // A name such as `Sales order no` is an id, although "sales" can mean an amount.
             if name.has(.number) && name.has(.deal) && !name.has(.total) && !isPlain && !look.isMoney { return 0 }
             var score = name.has(.total) ? 50 : isPlain ? 40 : 30
             if name.has(.paid) { score = name.has(.total) || name.has(.amount) ? 65 : 40 }
             if name.has(.price) && !name.has(.total) { score = quantity == nil ? 30 : 0 }
             if name.has(.order) { score += 5 }
-            // Two sums of the same: the shop's own currency goes before the buyer's.
+            // If a total is given in two currencies, prefer the shop's base currency to the buyer's.
             if name.plain.hasSuffix("base") { score += 1 }
-            // `Payment charge`, with a minus in every row.
+            // A column such as `Payment charge` that is never positive is the last choice.
             if name.has(.paid), !name.has(.total), table.parsed.numbers(column).allSatisfy({ $0 ?? 0 <= 0 }) {
                 return 1
             }
@@ -56,12 +56,12 @@ extension ColumnFinder {
         return sumOfParts(price: rivalPrices.first) ?? lastSum.map(Columns.Amount.column)
     }
 
-    /// `is_gross`: 0 or 1.
+    /// Returns true for a flag such as `is_gross`, which holds 0 or 1.
     private func isFlag(_ column: Int) -> Bool {
         looks[column].isYesOrNo && (looks[column].values.count > 1 || names[column].plain.hasPrefix("is "))
     }
 
-    /// A subtotal is the sum where nothing is added to it, and a total of costs where nothing else has a price.
+    /// The column to use as a last resort: a subtotal or a total of costs, provided that it is the only money column.
     private var lastSum: Int? {
         let money = names.indices.filter {
             looks[$0].isAmount && looks[$0].nonzero > 0 && !names[$0].hasAny([.number, .quantity])
@@ -71,7 +71,7 @@ extension ColumnFinder {
         return ["sub", "cost"].contains(where: names[money[0]].plain.contains) ? money[0] : nil
     }
 
-    /// For a table in which none was found.
+    /// A hint for the error message when no amount column was found.
     var possibleAmounts: String {
         let numbers = names.indices.filter {
             looks[$0].isAmount && looks[$0].nonzero * 2 > looks[$0].rows
@@ -81,12 +81,13 @@ extension ColumnFinder {
         return perhaps(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
     }
 
-    /// `rivals`: by their names each is as likely to be the amount as the first.
+    /// Refuses the table if the `rivals` have different values. Judging by name, each of them is equally likely to be
+    /// the amount.
     private func refuseIfTheyDiffer(_ rivals: [Int]) throws(Refusal) {
         guard let first = rivals.first else { return }
         for other in rivals.dropFirst() {
             let rows = table.sample.filter { !$0[first].isEmpty && !$0[other].isEmpty }
-            // The same may be written in two ways: €5.00 and 5.
+            // The same value may be formatted in two ways, such as €5.00 and 5.
             guard let row = rows.first(where: { $0[first] != $0[other] && !isSame($0[first], $0[other]) }) else {
                 continue
             }
@@ -97,7 +98,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Where all or nothing was paid of an order, as with cash on delivery, another column says what it comes to.
+    /// Returns the column with the order total if the `paid` column always holds either that total or zero, as with
+    /// cash on delivery.
     private func total(of paid: Int, among isSum: (Int) -> Bool) -> Int? {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
@@ -112,10 +114,10 @@ extension ColumnFinder {
         }
     }
 
-    /// A number of the books, and no sum.
+    /// Words for an accounting document. Such a column holds a document number, not an amount.
     static let documents = ["document", "beleg", "dokument"]
 
-    /// Of a credit note nothing is paid, and its total has a minus.
+    /// Returns the total column if the table has credit notes, which are rows with a negative total and nothing paid.
     func credit(beside paid: Int) -> Int? {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
@@ -127,10 +129,11 @@ extension ColumnFinder {
         }
     }
 
-    /// What a marketplace pays out is less than what the buyer paid: its fees have a minus, and the column before them has the sum.
+    /// Returns the column with the amount that the buyer paid if `total` is a marketplace's payout. The fees are listed
+    /// as negative amounts, so the buyer paid the payout plus those fees.
     private func beforeFees(_ total: Int) -> Int? {
         func isFee(_ column: Int) -> Bool { ColumnFinder.fees.contains(where: names[column].plain.contains) }
-        // The shop pays for the parcel, too.
+        // Shipping may be deducted from the payout too.
         let costs = names.indices.filter { column in
             (isFee(column) || names[column].has(.shipping)) && looks[column].isAmount && looks[column].nonzero > 0
                 && looks[column].values.keys.allSatisfy { (value($0)?.coefficient ?? 0) <= 0 }
@@ -156,7 +159,8 @@ extension ColumnFinder {
         "fee", "commission", "comision", "comissao", "cargo", "gebuhr", "provision", "手续费", "佣金",
     ]
 
-    /// Where a gross amount has its discounts in it, and a net one beside it has not, that and the taxes were paid.
+    /// Returns net amount plus taxes if the net column equals the gross column minus the discount. In that case the
+    /// gross amount is more than the customer paid.
     private func withoutDiscounts(_ gross: Int) -> Columns.Amount? {
         let amounts = names.indices.filter { $0 != gross && looks[$0].isAmount }
         guard ["gross", "brutto"].contains(where: names[gross].plain.contains),
@@ -185,7 +189,7 @@ extension ColumnFinder {
         value(one).map { $0.withoutNoise == value(other)?.withoutNoise } ?? false
     }
 
-    /// Outside of North America prices have their taxes in them.
+    /// True if prices already include tax, which is the convention outside North America.
     private var havePricesTheirTaxes: Bool {
         let currencies = names.indices.first { names[$0].has(.currency) && looks[$0].isCurrency }
         return currencies.map { !looks[$0].values.keys.contains { ["USD", "CAD"].contains($0.uppercased()) } } ?? false
@@ -205,7 +209,7 @@ extension ColumnFinder {
         }
     }
 
-    /// The columns that are most likely to hold what a piece was sold for.
+    /// The columns that are most likely to hold the unit price.
     private var rivalPrices: [Int] {
         func score(_ column: Int) -> Int {
             guard looks[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
@@ -219,18 +223,19 @@ extension ColumnFinder {
         return names.indices.filter { $0 == first || score($0) == score(first) && looks[$0].nonzero > 0 }
     }
 
-    /// Where no column has the sum: prices times quantities, or what a marketplace lists for each item.
+    /// Calculates the amount when no column holds the total, either as price times quantity or from the components that
+    /// a marketplace lists for each item.
     private func sumOfParts(price: Int?) -> Columns.Amount? {
         let ofItems = totalsOfItems
         let ofItem = ofItems.first { !names[$0].has(.part) } ?? ofItems.first
-        // Beside a subtotal it has the taxes in it.
+        // If there is also an item subtotal, the item total already includes tax.
         if let ofItem, !names[ofItem].has(.part), ofItems.contains(where: { names[$0].has(.part) }) {
             return .column(ofItem)
         }
         guard let price = ofItem ?? price else { return nil }
         func amounts(_ concept: ColumnName.Concepts) -> [Int] {
             names.indices.filter {
-                // `Shipping zip` is a number too.
+                // Exclude columns such as `Shipping zip`, which are numeric too.
                 looks[$0].isAmount && $0 != price && names[$0].has(concept)
                     && !names[$0].hasAny([.part, .aside, .phone, .number, .status])
             }
@@ -239,7 +244,7 @@ extension ColumnFinder {
         let wrapping = names.indices.filter { looks[$0].isAmount && names[$0].plain.hasPrefix("gift wrap") }
         let costs = Set(amounts(.shipping) + amounts(.tax) + wrapping).subtracting(discounts)
         let further = costs.filter { !havePricesTheirTaxes || !names[$0].has(.tax) }.sorted()
-        // An invoice has the price of one piece, whatever stands beside it.
+        // An invoice lists unit prices, even if it also has tax and shipping columns.
         let isOfInvoices = names.contains { $0.has(.invoice) } && !names.contains { $0.has(.order) }
         if let quantity, ofItem == nil, !isPriceOfAll(price, quantity, hasParts: !further.isEmpty && !isOfInvoices) {
             return .product(price: price, quantity: quantity)
@@ -248,7 +253,8 @@ extension ColumnFinder {
         return .parts(plus: [price] + further, minus: discounts)
     }
 
-    /// Where the file does not show it, only a marketplace's list of parts is read so.
+    /// Returns true if the price already covers the whole quantity. If the data does not show this, it is assumed only
+    /// for a marketplace's list of components.
     private func isPriceOfAll(_ price: Int, _ quantity: Int, hasParts: Bool) -> Bool {
         if chosen(.quantity) != nil { return false }
         guard let (grows, stays) = growth(of: price, with: quantity) else { return hasParts && names[price].has(.item) }
@@ -268,12 +274,12 @@ extension ColumnFinder {
         columns.currency = best { column in
             if names[column].has(.currency) {
                 if names[column].has(.converted) || looks[column].currencyWords == 0 { return 0 }
-                // That of the books, or of the bank account, is of the amounts that say so.
+                // A home or payout currency is preferred only if the amount column's name has the same word.
                 let own = ["home", "payout"].first(where: names[column].plain.contains)
                 return own.map { word in amounts.contains { names[$0].plain.contains(word) } ? 4 : 2 } ?? 3
             }
             guard looks[column].isCurrency else { return 0 }
-            // A cup and a top are currencies too.
+            // Words such as "cup" and "top" are currency codes too.
             let isOther = names[column].hasAny([.item, .name, .customer, .aside, .status, .company, .other])
             return isOther || looks[column].currencies < looks[column].filled ? 0 : 1
         }
@@ -281,7 +287,7 @@ extension ColumnFinder {
 }
 
 enum AmountWords {
-    /// Names that mean the sum of an order, and nothing weaker.
+    /// Words that clearly mean the amount of an order.
     static let plain = [
         "amount", "betrag", "montant", "importe", "importo", "valor", "gross", "brutto", "kwota", "belopp", "bedrag",
         "金额", "金額", "货款", "금액", "сумма", "belob", "wartosc", "tutar", "castka", "osszeg", "iznos", "ποσο", "so tien",

@@ -1,17 +1,18 @@
-// Which column numbers the orders: its name proposes it, and its values must bear that out.
+// Finds the column of order numbers. Candidates are chosen by name, and their values must confirm the choice.
 
 extension ColumnFinder {
-    /// What `Columns` has as `key` and `id`, by names alone.
+    /// The candidates for `Columns.key` and `Columns.id`, chosen by name alone.
     typealias Numbers = (key: Int?, id: Int?)
 
-    /// `holds`: whether the values of a column allow it.
+    /// Chooses the order number columns by name. `isAllowed` reports whether a column's values permit the choice.
     func orderNumbers(time: Int?, holds: (Int) -> Bool = { _ in true }) -> Numbers {
         if choices.lacks(.order) { return (nil, nil) }
         if let chosen = chosen(.order) { return (chosen, nil) }
         let scored = names.indices.map { ($0, score(ofNumber: $0, time)) }.filter { $0.1 > 0 && holds($0.0) }
         guard let fullest = scored.map({ looks[$0.0].filled }).max() else { return (nil, nil) }
         var keys = scored.filter { looks[$0.0].filled * 10 >= fullest * 9 }
-        // A number for each row is none of the order if another one is the same on several.
+        // If one candidate repeats over several rows, a candidate that changes on every row numbers the lines, not the
+        // orders.
         if keys.contains(where: { looks[$0.0].repeated > 0 && $0.1 >= 30 }) {
             keys.removeAll { looks[$0.0].isUnique && !names[$0.0].has(.order) }
         }
@@ -20,7 +21,7 @@ extension ColumnFinder {
         return (key.0, id?.0)
     }
 
-    /// Once it is known who bought, and when: the rows of one order agree in both.
+    /// Finds the order number once the customer and time columns are known. All rows of an order must agree on both.
     func findOrder(_ columns: inout Columns) throws(Refusal) {
         let (visits, time) = (Visits(table, columns), columns.times[0])
         let proposed = names.indices.filter { score(ofNumber: $0, time) > 0 }
@@ -39,7 +40,7 @@ extension ColumnFinder {
             $0 != key && names[$0].hasAll([.paid, .number]) && looks[$0].isOnceEach
                 && looks[$0].filled == looks[$0].rows
         }
-        // A single row without a number is more likely an opening balance.
+        // An occasional row without a number is more likely an opening balance than an order.
         columns.isNumberOptional =
             !names[key].has(.order)
             && (areRowsPayments || !names[key].has(.invoice) && looks[key].filled * 5 < looks[key].rows * 4)
@@ -48,17 +49,20 @@ extension ColumnFinder {
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
     }
 
-    /// `groupings`: of all columns that their names propose.
+    /// Returns true if the column's values are consistent with order numbers. `groupings` covers all candidates that
+    /// were chosen by name.
     private func isBorneOut(_ column: Int, _ groupings: [Int: Visits.Grouping]) -> Bool {
         guard let rows = groupings[column] else { return false }
         let (name, look) = (names[column], looks[column])
-        // The number of one invoice for a whole month, say. Numbers that a spreadsheet cut are refused later.
+        // Reject a constant, such as the number of one invoice for a whole month. Numbers that a spreadsheet truncated
+        // pass here and are refused later.
         let isCut = look.example.count > 15 || look.example.uppercased().contains("E+")
         if look.values.count == 1 && rows.apart >= 2 && !isCut { return false }
-        // A till gives the number of a receipt again, and what went back has that of its sale.
+        // A clearly named column may repeat its values, because a till reuses receipt numbers and a refund has the
+        // number of its sale.
         if rows.apart == 0 || isPlainlyNumber(column) && name.hasAny([.order, .invoice]) { return true }
         let others = groupings.filter { $0.key != column && looks[$0.key].filled >= look.filled }
-        // That of a branch, or of a way to pay.
+        // A value that is scattered over many customers and days may be the id of a branch or of a payment method.
         if rows.isScattered,
             others.contains(where: { $1.isSound && isPlainlyNumber($0) || $1.apart == 0 && names[$0].plain == "id" })
         {
@@ -69,7 +73,7 @@ extension ColumnFinder {
         return name.plain == "id" || !rows.isOfCustomers && (rows.isSound || rows.apart <= rows.together)
     }
 
-    /// A column whose name says nothing, and that holds the rows of a visit together.
+    /// Returns a column with an unrecognised name whose values group the rows by visit, and so look like order numbers.
     private func numberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
         let found = unknownColumns(beside: columns).filter { column in
             let look = looks[column]
@@ -78,7 +82,7 @@ extension ColumnFinder {
                 !look.values.keys.contains(where: { look.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
             let rows = visits.grouped(by: column)
-            // Where nobody comes twice, a postcode holds them together as well.
+            // If no customer orders twice, a postcode groups the rows equally well.
             return rows.holdsVisits && (rows.changed + rows.split > 0 || column == 0)
         }
         guard let first = found.first else { return nil }
@@ -90,7 +94,7 @@ extension ColumnFinder {
         )
     }
 
-    /// `Order no`, `Invoice`, Shopify's `Name`; and not `Purchase month`, or a bare `Number`.
+    /// Returns true for `Order no`, `Invoice` and Shopify's `Name`, but not for `Purchase month` or a bare `Number`.
     private func isPlainlyNumber(_ column: Int) -> Bool {
         let name = names[column]
         if name.plain == "name" { return true }
@@ -106,14 +110,14 @@ extension ColumnFinder {
         ]
         if ColumnFinder.counts.contains(name.plain) && look.isAmount { return 0 }
         if name.hasAny(others) || !name.has(.number) && (name.has(.time) || look.isMoney) { return 0 }
-        // `Invoice approved by`.
+        // For example, `Invoice approved by`.
         if name.plain.hasSuffix(" by") { return 0 }
         let isDocument = ColumnFinder.documents.contains(where: name.plain.contains)
         if name.has(.amount) && !name.has(.number) && !isDocument { return 0 }
         if look.isAmount && ["bruta", "bruto", "neta", "neto", "net"].contains(where: name.plain.hasSuffix) {
             return 0
         }
-        // A fee has a minus, and no number has.
+        // A fee can be negative, but an order number cannot.
         if look.isAmount && look.values.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
         var score = name.has(.order) ? 50 : name.has(.deal) ? 35 : name.has(.invoice) ? 30 : 0
         if score > 0 && name.has(.paid) { score -= 10 }
@@ -121,15 +125,15 @@ extension ColumnFinder {
         if name.plain == "id" { score = 60 }
         if score == 0, name.plain == "name", look.isNumbered { score = 40 }
         if score == 0, name.has(.number), !name.has(.name), !isOfSeveralDays(column, time) { score = 10 }
-        // It may be a rank, or the buyer's own number; but it is more than the number of a house.
+        // "Orden" may mean a rank or the buyer's own reference, but is still a better candidate than a house number.
         if score == 10 && name.plain.hasSuffix("orden") { score = 15 }
-        // Words where a number should be: the name of a deal, or who it is made with.
+        // Words instead of numbers are the title of a deal or the name of the other party.
         let isWords = look.isName || look.isPhrase || look.isWord && !look.isCode
         return isWords || name.has(.company) && !name.has(.number) || name.has(.name) && name.plain != "name"
             ? 0 : score
     }
 
-    /// The same number stands on rows of different days: it is a shop's, or a campaign's.
+    /// Returns true if the same number occurs on different days, as the id of a shop or a campaign does.
     private func isOfSeveralDays(_ column: Int, _ time: Int?) -> Bool {
         guard let time else { return false }
         var last: [String: Int64?] = [:]
@@ -143,7 +147,7 @@ extension ColumnFinder {
         return other > same || last.count * 2 < days.count
     }
 
-    /// The column is empty where a row goes on with the order of the one before, and only there.
+    /// Returns true if the column is filled on the first row of each order and empty on all the others.
     private func stands(_ column: Int, onFirstRowsOf key: Int) -> Bool {
         var before = ""
         for row in table.sample where !row[key].isEmpty {

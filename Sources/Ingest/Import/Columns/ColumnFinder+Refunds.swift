@@ -1,4 +1,4 @@
-// Which columns say what went back of an order.
+// Finds the columns that describe refunds.
 import Model
 
 extension ColumnFinder {
@@ -8,11 +8,11 @@ extension ColumnFinder {
                 && !names[$0].hasAny([.number, .converted, .quantity, .time, .part, .shipping, .tax, .remaining])
                 && looks[$0].filled > 0
         }
-        // Beside the way there it is the way back.
+        // In a table with an outbound journey, "retour" means the return journey.
         let isOfTravel = names.contains {
             ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.plain)
         }
-        // A refund that is a row of its own is not told once more by a column.
+        // Ignore the column if the amount is already net of refunds, or they would be deducted twice.
         columns.returned =
             isSettled(.refunded)
             ? chosen(.refunded)
@@ -20,7 +20,8 @@ extension ColumnFinder {
                 looks[$0].isAmount && !looks[$0].isYesOrNo && !isOfTravel && !isOff($0, columns.amount)
             }
         if columns.returned == nil { findRemaining(&columns) }
-        // Glasses that were lent come back too: pieces are money where something says how refunds stand.
+        // Rented items such as glasses are returned too. Returned quantities therefore count as refunds only if there
+        // is also a refund status column.
         if columns.returned == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
             columns.returnedPieces = names.indices.first {
                 names[$0].has(.returned) && names[$0].has(.quantity) && looks[$0].isAmount && looks[$0].nonzero > 0
@@ -35,7 +36,8 @@ extension ColumnFinder {
         columns.returnedList = returned.first { looks[$0].example.contains("amount:") }
     }
 
-    /// A column whose name says nothing has sums for a few orders, and never more than they came to.
+    /// Looks for refunds in a column with an unrecognised name. Such a column has amounts for only a few orders, and
+    /// they never exceed the order total.
     func findUnnamedRefunds(_ columns: inout Columns) throws(Refusal) {
         guard case .column(let amount) = columns.amount, !isSettled(.refunded),
             columns.returned ?? columns.remaining ?? columns.returnedList == nil
@@ -67,7 +69,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Reports of sales have a sum that returns are off already: gross, less discounts and returns, is net.
+    /// Returns true if the amount is already net of refunds. That is the case in sales reports, where gross minus
+    /// discounts and refunds equals net.
     private func isOff(_ returned: Int, _ amount: Columns.Amount) -> Bool {
         func column(_ words: [String]) -> Int? {
             names.indices.first { looks[$0].isAmount && words.contains(where: names[$0].plain.contains) }

@@ -1,10 +1,10 @@
-// Which columns say whether an order counts.
+// Finds the columns that determine whether an order counts.
 import Model
 
 extension ColumnFinder {
     func findStatus(_ columns: inout Columns) throws(Refusal) {
         if !choices.sales.isEmpty {
-            // Who names the values knows what they mean.
+            // The user listed the statuses with `--sales`, so use the column that contains them.
             let wanted = Set(choices.sales.map(ColumnName.plain))
             let telling = names.indices.filter { column in
                 looks[column].values.keys.contains { wanted.contains(ColumnName.plain($0)) }
@@ -19,7 +19,7 @@ extension ColumnFinder {
         let canceled = names.indices.filter { names[$0].has(.cancelled) && !names[$0].isOption }
         columns.isCancelled = canceled.first { looks[$0].isYesOrNo }
         columns.cancelledAt = canceled.first { looks[$0].isTime || isTicked($0, StatusWords.isCanceled) }
-        // The words that are no sales may stand in a column of any name.
+        // The `--no-sales` values may be in a column of any name.
         let tellingOthers = names.indices.filter { column in
             looks[column].values.keys.contains { others.contains(ColumnName.plain($0)) }
         }
@@ -40,13 +40,14 @@ extension ColumnFinder {
             let values = looks[column].values.filter { !StatusWords.saysNothing($0.key) }
             let isNumbered = looks[column].isAmount
             if isNumbered {
-                // Some systems number their statuses: nobody can guess which is which.
+                // Some systems use numeric statuses, whose meaning cannot be guessed.
                 let isStatus = ColumnFinder.numberedStatuses.contains { names[column].plain.hasSuffix($0) }
                 if !isStatus || looks[column].isYesOrNo || !(2...20).contains(values.count) { continue }
             }
             let tellsCanceled = tellsCanceled(column)
             if !names[column].has(.status) && !tellsCanceled { continue }
-            // Beside words that the user named, the payment has a say, and what was called off is so.
+            // With `--sales`, other status columns apply only if they describe the payment or report a cancellation or
+            // return.
             if columns.chosenStatus != nil && !isOfPayment(column) {
                 if tellsEnds(column) { addParcels(column, &columns) }
                 continue
@@ -68,7 +69,7 @@ extension ColumnFinder {
                 throw unknownStatus(column)
             }
         }
-        // A deal that is won keeps the last stage that it was in.
+        // A deal that is won keeps its last pipeline stage, so the stage must not exclude it.
         if columns.statuses.contains(where: { looks[$0].values.keys.contains { ColumnName.plain($0) == "won" } }) {
             columns.statuses.removeAll { column in
                 ["stage", "phase", "pipeline"].contains(where: names[column].plain.contains)
@@ -93,7 +94,7 @@ extension ColumnFinder {
         columns.impact = names.firstIndex { $0.plain == "balance impact" }
         findOwed(&columns)
         if !columns.hasStatus && columns.isPaid == nil { findPayment(&columns) }
-        // That an invoice was sent does not say that it was paid.
+        // On an invoice, the status "sent" does not mean that it was paid.
         if isOfInvoices(columns), columns.chosenStatus == nil {
             columns.areInvoices = true
             columns.paidAt =
@@ -105,11 +106,12 @@ extension ColumnFinder {
         }
     }
 
-    /// A `State` may be a place, and a `Type` anything: these need a known word among their values.
+    /// Returns true if the name indicates a status. `State` may be a region and `Type` may be anything, so such names
+    /// also need a known status among their values.
     private func isCalledStatus(_ column: Int, hasKnownWords: Bool) -> Bool {
         let name = names[column]
         if name.plain.contains("status") || name.hasAll([.status, .paid]) { return true }
-        // Somebody keeps notes there.
+        // The column is used for free-text notes.
         if looks[column].isPhrase && looks[column].isOnceEach && looks[column].values.count > 5 { return false }
         if name.plain.split(separator: " ").contains(where: ColumnFinder.plainStatuses.contains) { return true }
         return hasKnownWords && !namesKinds(column) && looks[column].values.count <= 8
@@ -131,14 +133,14 @@ extension ColumnFinder {
         columns.parcels.insert(column)
     }
 
-    /// It tells where the parcel is, and of some orders that there is none any more.
+    /// Returns true for a delivery status column that marks some orders as cancelled or returned.
     private func isOfParcels(_ column: Int) -> Bool {
         let name = names[column]
         return name.has(.status) && name.isOfDelivery
             && !name.hasAny([.aside, .item]) && tellsEnds(column)
     }
 
-    /// Some of its words say that an order was called off, or came back.
+    /// Returns true if some of the column's values mean that an order was cancelled or returned.
     private func tellsEnds(_ column: Int) -> Bool {
         guard names[column].has(.status) || tellsCanceled(column) else { return false }
         let others = choices.otherStatuses.map(ColumnName.plain)
@@ -148,7 +150,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Under a name that says nothing: every word of it is known, some say "paid" and some do not count.
+    /// Returns true for a payment status under an unrecognised name. All of its values must be known statuses, some
+    /// that mean "paid" and some that do not count.
     private func tellsPayments(_ column: Int) -> Bool {
         let look = looks[column]
         guard names[column].concepts.isSubset(of: [.order, .invoice]), look.values.count <= 10,
@@ -159,12 +162,12 @@ extension ColumnFinder {
             && meanings.contains { [.open, .gone, .returned, .refund].contains($0) }
     }
 
-    /// Most of its words are not known, and those that are show that not every row is a sale.
+    /// Returns true if the known values of a mostly unknown column show that not every row is a sale.
     private func leavesSomeOut(_ column: Int) -> Bool {
-        // What is new may be paid, or a place.
+        // Ignore values that start with "new". A new order may be paid, and the word also starts place names.
         let (name, words) = (names[column], looks[column].values.keys.filter { !ColumnName.plain($0).hasPrefix("new") })
         guard words.count <= ColumnFinder.mostStatuses, !name.has(.item) else { return false }
-        // `Transfer` is a way to pay, too.
+        // `Transfer` can also be a payment method.
         if namesKinds(column) {
             return !name.has(.paid) && words.contains(where: StatusWords.isKind)
                 && words.contains { [.gone, .refund].contains(StatusWords.meaning($0)) }
@@ -174,20 +177,21 @@ extension ColumnFinder {
 
     private static let mostStatuses = 50
 
-    /// Marked where it holds, and empty elsewhere.
+    /// Returns true if the column is used as a checkbox: marked in some rows and empty in the others.
     func isTicked(_ column: Int, _ isWord: (String) -> Bool) -> Bool {
         let look = looks[column]
         return look.filled > 0 && look.filled < look.rows && !look.isYesOrNo
             && (look.isMark || look.values.keys.allSatisfy(isWord))
     }
 
-    /// Marketplaces tell what became of each item.
+    /// Returns true for a status per item, which marketplaces report.
     private func isOfItems(_ column: Int) -> Bool {
         ["status", "状态", "状態"].contains(where: names[column].plain.contains)
             && looks[column].values.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
     }
 
-    /// `Transfer` is one, and no money that the shop moves to its bank.
+    /// Returns true for a column of payment methods. There, `Transfer` is how the customer paid, not a payout to the
+    /// shop's bank.
     private func isWayToPay(_ column: Int) -> Bool {
         let (words, others) = (looks[column].values.keys, choices.otherStatuses.map(ColumnName.plain))
         return names[column].has(.paid) && namesKinds(column)
@@ -201,13 +205,13 @@ extension ColumnFinder {
         ["typ", "tipo", "soort", "类型"].contains(where: names[column].plain.contains)
     }
 
-    /// TX and OK are states too.
+    /// Returns true if `State` holds region codes such as TX or OK.
     private func isOfPlace(_ column: Int) -> Bool {
         names[column].plain == "state"
             && looks[column].values.keys.allSatisfy { $0.count <= 3 && $0 == $0.uppercased() }
     }
 
-    /// Whether he is new, and no order.
+    /// Returns true if the column describes the customer as new or returning, rather than the order.
     private func isOfCustomer(_ column: Int) -> Bool {
         let words: Set<String> = [
             "new", "returning", "repeat", "existing", "renewal", "neu", "neukunde", "bestandskunde", "stammkunde",
@@ -222,7 +226,7 @@ extension ColumnFinder {
 
     private static let numberedStatuses = ["status", "status id", "statusid", "status code", "状态", "狀態", "ステータス", "상태"]
 
-    /// Some tables have no status, and say what was paid.
+    /// Finds the payment date or the amount paid in a table that has no status column.
     private func findPayment(_ columns: inout Columns) {
         let paid = names.indices.filter {
             names[$0].has(.paid) && !names[$0].hasAny([.future, .returned, .part]) && !isOwed($0)
@@ -238,13 +242,13 @@ extension ColumnFinder {
             guard column != amount, looks[column].isAmount, !names[column].hasAny([.tax, .shipping]) else {
                 return false
             }
-            // A deposit, or what a way of paying costs, is paid too.
+            // Deposits and payment fees are "paid" too, so the column must usually equal the order amount.
             let some = table.sample.filter { value($0[column])?.coefficient ?? 0 != 0 }
             return some.count { isSame($0[column], $0[amount]) } * 2 > some.count
         }
     }
 
-    /// An invoice that was sent is not paid yet, whatever its status.
+    /// Finds the amount still owed. An invoice with an open balance is unpaid, whatever its status.
     private func findOwed(_ columns: inout Columns) {
         guard case .column(let amount) = columns.amount else { return }
         let isOfInvoices = names.contains { $0.has(.invoice) }
@@ -258,7 +262,7 @@ extension ColumnFinder {
         }
     }
 
-    /// Stripe leaves what was due standing once it is paid.
+    /// Returns true if paid orders still show their full amount as due, as they do in Stripe's exports.
     private func isOfPaidOrders(_ due: Int, _ columns: Columns) -> Bool {
         guard isOwed(due) else { return false }
         let paid = table.sample.filter { row in columns.statuses.contains { StatusWords.isPaid(row[$0]) } }
@@ -266,7 +270,8 @@ extension ColumnFinder {
             > paid.count
     }
 
-    /// The balance of an account is mostly more than a single amount, and that of an invoice less.
+    /// Returns true if the balance belongs to the account rather than to the invoice. An account's balance usually
+    /// exceeds the row's amount, whereas an invoice's is lower.
     private func isOfAccount(_ balance: Int, beside amount: Int) -> Bool {
         let differences = table.sample.compactMap { row -> Decimal? in
             guard let amount = value(row[amount]), amount.coefficient > 0 else { return nil }
@@ -287,17 +292,17 @@ extension ColumnFinder {
         "niezaplac", "do zaplaty", "nezaplac",
     ]
 
-    /// What is not paid yet, though its name speaks of paying.
+    /// Returns true if the column holds an unpaid amount, even though its name may contain a word for paying.
     func isOwed(_ column: Int) -> Bool { ColumnFinder.owed.contains(where: names[column].plain.contains) }
 
-    /// Test payments stand beside true ones in many exports.
+    /// Finds the column that marks test payments, which many exports mix with real ones.
     func test() -> (column: Int, answer: Bool)? {
         let modes = names.indices.first { column in
             ["mode", "environment"].contains(names[column].plain)
                 && looks[column].values.keys.contains { ColumnName.plain($0) == "test" }
         }
         if let modes { return (modes, true) }
-        // Shopify's gateway for tests.
+        // Shopify's test gateway is called "bogus".
         let gateways = names.indices.first { column in
             names[column].plain == "payment method" && looks[column].values.keys.contains(where: ColumnFinder.isBogus)
         }
@@ -308,7 +313,8 @@ extension ColumnFinder {
         return live.map { ($0, false) }
     }
 
-    /// Whatever its name is, and in whatever language: what was canceled must not count.
+    /// Returns true if the column has a value that means "cancelled". Cancelled orders must not count, whatever the
+    /// column's name or language.
     private func tellsCanceled(_ column: Int) -> Bool {
         let look = looks[column]
         return look.values.count <= 20 && look.filled * 2 > look.rows && !look.isYesOrNo
@@ -319,9 +325,11 @@ extension ColumnFinder {
         ColumnFinder.unknownStatus(table, column, looks[column].values.keys.sorted())
     }
 
-    /// `values`: some that stand in the column, and one of them at least is not known.
+    /// Returns the refusal for unknown statuses. `values` are taken from the column, and at least one of them is
+    /// unknown.
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
-        // All at once: whoever copies the advice decides about those that it does not name, too.
+        // List all statuses at once, because a user who copies the suggested option also decides the statuses that it
+        // omits.
         let all = Set(values + table.looks[column].values.keys.sorted().prefix(mostStatuses))
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.saysNothing($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()

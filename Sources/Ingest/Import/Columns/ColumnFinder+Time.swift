@@ -1,7 +1,7 @@
-// Which columns say when an order was placed.
+// Finds the columns that hold the time at which an order was placed.
 
 extension ColumnFinder {
-    /// The first that holds a time counts.
+    /// Returns the time columns in order of preference. For each row, the first one that holds a time is used.
     func orderTimes() throws(Refusal) -> [Int] {
         if let chosen = chosen(.time) {
             guard looks[chosen].times + looks[chosen].serials > 0 else {
@@ -17,7 +17,8 @@ extension ColumnFinder {
         return [first] + [paid].compactMap { $0 }
     }
 
-    /// Where no name says which day is that of the order, the values may speak for another column.
+    /// Refuses the table if no name identifies the order date and the values suggest a different column from the chosen
+    /// one.
     func questionTime(_ columns: Columns) throws(Refusal) {
         guard chosen(.time) == nil else { return }
         let (time, scores) = (columns.times[0], timeScores)
@@ -36,7 +37,7 @@ extension ColumnFinder {
             guard !names[other].hasAny([.later, .paid, .joined, .customer, .item]) else { continue }
             var alternative = columns
             alternative.times = [other]
-            // Since when somebody is a customer stands on all his rows.
+            // A sign-up date is the same on all of a customer's rows.
             let isOfCustomers =
                 Visits(table, alternative).grouped(by: time).isOfCustomers && visits.grouped(by: other).changed == 0
             guard isOfCustomers || isBefore(other, time) else { continue }
@@ -46,7 +47,8 @@ extension ColumnFinder {
         }
     }
 
-    /// An order is placed before anything else happens to it, and not long before: a birthday is earlier too.
+    /// Returns true if `one` is consistently a little earlier than `other`. An order is placed before anything else
+    /// happens to it. The gap must be short, because a date of birth is earlier too.
     private func isBefore(_ one: Int, _ other: Int) -> Bool {
         let gaps = zip(table.parsed.days(one), table.parsed.days(other)).compactMap { one, other in
             one.flatMap { one in other.map { $0 - one } }
@@ -54,14 +56,14 @@ extension ColumnFinder {
         return gaps.allSatisfy { $0 >= 0 } && gaps.contains { $0 > 0 } && gaps.count { $0 <= 90 } * 2 > gaps.count
     }
 
-    /// The day, and no other word: that of what the row is.
+    /// Names that mean only "date". They are taken to be the date of whatever the row represents.
     private static let days: Set<String> = [
         "date", "day", "time", "date time", "datetime", "timestamp", "datum", "fecha", "data", "dato", "tarih",
         "tanggal", "дата",
         "日期", "日付", "时间", "날짜",
     ]
 
-    /// The score of a name that speaks of a time, and not of which.
+    /// The score of a name that indicates a time but not which one.
     private static let anyTime = 40
 
     private var timeScores: [Int] {
@@ -70,14 +72,14 @@ extension ColumnFinder {
         }
         let hasOrders = names.contains { $0.has(.order) }
         return zip(names, looks).map { name, look in
-            // `Compare at price` may have the numbers that a spreadsheet has for days.
+            // Prices, such as `Compare at price`, may fall in the range of a spreadsheet's serial dates.
             let isSerial = look.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
             guard look.isTime || isSerial, !name.has(.future) else { return 0 }
             if name.has(.later) { return name.has(.created) ? 30 : 5 }
-            // A deal is made when it is closed.
+            // A deal becomes a sale when it is closed.
             if isDeals && ["close", "closing", "won", "gewonnen"].contains(where: name.plain.contains) { return 65 }
             if name.has(.created) { return name.has(.order) ? 62 : 60 }
-            // A record may be made long after its sale.
+            // The date of the sale ranks above the creation date, because a record may be created long after the sale.
             let isOfInvoice = name.plain == "invoice date" && !hasOrders
             if (isOfInvoice || ColumnFinder.daysOfSale.contains(name.plain)) && look.filled == look.rows { return 61 }
             if name.has(.paid) { return 30 }

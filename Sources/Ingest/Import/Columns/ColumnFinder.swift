@@ -1,4 +1,5 @@
-// Finds what each column of a table says. What cannot be told apart is refused, with the columns and the way out.
+// Determines the role of each column of a table. An ambiguous table is refused with a message that names the columns
+// and the option that resolves the ambiguity.
 
 struct ColumnFinder {
     let table: Table
@@ -9,17 +10,17 @@ struct ColumnFinder {
 
     enum Finding {
         case orders(Columns)
-        /// And why not.
+        /// The table has no orders. The string explains why.
         case none(Other, String)
     }
 
-    /// What a table is that has no orders.
+    /// The kind of a table that has no orders.
     enum Other: Equatable {
-        /// One row for each customer.
+        /// The table has one row per customer.
         case customers
-        /// Nobody bought: products, stock, prices, the items of orders.
+        /// The table has no purchases. It lists products, stock, prices or the line items of orders, for example.
         case things
-        /// The numbers of orders that went back, in this column, and no more.
+        /// The table only lists the numbers of returned orders, in column `key`.
         case returns(key: Int)
         case unclear
     }
@@ -36,7 +37,7 @@ struct ColumnFinder {
         let hasMoney = names.indices.contains {
             looks[$0].isAmount && names[$0].hasAny([.amount, .total, .price, .paid])
         }
-        // Nobody is asked to choose among the columns of what has no orders anyway, as a pivot table.
+        // Do not make the user choose an amount column in a table that has no orders anyway, such as a pivot table.
         let isBeside = times.isEmpty || customers.isEmpty || table.sheet != nil && !hasMoney
         let found = Result(catching: self.amount)
         let amount = isBeside ? try? found.get() : try found.get()
@@ -56,7 +57,8 @@ struct ColumnFinder {
                 "no column is found for \(missing.joined(separator: ", nor for ")). Row \(table.headerRow) names \(all)"
             )
         }
-        // One person would be two customers, if another table named him otherwise.
+        // Every table must have the `--buyer` column. If one table identified customers differently, one person would
+        // become two customers.
         if choices.columns[.buyer] != nil { try choices.check(.buyer, against: [table]) }
         var columns = Columns(customers: customers, times: times, amount: amount)
         try findOrder(&columns)
@@ -66,7 +68,7 @@ struct ColumnFinder {
         return .orders(columns)
     }
 
-    /// What a table says beside who, when and how much.
+    /// Finds the columns other than customer, time, amount and order number.
     private func findRest(_ columns: inout Columns) throws(Refusal) {
         let times = columns.times
         columns.fullName = choices.columns[.buyer] == nil ? fullName(columns.customers[0]) : choices.halves(in: table)
@@ -98,13 +100,13 @@ struct ColumnFinder {
         }
     }
 
-    /// The column that the user named, if this table has it.
+    /// Returns the column that the user named for a role, if this table has it.
     func chosen(_ role: ImportChoices.Role) -> Int? { choices.column(role, in: table) }
 
-    /// The user named its column, or said that there is none.
+    /// Returns true if the user named a column for the role, or declared that there is none.
     func isSettled(_ role: ImportChoices.Role) -> Bool { chosen(role) != nil || choices.lacks(role) }
 
-    /// Those that have values, whose names say nothing, and that nothing was taken for.
+    /// Returns the non-empty columns that have an unrecognised name and no role yet.
     func unknownColumns(beside columns: Columns) -> [Int] {
         let taken = Set(columns.told)
         return names.indices.filter {
@@ -116,7 +118,7 @@ struct ColumnFinder {
 
     func quoted(_ column: Int) -> String { names[column].text.shellQuoted }
 
-    /// For a message that asks for a column: some that could be meant, each with a value.
+    /// Formats a few candidate columns, each with an example value, for a message that asks the user to choose one.
     func perhaps(_ columns: [Int]) -> String {
         let some = columns.filter { !names[$0].plain.isEmpty }.prefix(4).map {
             "\(quoted($0)), such as \(looks[$0].example.prefix(24))"
@@ -124,27 +126,29 @@ struct ColumnFinder {
         return some.isEmpty ? "" : ": perhaps \(some.joined(separator: "; or "))"
     }
 
-    /// Items, or numbers that may be sums: then not all of an order need have gone back.
+    /// Returns true if the table has items or numbers that may be amounts. In that case an order may have been returned
+    /// only in part.
     private func tellsParts(beside key: Int) -> Bool {
         names.indices.contains {
             $0 != key && (names[$0].has(.item) || looks[$0].nonzero > 0 && !looks[$0].isTime && !names[$0].has(.number))
         }
     }
 
-    /// A column that is called so, and holds something else.
+    /// A hint about a column that is named like a time but holds something else. Empty if there is no such column.
     private var unreadTime: String {
         let column = names.indices.first { names[$0].has(.time) && looks[$0].filled > 0 && !looks[$0].isAmount }
         return column.map { " ('\(names[$0].text)' has no dates that can be read, such as '\(looks[$0].example)')" }
             ?? ""
     }
 
-    /// The best of the columns by a score; nil where none has one.
+    /// Returns the column with the highest score, or nil if no score is positive.
     func best(_ score: (Int) -> Int) -> Int? {
         let scored = names.indices.map { ($0, score($0)) }.filter { $0.1 > 0 }
         return scored.max { ($0.1, $1.0) < ($1.1, $0.0) }?.0
     }
 
-    /// Why a table of customers is none of orders: a sum over the years has no date. nil if it is none.
+    /// Returns the reason for treating the table as a list of customers, or nil if it is not one. Such a list cannot be
+    /// imported as orders, because lifetime totals have no date.
     private func summary(_ key: Int?, _ times: [Int]) -> String? {
         if key.map({ names[$0].hasAny([.order, .invoice, .deal]) }) == true { return nil }
         if let time = times.first, names[time].has(.joined) {
@@ -157,7 +161,7 @@ struct ColumnFinder {
         }
         .map { "'\($0.0.text)'" }
         if sums.isEmpty { return nil }
-        // Who has several rows has one for each order, and what he came to on all of them.
+        // If customers have several rows, each row is an order that repeats the customer's lifetime totals.
         if key != nil, let customer = customers().first, names[customer].has(.number), !looks[customer].isOnceEach {
             return nil
         }
@@ -168,14 +172,14 @@ struct ColumnFinder {
 
     private func other(_ key: Int?, _ customers: [Int]) -> Other {
         if key.map({ names[$0].hasAny([.order, .invoice, .deal]) }) == true {
-            // What each order of another table had in it.
+            // Order numbers with items but no customer are the line items of orders in another table.
             return customers.isEmpty && names.contains { $0.has(.item) } ? .things : .unclear
         }
         guard let customer = customers.first else { return .things }
         return looks[customer].isOnceEach ? .customers : .unclear
     }
 
-    /// How many orders a customer has.
+    /// Names of columns that hold a customer's number of orders.
     static let counts: Set<String> = [
         "orders", "purchases", "bestellungen", "kaufe", "commandes", "achats", "pedidos", "compras", "ordini", "订单数",
         "订单数量", "注文数",

@@ -1,40 +1,41 @@
-// What the values of a column look like, whatever its name says.
+// Classifies the values of a column, independently of its name.
 import Intake
 import Model
 
-/// Counts over the rows of a sample.
+/// Counts how many values of each kind a column has in the sample.
 struct ColumnLook {
     private(set) var rows = 0
     private(set) var filled = 0
     private(set) var times = 0
-    /// Numbers that a spreadsheet or a program may mean as times.
+    /// Numbers that may be a spreadsheet's serial dates or Unix timestamps.
     private(set) var serials = 0
-    /// Times of day alone.
+    /// Times of day without a date.
     private(set) var clocks = 0
     private(set) var amounts = 0
     private(set) var nonzero = 0
-    /// With cents, or 0.00: a spreadsheet may make 17.00 of a number, and never these.
+    /// Amounts with non-zero cents, or 0.00. A value such as 17.00 does not count, because a spreadsheet may format any
+    /// number that way.
     private(set) var cents = 0
     private(set) var emails = 0
     private(set) var currencies = 0
-    /// And signs and names: €, Euro.
+    /// Currency codes, symbols and names, such as EUR, € and Euro.
     private(set) var currencyWords = 0
-    /// Letters with blanks between them, as names of people have.
+    /// Values with spaces and no digits, such as full names.
     private(set) var phrases = 0
-    /// Letters alone, as names of people have, the first ones and the last ones too.
+    /// Values with letters and no digits, such as full, first or last names.
     private(set) var words = 0
-    /// What somebody ordered: 2 croissants.
+    /// Phrases that may contain numbers, such as "2 croissants".
     private(set) var phrasesWithNumbers = 0
-    /// Capitals alone, as booking codes are.
+    /// Values that have only upper-case letters and digits, such as booking codes.
     private(set) var codes = 0
-    /// Signs, perhaps letters, then digits: #1042, INV-17.
+    /// Values without spaces that end in a digit, such as #1042 and INV-17.
     private(set) var numbered = 0
-    /// With stars in the place of letters: 138****1111.
+    /// Values that are masked with asterisks, such as 138****1111.
     private(set) var masked = 0
-    /// The same as in the row before.
+    /// Values that equal the previous value.
     private(set) var repeated = 0
     private(set) var example = ""
-    /// Some of the values, each once, with how many rows have it.
+    /// The number of rows for each distinct value, for up to `maxDistinctValues` values.
     private(set) var values: [String: Int] = [:]
     private var before = ""
 
@@ -75,12 +76,13 @@ struct ColumnLook {
         if bytes.last.map({ $0 &- 0x30 < 10 }) == true, bytes.count <= 40, !bytes.contains(0x20) { numbered += 1 }
     }
 
-    /// Nearly all values are so: a few may be anything, as in the sums at the end of a short table.
+    /// Returns true if `count` covers nearly all values. A few exceptions are allowed, such as the total rows at the
+    /// end of a short table.
     private func nearlyAll(_ count: Int) -> Bool {
         count > 0 && filled - count <= max(filled / 20, count >= 4 ? 2 : count >= 2 ? 1 : 0)
     }
 
-    /// Nine rows of ten have a value.
+    /// True if at least 90% of the rows have a value.
     var isFull: Bool { filled * 10 >= rows * 9 }
     var isTime: Bool { nearlyAll(times) }
     var isSerialTime: Bool { nearlyAll(serials + times) }
@@ -96,26 +98,26 @@ struct ColumnLook {
     var isPhrase: Bool { phrasesWithNumbers * 2 > filled }
     var isCode: Bool { codes * 2 > filled }
     var isNumbered: Bool { nearlyAll(numbered) }
-    /// A cross, a tick or a yes, and nothing else.
+    /// True if every value is a cross, a tick or a yes.
     var isMark: Bool {
         !values.isEmpty
             && values.keys.allSatisfy {
                 ColumnLook.marks.contains($0.lowercased()) || ColumnLook.answer($0) == true
             }
     }
-    /// Hardly any value stands in two rows.
+    /// True if hardly any value occurs twice.
     var isOnceEach: Bool { values.values.reduce(0, +) - values.count <= values.count / 20 }
-    /// No two rows in a row have the same.
+    /// True if no two consecutive rows have the same value.
     var isUnique: Bool { repeated == 0 }
 
-    /// Somebody marked it, or wrote that it is so.
+    /// Returns true if a cell is ticked, says yes, or says "returned".
     static func isTicked(_ text: String) -> Bool {
         answer(text) == true || marks.contains(text.lowercased()) || StatusWords.meaning(text) == .returned
     }
 
     private static let marks = ["x", "✓", "✔", "√"]
 
-    /// Yes or no; nil if it is no answer.
+    /// Parses yes or no in many languages. Returns nil for anything else.
     static func answer(_ text: String) -> Bool? {
         switch text.lowercased() {
         case "yes", "y", "true", "1", "1.0", "ja", "j", "oui", "o", "si", "sí", "sì", "s", "sim", "tak", "evet", "ano",

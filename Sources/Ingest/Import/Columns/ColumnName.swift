@@ -1,12 +1,13 @@
-// What the name of a column speaks of, in the languages of shops' exports.
+// Recognises the concepts in a column name, in the languages that shop exports use.
 
-/// A column's name: `OrderDate`, `order_date`, `Bestelldatum` and `下单时间` all speak of an order and a time.
+/// A column name and its concepts. For example, `OrderDate`, `order_date`, `Bestelldatum` and `下单时间` all refer to an
+/// order and a time.
 struct ColumnName {
     struct Concepts: OptionSet, Hashable {
         let rawValue: UInt64
 
         static let order = Concepts(rawValue: 1 << 0)
-        /// An invoice, a receipt: one for each order, mostly.
+        /// An invoice or a receipt. There is usually one per order.
         static let invoice = Concepts(rawValue: 1 << 1)
         static let deal = Concepts(rawValue: 1 << 2)
         static let number = Concepts(rawValue: 1 << 3)
@@ -19,7 +20,7 @@ struct ColumnName {
         static let time = Concepts(rawValue: 1 << 10)
         static let created = Concepts(rawValue: 1 << 11)
         static let paid = Concepts(rawValue: 1 << 12)
-        /// What happens to an order after it was placed, or to the record of it.
+        /// Something that happens to an order, or to its record, after it was placed.
         static let later = Concepts(rawValue: 1 << 13)
         static let total = Concepts(rawValue: 1 << 14)
         static let amount = Concepts(rawValue: 1 << 15)
@@ -29,42 +30,42 @@ struct ColumnName {
         static let shipping = Concepts(rawValue: 1 << 19)
         static let tax = Concepts(rawValue: 1 << 20)
         static let discount = Concepts(rawValue: 1 << 21)
-        /// A part of a sum, or another sum than that of the order.
+        /// A component of the total, or an amount other than the order total.
         static let part = Concepts(rawValue: 1 << 22)
         static let returned = Concepts(rawValue: 1 << 23)
         static let currency = Concepts(rawValue: 1 << 24)
         static let status = Concepts(rawValue: 1 << 25)
         static let zone = Concepts(rawValue: 1 << 26)
         static let cancelled = Concepts(rawValue: 1 << 27)
-        /// Over the life of a customer.
+        /// An aggregate over a customer's lifetime.
         static let lifetime = Concepts(rawValue: 1 << 28)
-        /// Somebody who is no buyer: who sells, or who receives the parcel.
+        /// A person other than the buyer, such as the seller or the recipient.
         static let other = Concepts(rawValue: 1 << 29)
-        /// What is said beside: places, notes, channels.
+        /// Incidental information, such as addresses, notes and channels.
         static let aside = Concepts(rawValue: 1 << 34)
-        /// Who buys from a business, where no person is named.
+        /// A company, which is the customer in business sales if no person is named.
         static let company = Concepts(rawValue: 1 << 35)
-        /// When somebody became a customer.
+        /// The date on which the customer signed up.
         static let joined = Concepts(rawValue: 1 << 36)
-        /// What an order comes to once something went back.
+        /// The order total after refunds.
         static let remaining = Concepts(rawValue: 1 << 37)
         static let test = Concepts(rawValue: 1 << 38)
         static let converted = Concepts(rawValue: 1 << 30)
         static let original = Concepts(rawValue: 1 << 31)
         static let net = Concepts(rawValue: 1 << 32)
-        /// What has not happened yet when a file is written, or long before.
+        /// A date that may be later than the export, such as a due date, or far earlier, such as a date of birth.
         static let future = Concepts(rawValue: 1 << 33)
     }
 
     let text: String
-    /// Small letters without accents, words with blanks between them.
+    /// The name in lower case, without accents, and with spaces between words.
     let plain: String
     let concepts: Concepts
 
     init(_ text: String) {
         self.text = text
         plain = ColumnName.plain(text)
-        // A total with its taxes is no tax.
+        // A name such as `Total incl tax` refers to a total, not to a tax.
         let (plain, isNet) = ColumnName.withoutTaxes(ColumnName.withoutDiscounts(ColumnName.tidied(plain)))
         let bytes = Array(plain.utf8)
         var found: Concepts = isNet ? .net : []
@@ -74,7 +75,8 @@ struct ColumnName {
         concepts = found
     }
 
-    /// What might be done, and was not: `Refundable`, `Cancellation insurance`, `Free cancellation until`.
+    /// True if the name describes a possibility rather than something that happened, as in `Refundable`, `Cancellation
+    /// insurance` or `Free cancellation until`.
     var isOption: Bool { ColumnName.options.contains(where: plain.contains) }
 
     private static let options = [
@@ -85,7 +87,7 @@ struct ColumnName {
 
     var isOfDelivery: Bool { has(.shipping) || plain.contains("fulfil") }
 
-    /// It says more than is understood: `Purchase month`, `Customer age`.
+    /// True if the name has a word that is not in the vocabulary, as in `Purchase month` or `Customer age`.
     var hasUnknownWord: Bool {
         let bytes = Array(plain.utf8)
         let known = Vocabulary.allStems.compactMap { $0.range(in: bytes) }
@@ -99,7 +101,8 @@ struct ColumnName {
     func hasAll(_ some: Concepts) -> Bool { concepts.isSuperset(of: some) }
     func hasAny(_ some: Concepts) -> Bool { !concepts.isDisjoint(with: some) }
 
-    /// Taxes in words that are written together, or behind them.
+    /// Rewrites tax qualifiers that are part of a compound word, or that follow the word for tax, as `incl tax` or `ex
+    /// tax`.
     private static func tidied(_ plain: String) -> String {
         if plain.utf8.allSatisfy({ $0 < 0x80 }) && !plain.contains("mw st") && !plain.contains("inclu") { return plain }
         var plain = plain.replacing("mw st", with: "mwst")
@@ -116,7 +119,7 @@ struct ColumnName {
         ("iva esclusa", "ex tax"), ("iva excluido", "ex tax"),
     ]
 
-    /// A sum before its discount, or after it, is no discount.
+    /// Removes "before discount" and "after discount", because such a column holds a total and not a discount.
     private static func withoutDiscounts(_ plain: String) -> String {
         guard plain.contains("discount") else { return plain }
         let one = plain.replacing("discounts", with: "discount")
@@ -141,7 +144,7 @@ struct ColumnName {
         "ex", "exc", "excl", "excluding", "exkl", "without", "ohne", "hors", "sin", "before", "zzgl", "bez",
     ]
 
-    /// `OrderID (EUR)` is `order id eur`.
+    /// Normalises a name. For example, `OrderID (EUR)` becomes `order id eur`.
     static func plain(_ text: String) -> String {
         var plain = ""
         var before: Character = " "
@@ -149,7 +152,7 @@ struct ColumnName {
             if character.isLetter || character.isNumber || character == "#" {
                 let isNewWord =
                     character.isUppercase && before.isLowercase
-                    // 구매자ID
+                    // A Latin letter after an uncased script starts a new word, as in 구매자ID.
                     || character.isASCII && character.isLetter && before.isLetter && !before.isCased
                 if isNewWord { plain.append(" ") }
                 plain += ColumnName.accents[Character(character.lowercased())] ?? character.lowercased()
@@ -162,7 +165,7 @@ struct ColumnName {
         return plain
     }
 
-    /// ＩＤ is typed so in China and Japan.
+    /// Converts a full-width character to ASCII. In China and Japan, ID is often typed as ＩＤ.
     private static func narrow(_ character: Character) -> Character {
         guard let wide = character.unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(wide) else {
             return character
@@ -172,7 +175,7 @@ struct ColumnName {
 
     private static let accents: [Character: String] = {
         let groups = [
-            // Of Greek and Vietnamese too.
+            // The table also covers Greek and Vietnamese.
             "α": "ά", "ε": "έ", "η": "ή", "ι": "ίϊΐ", "ο": "ό", "υ": "ύϋΰ", "ω": "ώ", "σ": "ς",
             "a": "äáàâãåąăảạấầẩẫậắằẳẵặ", "c": "çćč", "d": "ďđ", "e": "éèêëęěẻẽẹếềểễệ", "g": "ğ", "i": "íìîïıi̇ỉĩị",
             "l": "łľ", "n": "ñńň",

@@ -1,93 +1,95 @@
-// Which column of a table says what: by its name, and by what its values look like.
+// The role of each column of a table, as determined from its name and its values.
 
 struct Columns {
     enum Amount: Equatable {
         case column(Int)
-        /// Each row's price, as often as its quantity says.
+        /// The row's unit price times its quantity.
         case product(price: Int, quantity: Int)
-        /// What is to be added, and what is taken off.
+        /// The sum of the `plus` columns minus the sum of the `minus` columns.
         case parts(plus: [Int], minus: [Int])
     }
 
-    /// The rows of one order have the same value here; nil if each row is an order without a number.
+    /// The column that has the same value on all rows of an order. If it is nil, each row is an order without a number.
     var key: Int?
-    /// The order's id, where it stands on the first row of an order only.
+    /// The order id, if it appears only on the first row of each order.
     var id: Int?
-    /// Several customers have one number, as where a till begins at 1 every morning: an order is of one day.
+    /// True if different customers share an order number, as when a till restarts at 1 every morning. An order is then
+    /// limited to one day.
     var areNumbersReused = false
-    /// The number is a payment's, say: a row without one is an order all the same.
+    /// True if a row without a number is still an order, for example because the number is a payment id.
     var isNumberOptional = false
-    /// In the sample no order has rows that differ.
+    /// True if no order in the sample has rows that differ from each other.
     var hasOneRowEach = false
-    /// Each row of an order is a payment of its own, though they be equal.
+    /// True if each row of an order is a separate payment, even if the rows are equal.
     var areInstalments = false
-    /// Who bought: the first that names somebody counts.
+    /// The customer columns in order of preference. The first one that identifies a customer is used.
     var customers: [Int] = []
-    /// Where the first of them has half of a name: the columns of the given name and of the family's.
+    /// The first-name and last-name columns, if the first customer column is one of them.
     var fullName: (given: Int, family: Int)?
-    /// When: the first that holds a time counts.
+    /// The order time columns in order of preference. The first one that holds a time is used.
     var times: [Int] = []
-    /// The time of day, if it has a column of its own.
+    /// The time of day, if it has a separate column.
     var clock: Int?
     var zone: Int?
-    /// Further times that lie before the export.
+    /// Other time columns whose values precede the export.
     var pastTimes: [Int] = []
     var amount: Amount
-    /// Beside what was paid: the total, which has a minus on credit notes.
+    /// The total, if the amount column holds what was paid. It is negative on credit notes.
     var credit: Int?
-    /// What went back so far, as a sum.
+    /// The amount refunded so far.
     var returned: Int?
-    /// What is left of the order where something went back.
+    /// The order total after refunds.
     var remaining: Int?
-    /// It is 0 where nothing went back, and not where nothing is left.
+    /// True if 0 in `remaining` means that nothing was refunded, rather than that nothing is left.
     var remainsOnlyIfReturned = false
-    /// When it did, or the last of it.
+    /// The time of the refund, or of the last one if there were several.
     var returnedAt: Int?
-    /// The same as a list in a cell: `amount:10.00|date:…;amount:5.00|…`.
+    /// A list of refunds in one cell, such as `amount:10.00|date:…;amount:5.00|…`.
     var returnedList: Int?
-    /// How many pieces of the row went back.
+    /// The number of the row's items that were returned.
     var returnedPieces: Int?
-    /// Yes or no: all of it went back, unless a sum says how much.
+    /// A yes/no column. Yes means a full refund, unless another column gives the refunded amount.
     var isReturned: Int?
     var currency: Int?
     var statuses: [Int] = []
-    /// The one of them whose words the user named.
+    /// The status column that contains the values of `--sales`.
     var chosenStatus: Int?
-    /// Those of them that speak of the payment.
+    /// The status columns that describe the payment.
     var payments: Set<Int> = []
-    /// Those that speak of the row's item alone.
+    /// The status columns that describe only the row's item.
     var itemStatuses: Set<Int> = []
-    /// Those that only say that an order was called off, or sent back: what waits for its parcel counts.
+    /// The status columns that matter only if they report a cancellation or return. An order that awaits shipment still
+    /// counts.
     var parcels: Set<Int> = []
-    /// A status that only says that something was sent means the invoice, and no parcel.
+    /// True if the rows are invoices, so that the status "sent" refers to the invoice and not to a shipment.
     var areInvoices = false
-    /// Where no status says whether an order was paid: a time or a mark if it was.
+    /// A time or a mark that is present if the order was paid. It is used when no status says so.
     var paidAt: Int?
-    /// Yes or no.
+    /// A yes/no column for whether the order was paid.
     var isPaid: Int?
-    /// How much was paid so far, or how much is still owed.
+    /// The amount paid so far. `owed` is the amount that is still outstanding.
     var paid: Int?
     var owed: Int?
-    /// PayPal says `Memo` here where no money moved.
+    /// PayPal's `Balance Impact` column, which says `Memo` if no money moved.
     var impact: Int?
     var cancelledAt: Int?
-    /// Yes or no.
+    /// A yes/no column for whether the order was cancelled.
     var isCancelled: Int?
     var product: Int?
     var quantity: Int?
-    /// Beside a price and a quantity.
+    /// The discounts that apply when the amount is price times quantity.
     var discounts: [Discount] = []
     var shipping: Int?
-    /// The answer that stands there where an order is only a test.
+    /// The column that marks test orders, and the value that it has for them.
     var test: (column: Int, answer: Bool)?
-    /// Of one piece, beside an amount of its own.
+    /// The unit price, if the table also has an amount column.
     var price: Int?
-    /// The sale that a refund gives back.
+    /// The number of the sale that a refund refers to.
     var original: Int?
-    /// Why a column was taken, where its name is not the reason.
+    /// The reason for choosing a column, if it was not chosen by name.
     var reasons: [Int: String] = [:]
 
-    /// Some column says whether an order counts, and not only that it ended.
+    /// True if some column says whether an order counts, and not merely whether it was cancelled or returned.
     var hasStatus: Bool { statuses.count > parcels.count }
 
     /// All columns that hold amounts.
@@ -101,7 +103,7 @@ struct Columns {
         return own + [returned, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
     }
 
-    /// Those that say something of an order, in the order of the file.
+    /// The columns that are used to describe an order, in file order.
     var told: [Int] {
         let some = [
             key, id, clock, zone, returned, returnedList, currency, paidAt, isPaid, isCancelled, cancelledAt, quantity,

@@ -1,8 +1,8 @@
-// The sample of a table as numbers and days, to hold columns against each other. Nothing that is written is calculated here.
+// Parses a table's sample into numbers and dates so that columns can be compared. These values never reach the output.
 import Intake
 import Model
 
-/// Not for two threads at once.
+/// Parses the columns of a sample on demand and caches the results. Not thread-safe.
 final class ParsedSample {
     private let sample: [[String]]
     private var numbers: [Int: [Double?]] = [:]
@@ -10,7 +10,7 @@ final class ParsedSample {
 
     init(_ sample: [[String]]) { self.sample = sample }
 
-    /// By row; nil where a cell is no number.
+    /// Returns the number in each row, or nil for a cell that is not a number.
     func numbers(_ column: Int) -> [Double?] {
         if let known = numbers[column] { return known }
         let found = sample.map { row -> Double? in
@@ -25,7 +25,8 @@ final class ParsedSample {
         return found
     }
 
-    /// By row, since 1970; nil where a cell is no date. The day stands first unless the column shows otherwise.
+    /// Returns the date in each row as days since 1970, or nil for a cell that is not a date. Dates are read day first
+    /// unless the column shows otherwise.
     func days(_ column: Int) -> [Int64?] {
         if let known = days[column] { return known }
         let times = sample.map { row -> WrittenTime? in
@@ -40,11 +41,11 @@ final class ParsedSample {
         return found
     }
 
-    /// Of the rows that have a number in both.
+    /// Returns the values of the rows that have a number in both columns.
     func pairs(_ one: Int, _ other: Int) -> [(Double, Double)] {
         zip(numbers(one), numbers(other)).compactMap { one, other in one.flatMap { one in other.map { (one, $0) } } }
     }
 
-    /// But for what rounding does to a sum.
+    /// Returns true if two amounts differ by no more than a rounding error.
     static func areEqual(_ one: Double, _ other: Double) -> Bool { abs(one - other) < 0.015 }
 }

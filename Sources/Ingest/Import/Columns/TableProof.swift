@@ -1,10 +1,10 @@
-// What the whole table proves: whether days stand before months, what stands before the cents, and that its numbers are whole.
+// Scans a whole table to establish its date order and decimal separator, and to check that no id was truncated.
 import Model
 
 struct TableProof {
     private(set) var dates = DateProof()
     private var decimals: [Int: DecimalProof] = [:]
-    /// Rows that give something back.
+    /// True if some row has a negative amount or quantity.
     private(set) var hasReturns = false
     private var learned: DateOrder?
     private let table: Table
@@ -13,7 +13,7 @@ struct TableProof {
     init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
         (self.table, self.columns) = (table, columns)
         for column in columns.amounts { decimals[column] = DecimalProof() }
-        // Other sums of the file are written as the order's is.
+        // Other amount columns use the same format as the order amount, so they are evidence too.
         let others = table.columns.indices.filter {
             decimals[$0] == nil && table.looks[$0].isAmount
                 && table.columns[$0].hasAny([.amount, .shipping, .tax, .price])
@@ -41,7 +41,7 @@ struct TableProof {
         }
     }
 
-    /// What another table of the same export proves holds here too.
+    /// Adopts the date order and decimal separators that another table of the same export has established.
     mutating func learn(from other: TableProof) {
         learned = learned ?? other.dates.order
         for (column, proof) in other.decimals where proof.sign != nil && decimals[column]?.sign == nil {
@@ -57,7 +57,7 @@ struct TableProof {
                 + (columns.customers.contains(column) ? "--buyer COLUMN" : "--order COLUMN"))
     }
 
-    /// nil if no date of the table can be read in two ways.
+    /// Returns the order of day and month, or nil if the table has no ambiguous date.
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
         if table.form == "XLSX", choices.dates == nil, let (text, row, column) = dates.leftOver {
             throw Refusal(
@@ -75,7 +75,7 @@ struct TableProof {
         )
     }
 
-    /// What stands before the cents, by column.
+    /// Returns the decimal separator of each amount column.
     func decimalSigns(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
         if let sign = choices.decimal { return decimals.mapValues { _ in sign } }
         var all = DecimalProof()
@@ -97,7 +97,8 @@ struct TableProof {
         return signs
     }
 
-    /// 2,000 beside four pieces for 500 each.
+    /// Returns true if price times quantity shows that the separator groups thousands, as with 2,000 for four items at
+    /// 500 each.
     private func areThousands(_ column: Int) -> Bool {
         guard columns.amount == .column(column), let price = columns.price, let quantity = columns.quantity else {
             return false
@@ -112,27 +113,28 @@ struct TableProof {
     }
 }
 
-/// Which of a date's two small numbers is the day, by all dates of a table.
+/// Determines from all dates in a table whether the day or the month comes first.
 struct DateProof {
     private(set) var unclear: (text: String, row: Int, column: Int)?
     private var onlyDayFirst = 0
     private var onlyMonthFirst = 0
-    /// Days in both readings, and the order's number, of some rows.
+    /// For some rows, the date under both interpretations and the order number.
     private var days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)] = []
 
     private static let mostDays = 20_000
-    /// Dates of a spreadsheet's own, and those of them whose day is no month.
+    /// The number of native spreadsheet dates, and how many of them have a day above 12.
     private var (cells, clearCells) = (0, 0)
-    /// A text between them whose day is no month.
+    /// An unambiguous date that is stored as text.
     private var text: (text: String, row: Int, column: Int)?
-    /// nil unless all that could be read with day and month changed is a date, and only the rest is text.
+    /// An example of a date that a spreadsheet left as text after it swapped day and month in the others. It is nil
+    /// unless all ambiguous dates are native dates and only the rest are text.
     fileprivate var leftOver: (text: String, row: Int, column: Int)? {
         cells > 0 && clearCells == 0 && unclear == nil ? text : nil
     }
 
     fileprivate mutating func add(_ row: Row, _ column: Int, key: Int?, isFirst: Bool) {
         guard let time = WrittenTime(row[column]) else { return }
-        // A date of a workbook begins with its year here.
+        // The workbook reader formats native dates with the year first.
         if row[column].count > 9, row[column][4] == 0x2D {
             cells += 1
             if row.text(column).dropFirst(8).prefix(2) > "12" { clearCells += 1 }
@@ -153,18 +155,19 @@ struct DateProof {
         days.append((one, other, digits.count > 18 ? 0 : digits.reduce(0) { $0 * 10 + Int64($1 &- 0x30) }))
     }
 
-    /// Of times that matter less: what they prove holds for the others.
+    /// Adds the evidence from a secondary time column, whose date order also applies to the order time.
     fileprivate mutating func learn(_ row: Row, _ column: Int) {
         guard let time = WrittenTime(row[column]), !time.isUnclear else { return }
         if time.monthFirst == nil { onlyDayFirst += 1 } else if time.dayFirst == nil { onlyMonthFirst += 1 }
     }
 
-    /// nil if nothing settles it.
+    /// The date order, or nil if the evidence does not settle it.
     var order: DateOrder? {
         if onlyDayFirst > 0 || onlyMonthFirst > 0 {
             return onlyMonthFirst == 0 ? .dayFirst : onlyDayFirst == 0 ? .monthFirst : nil
         }
-        // An export is sorted by time, or its orders are numbered as they came: only one reading has that order.
+        // Exports are usually sorted by time, or their orders are numbered in sequence. Use the interpretation that
+        // puts the dates in order, if only one does.
         return DateProof.sorted(days) ?? DateProof.sorted(days.sorted { $0.number < $1.number })
     }
 
@@ -173,7 +176,7 @@ struct DateProof {
         return one == other ? nil : one ? .dayFirst : .monthFirst
     }
 
-    /// True if so many days are in order that it is no chance: once in a few thousand.
+    /// Returns true if so many dates are in order that coincidence is unlikely (one in a few thousand).
     private static func isSorted(_ days: [Int64]) -> Bool {
         var (rises, falls) = (0, 0)
         for (one, next) in zip(days, days.dropFirst()) where one != next {
@@ -183,7 +186,7 @@ struct DateProof {
     }
 }
 
-/// Numbers that lost their last digits: 2.31085E+18, or 2310845517064390000.
+/// Detects numbers that have lost their last digits, such as 2.31085E+18 or 2310845517064390000.
 private struct CutNumbers {
     let column: Int
     private var short: (text: String, row: Int)?
@@ -201,7 +204,7 @@ private struct CutNumbers {
             return
         }
         guard bytes.count > 15, bytes.allSatisfy({ $0 &- 0x30 < 10 }) else { return }
-        // A spreadsheet keeps 15 digits.
+        // A spreadsheet keeps only 15 significant digits.
         if bytes[15...].allSatisfy({ $0 == 0x30 }) {
             zeroCount += bytes.count - 15
             if zeros == nil { zeros = (row.text(column), row.number) }
@@ -210,7 +213,7 @@ private struct CutNumbers {
         }
     }
 
-    /// `2.3E+15`: digits, a point, digits, an exponent.
+    /// Returns true for scientific notation, such as `2.3E+15`.
     private static func isShort(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var hasPoint = false
         var exponent: Int?

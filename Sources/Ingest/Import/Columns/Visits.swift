@@ -1,34 +1,35 @@
-// Who bought on which day, by the rows of a sample: what a column of order numbers has to agree with.
+// Groups the rows of a sample into visits, each with one customer and one day. A column of order numbers must agree
+// with these groups.
 
 struct Visits {
-    /// What the values of a column do to the rows.
+    /// Statistics on how well a column's values agree with the visits.
     struct Grouping {
-        /// Those with a value.
+        /// The number of rows that have a value.
         var rows = 0
-        /// Rows with the value of an earlier one, and with its customer and day.
+        /// Rows that repeat an earlier row's value, customer and day.
         var together = 0
-        /// Those with another customer, or another day.
+        /// Rows that repeat an earlier row's value with a different customer or day.
         var apart = 0
-        /// Of these, those with another customer.
+        /// The `conflicting` rows that have a different customer.
         var ofOthers = 0
-        /// A customer's further rows of one day that have a new value.
+        /// Rows that have a new value although the customer and day are the same.
         var split = 0
-        /// A customer who comes on another day has the value that he had, or a new one.
+        /// How often a customer who returns on another day keeps the same value or gets a new one.
         var (kept, changed) = (0, 0)
 
-        /// Hardly a row speaks against it: an item may be added to an order on another day.
+        /// True if few rows conflict. Some may, because an item can be added to an order on a later day.
         var isSound: Bool { apart * 6 <= rows }
-        /// Most rows do.
+        /// True if most rows conflict.
         var isScattered: Bool { apart * 2 > rows }
-        /// It is the same on rows of one visit, more often than by chance, and hardly ever on others.
+        /// True if the value repeats within a visit more often than by chance, and hardly ever across visits.
         var holdsVisits: Bool { together > min(split, 1) && apart * 20 <= together && kept * 20 <= changed }
-        /// As his telephone is.
+        /// True if the value belongs to the customer, as a phone number does.
         var isOfCustomers: Bool { kept >= 2 && kept * 4 > changed }
     }
 
     private struct Visit {
         var cells: [String]
-        /// Empty if the row names nobody.
+        /// Empty if the row has no customer.
         var customer: String
         var day: Int64?
     }
@@ -37,7 +38,7 @@ struct Visits {
 
     init(_ table: Table, _ columns: Columns) {
         let (days, amounts) = (table.parsed.days(columns.times[0]), table.parsed.numbers(columns.amounts[0]))
-        // What goes back has the number of its sale, and another day.
+        // Skip refunds, because they have the number of their sale but a different date.
         visits = table.sample.indices.filter { amounts[$0] ?? 0 >= 0 }.map { row in
             let cells = table.sample[row]
             let customer = columns.customers.lazy.compactMap { CustomerText.identifier(cells[$0]) }.first

@@ -1,18 +1,19 @@
-// The words that columns of exports are named with, by what they speak of. Without accents, as ColumnName makes them.
+// The words that occur in column names, grouped by concept. They have no accents, because `ColumnName` removes those
+// before matching.
 
 enum Vocabulary {
-    /// A piece of a name (`bestell` in `bestelldatum`), or with `isWord` a whole word of it.
+    /// A substring of a name, such as `bestell` in `bestelldatum`. With `isWord` it matches only a whole word.
     struct Stem {
         fileprivate var text: [UInt8]
         fileprivate var isWord: Bool
         var isWhole: Bool { isWord }
 
-        /// `plain` is a name or a status as `ColumnName.plain` makes it.
+        /// Returns true if the stem occurs in `normalised`, which is a name or status that `ColumnName` has normalised.
         func stands(in plain: [UInt8]) -> Bool { place(in: plain) != nil }
 
         func range(in plain: [UInt8]) -> Range<Int>? { place(in: plain).map { $0..<$0 + text.count } }
 
-        /// Where it begins.
+        /// Returns the index at which the first match starts.
         func place(in plain: [UInt8]) -> Int? {
             guard let first = text.first, plain.count >= text.count else { return nil }
             for start in 0...(plain.count - text.count) where plain[start] == first {
@@ -26,7 +27,7 @@ enum Vocabulary {
         }
     }
 
-    /// Between commas; `=` before what must be a whole word.
+    /// Parses a comma-separated list of stems. A leading `=` marks a stem that must match a whole word.
     static func stems(_ text: String) -> [Stem] {
         text.split(separator: ",").map { part in
             let word = part.drop { $0 == " " || $0 == "\n" }
@@ -39,7 +40,8 @@ enum Vocabulary {
         return totals.contains { $0.stands(in: plain) }
     }
 
-    /// Where a customer should stand: `Summe`, `Total September`, `Übertrag`. `Total Energies` is one.
+    /// Returns true if the text in a customer cell labels a total row, as `Summe`, `Total September` and `Übertrag` do.
+    /// `Total Energies` is a customer.
     static func isTotal(_ text: String) -> Bool {
         guard text.utf8.count <= 40, let first = text.utf8.first, first > 0x40 else { return false }
         let words = ColumnName.plain(text).split(separator: " ").map(String.init)
@@ -60,7 +62,7 @@ enum Vocabulary {
         "總計",
         "総計", "합계", "소계", "총계", "συνολο", "المجموع", "الإجمالي", "סהכ", "รวม",
     ]
-    /// Somebody may be called so.
+    /// Words for a total that can also be a person's name.
     private static let people: Set<String> = ["grand", "report", "sum", "suma", "summa", "somma", "somme", "carried"]
     private static let besideSums: Set<String> = [
         "for", "of", "im", "fur", "forward", "over", "du", "de", "del", "di", "month", "monat", "mois", "mes", "mese",
@@ -68,13 +70,13 @@ enum Vocabulary {
         "general", "generale", "all", "orders", "monthly",
     ]
 
-    /// They change nothing of what a name says.
+    /// Words that do not change the meaning of a name.
     static let fillers: Set<String> = [
         "utc", "gmt", "the", "del", "des", "der", "billing", "primary", "main", "your", "full", "first", "display",
         "unique", "hang",
     ]
 
-    /// Columns of numbers that are known to say nothing of what an order is, or came to.
+    /// Words for numeric columns that are known to be neither an order number nor an amount.
     static let bystanders = stems(
         """
         =room, =table, =week, weekday, =month, =year, duration, latitude, longitude, =lat, =lng, =lon, postcode, tracking, barcode, transfer, \

@@ -1,16 +1,18 @@
-// Avro's binary form as JSON text, by the schema under which it was written.
+// Converts Avro's binary encoding to JSON, using the writer's schema.
 import Codec
 import Model
 
-/// Reads the values of one schema; not for two threads at once.
+/// Decodes the values of one schema. Not thread-safe.
 ///
-/// Decimals become numbers, times and enums text, a union what is in it, bytes base64. Fields keep their names, so a mapping finds them as in any JSON.
+/// Decimals become numbers, times and enums become strings, a union becomes the value of its branch, and bytes become
+/// base64. Fields keep their names, so a mapping finds them as it does in any other JSON.
 package final class AvroReader {
     private let schema: AvroTable
 
     package init(_ schema: RegisteredSchema) throws(AvroFailure) { self.schema = AvroTable(try AvroSchema(schema)) }
 
-    /// Appends one value, which takes all of `bytes`. What was appended before a failure stays.
+    /// Appends the JSON for one value, which must occupy all of `bytes`. On failure, any partial output stays in the
+    /// buffer.
     package func json(_ bytes: UnsafeRawBufferPointer, into text: ByteBuffer) throws(AvroFailure) {
         var walk = AvroWalk(schema: schema, bytes: bytes, text: text)
         try walk.value(schema.root, depth: 1)
@@ -20,7 +22,7 @@ package final class AvroReader {
     }
 }
 
-/// A schema in plain memory, where no reference is counted: every value of a record looks something up.
+/// A schema in unmanaged memory. This avoids reference counting on the lookup that every value of a record needs.
 private final class AvroTable {
     let types: UnsafeMutablePointer<AvroSchema.AvroType>
     let parts: UnsafeMutablePointer<AvroSchema.Part>
@@ -44,7 +46,7 @@ private final class AvroTable {
     }
 }
 
-/// One way through the bytes of one value.
+/// The state of decoding one value.
 private struct AvroWalk {
     let types: UnsafePointer<AvroSchema.AvroType>
     let parts: UnsafePointer<AvroSchema.Part>
@@ -52,12 +54,12 @@ private struct AvroWalk {
     let bytes: UnsafeRawBufferPointer
     let text: ByteBuffer
     var at = 0
-    /// What `text` may grow to: items that take no bytes could otherwise fill the memory.
+    /// The size limit of the output. Without it, array items that occupy no bytes could exhaust memory.
     private let mostText: Int
-    /// A truth value of one byte has a name of 30.
+    /// The output bytes allowed per input byte. A one-byte boolean may have a field name of 30 bytes.
     private static let mostGrowth = 32
 
-    /// Whoever makes it keeps `schema`.
+    /// The caller must keep `schema` alive.
     init(schema: AvroTable, bytes: UnsafeRawBufferPointer, text: ByteBuffer) {
         (types, parts, names) = (UnsafePointer(schema.types), UnsafePointer(schema.parts), UnsafePointer(schema.names))
         (self.bytes, self.text) = (bytes, text)
@@ -93,7 +95,7 @@ private struct AvroWalk {
     }
 }
 
-// MARK: What is made of others
+// MARK: Complex types
 
 extension AvroWalk {
     private typealias TypePointer = UnsafePointer<AvroSchema.AvroType>
@@ -151,7 +153,8 @@ extension AvroWalk {
         text.append(UInt8(ascii: "}"))
     }
 
-    /// How many items follow; nil behind the last. Before a negative number of them stands how long they are, which only who skips them needs.
+    /// Returns the number of items in the next block, or nil after the last block. A negative count is followed by the
+    /// block's size in bytes, which is only needed to skip the block.
     private mutating func block() throws(AvroFailure) -> UInt64? {
         let count = try long()
         if count < 0 { _ = try long() }
@@ -199,9 +202,10 @@ extension AvroWalk {
         return value
     }
 
-    /// Seven bits a byte, the lowest first, and of them the lowest is the sign.
+    /// Reads a zigzag varint. Each byte holds seven bits, least significant first, and the lowest bit of the result is
+    /// the sign.
     private mutating func long() throws(AvroFailure) -> Int64 {
-        // Most are short.
+        // Most values fit in one byte.
         if at < bytes.count, bytes[at] < 0x80 {
             let byte = Int64(bytes[at])
             at += 1
@@ -228,7 +232,7 @@ extension AvroWalk {
         text.append(contentsOf: UnsafeRawBufferPointer(start: names + name.lowerBound, count: name.count))
     }
 
-    /// For people, without its quotes.
+    /// Returns a name without its quotes, for error messages.
     private func name(_ name: Range<Int>) -> String {
         String(decoding: UnsafeBufferPointer(start: names + name.lowerBound + 1, count: name.count - 2), as: UTF8.self)
     }
@@ -253,7 +257,8 @@ extension AvroWalk {
         return all & 0x8080_8080_8080_8080 == 0
     }
 
-    /// The shortest digits that mean the same. What is no number is a text, which JSON has no other way to say.
+    /// Appends the shortest digits that round-trip. NaN and infinity are written as strings, because JSON has no
+    /// numbers for them.
     private func real<Number: BinaryFloatingPoint & LosslessStringConvertible>(_ value: Number) {
         if value.isFinite { text.append(text: value.description) } else { text.appendJSON(value.description) }
     }
@@ -283,7 +288,7 @@ extension AvroWalk {
         decimal(number, Int(scale))
     }
 
-    /// A number with all its digits; one that is longer than money ever is stays what it is in the bytes.
+    /// Appends a decimal with all of its digits. A value that is too long to be money is appended as base64 instead.
     private func decimal(_ number: UnsafeRawBufferPointer, _ scale: Int) {
         if !BinaryDecimal.append(number, scale: scale, to: text) { base64(number) }
     }
@@ -292,7 +297,7 @@ extension AvroWalk {
         text.append(UInt8(ascii: "\""))
         switch type.form {
         case .date:
-            // Days in an int, so their milliseconds fit.
+            // The day count is a 32-bit int, so converting it to milliseconds cannot overflow.
             CivilTime.append(value * CivilTime.millisecondsPerDay, to: text)
             text.cut(to: text.count - "T00:00:00.000Z".utf8.count)
         case .timeOfDay:

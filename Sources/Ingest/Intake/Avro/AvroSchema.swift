@@ -1,42 +1,44 @@
-// A schema of Avro as a flat table of types, by which records are read.
+// Parses an Avro schema into a flat table of types, which is used to decode records.
 import Codec
 import Model
 
-/// Why a schema or the bytes under it cannot be read, for people.
+/// An error in a schema or in a value, with a human-readable message.
 package struct AvroFailure: Error, Equatable, Sendable {
     package var message: String
 
     init(_ message: String) { self.message = message }
 
-    /// The same, with the field in which it happened before it.
+    /// Returns the same error, prefixed with the field in which it occurred.
     func inside(_ field: String) -> AvroFailure {
         AvroFailure("\(field)\(message.hasPrefix("/") ? "" : ": ")\(message)")
     }
 }
 
-/// Every type of a schema has a number, so one that holds itself names its own.
+/// A parsed schema. Types refer to each other by index, so a recursive type can refer to itself.
 struct AvroSchema {
-    /// What stands in the bytes, and what is made of it.
+    /// How a value is encoded, and what it is converted to.
     enum Form: UInt8 {
         case null, boolean, int, long, float, double, bytes, string, fixed
         case enumeration, array, map, union, record
-        /// Whole numbers that mean a time, in units of `perSecond`; `isLong` says how they are written.
+        /// Integers that represent a time, with `unitsPerSecond` as the resolution. `isLong` distinguishes long from
+        /// int.
         case date, timeOfDay, instant, localTime
-        /// Two's complement, `scale` digits of which stand after the point.
+        /// A two's complement integer with `scale` decimal places.
         case decimal, fixedDecimal
-        /// Bytes in which such a number and its scale stand.
+        /// Bytes that contain both such an integer and its scale.
         case bigDecimal
-        /// A record of scale and number: Debezium writes it for columns that name no scale.
+        /// A record with a scale and a value. Debezium writes it for columns that declare no scale.
         case variableDecimal
         case fixedUUID
     }
 
-    /// Plain values: a walk over a record counts no references.
+    /// One type. It holds only trivial values, so decoding a record needs no reference counting.
     struct AvroType {
         var form: Form
-        /// In `parts`: a record's fields, a union's branches, an enum's symbols, or the one item of an array or map.
+        /// The range in `parts` of a record's fields, a union's branches, an enum's symbols, or the item type of an
+        /// array or map.
         var parts = 0..<0
-        /// Of fixed, in bytes.
+        /// The size of a fixed type, in bytes.
         var size = 0
         var scale = 0
         var perSecond: Int64 = 1_000
@@ -45,7 +47,7 @@ struct AvroSchema {
 
     struct Part {
         var type = 0
-        /// In `names`, as JSON: a field's or symbol's name with its quotes.
+        /// The range in `names` of a field's or symbol's name, which is stored as a quoted JSON string.
         var name = 0..<0
     }
 
@@ -56,7 +58,7 @@ struct AvroSchema {
     private var numbers: [String: Int] = [:]
     private let text = ByteBuffer()
 
-    /// Digits after the point that a decimal may have; a schema that says more is not believed.
+    /// The largest scale that a decimal may have. With a larger one, the logical type is ignored.
     static let mostScale = 1_000
 
     init(_ schema: RegisteredSchema) throws(AvroFailure) {
@@ -70,7 +72,7 @@ struct AvroSchema {
         }
     }
 
-    /// The number of what `tree` says; `space` is the namespace around it.
+    /// Parses the type that `tree` describes and returns its index. `namespace` is the enclosing namespace.
     private mutating func type(_ tree: Node, _ space: String) throws(AvroFailure) -> Int {
         if let name = tree.text { return try named(name, tree, space) }
         if tree.isArray { return try union(tree, space) }
@@ -133,7 +135,8 @@ struct AvroSchema {
         name.contains(".") || space.isEmpty ? name : "\(space).\(name)"
     }
 
-    /// Defines a type under its name, before what is in it, which may name it. Returns its number, and the namespace inside of it.
+    /// Registers a named type before its contents are parsed, because they may refer to it. Returns its index and the
+    /// namespace for its contents.
     private mutating func define(
         _ type: AvroType, _ tree: Node, _ space: String
     ) throws(AvroFailure) -> (number: Int, space: String) {
@@ -187,7 +190,8 @@ struct AvroSchema {
         return add(AvroType(form: form, parts: keep([Part(type: number)])))
     }
 
-    /// A type with what `logicalType` says of it, or Kafka Connect where Debezium has types that Avro lacks. One that does not fit is ignored, as Avro asks.
+    /// Applies `logicalType`, or Kafka Connect's `connect.name` for the Debezium types that Avro lacks. An annotation
+    /// that does not fit the type is ignored, as the Avro specification requires.
     private static func meaning(of type: AvroType, _ tree: Node) -> AvroType {
         guard let name = tree.member("logicalType")?.text ?? tree.member("connect.name")?.text else { return type }
         var type = type

@@ -1,4 +1,4 @@
-// Bytes as base64 (RFC 4648), as Kafka Connect writes them into JSON.
+// Encodes bytes as base64 (RFC 4648), which is how Kafka Connect writes them in JSON.
 import Model
 
 enum Base64 {

@@ -1,14 +1,14 @@
-// Values as the serializers of a schema registry write them: a zero, the number of their schema, and then Avro or JSON.
+// Decodes the schema registry wire format: a zero byte, the schema id, and then Avro or JSON.
 import Codec
 import Model
 
-/// Reads them as JSON, by the schemas that a registry knows. Not for two threads at once.
+/// Converts values in the wire format to JSON, using schemas from a registry. Not thread-safe.
 final class PrefixedValue {
     enum Reading {
-        /// Valid until the next call.
+        /// The bytes are valid until the next call.
         case json(UnsafeRawBufferPointer)
         case rejected(Rejection)
-        /// The registry does not answer, and why.
+        /// The registry has not responded. The string gives the reason.
         case waiting(String)
     }
 
@@ -19,18 +19,18 @@ final class PrefixedValue {
     }
 
     private let schemas: (any SchemaSource)?
-    /// By the numbers of their schemas.
+    /// The cached readers by schema id.
     private var readers: [UInt32: Reader] = [:]
     private let text = ByteBuffer(capacity: 4_096)
     private static let readersKept = 1_000
 
     init(_ schemas: (any SchemaSource)?) { self.schemas = schemas }
 
-    /// What has no such number before it is left as it is.
+    /// Converts a value to JSON. A value without the wire format's prefix is returned unchanged.
     func read(_ value: UnsafeRawBufferPointer) -> Reading {
         guard SchemaPrefix.isBefore(value) else { return .json(value) }
         let rest = UnsafeRawBufferPointer(rebasing: value[SchemaPrefix.bytes...])
-        // An object says itself what it is, and nobody is asked for its schema.
+        // JSON is self-describing, so its schema is not requested.
         if isJSON(rest) { return .json(rest) }
         let id = UInt32(bigEndian: value.loadUnaligned(fromByteOffset: 1, as: UInt32.self))
         switch readers[id] ?? find(id) {
@@ -52,18 +52,18 @@ final class PrefixedValue {
     private func isJSON(_ text: UnsafeRawBufferPointer) -> Bool {
         guard text.count >= 2 else { return false }
         switch (text[0], text[1]) {
-        // As Avro it would begin with a number below zero, and go on with a certain one.
+        // In Avro, these bytes would be a negative number followed by one particular value, which is unlikely.
         case (UInt8(ascii: "{"), UInt8(ascii: "\"")), (UInt8(ascii: "{"), UInt8(ascii: "}")),
             (UInt8(ascii: "{"), 0...0x20),
             (UInt8(ascii: "["), UInt8(ascii: "{")), (UInt8(ascii: "["), 0...0x20):
             return true
-        // As Avro it may well be a text of 17 letters.
+        // In Avro, a quote is the length prefix of a 17-byte string, which is plausible.
         case (UInt8(ascii: "\""), _): return schemas == nil
         default: return false
         }
     }
 
-    /// nil if the registry does not answer.
+    /// Returns the reader for a schema id, or nil if the registry has not responded.
     private func find(_ id: UInt32) -> Reader? {
         let reader: Reader
         switch schemas?.schema(id) {
@@ -72,7 +72,7 @@ final class PrefixedValue {
                 PrefixedValue.rejection(
                     .unknownSchema, id,
                     "schema_registry: { url: … } in the configuration, for it says how to read the value"))
-        // It may be there later.
+        // Do not cache this result, because the schema may be registered later.
         case .unknown?: return .unusable(PrefixedValue.rejection(.unknownSchema, id, nil))
         case .unreachable(let reason)?:
             waitsFor = reason
@@ -101,7 +101,7 @@ final class PrefixedValue {
 }
 
 extension SourceMapping {
-    /// Some place is in the record's key, so that this has to be read as well.
+    /// True if some path refers to the record's key, so that the key has to be decoded too.
     var readsKeys: Bool {
         let conditions = (tests + backfills + events.flatMap(\.when)).joined()
         let sources = events.flatMap { $0.fields.values.joined() }

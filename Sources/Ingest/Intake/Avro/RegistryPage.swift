@@ -1,4 +1,4 @@
-// What a schema registry answers: a schema with the names of those that it needs, or an error.
+// Parses a schema registry's response, which is either a schema with its references or an error.
 import Model
 
 package struct RegistryPage: Equatable, Sendable {
@@ -7,11 +7,11 @@ package struct RegistryPage: Equatable, Sendable {
         package var version: Int
     }
 
-    /// Without its references.
+    /// The schema, with its references still unresolved.
     package var schema: RegisteredSchema
     package var references: [Reference]
 
-    /// nil if `body` is no such answer.
+    /// Returns nil if `body` is not a schema response.
     package init?(_ body: UnsafeRawBufferPointer) {
         let document = Document()
         guard let page = document.read(body), let text = page.member("schema")?.text else { return nil }
@@ -23,7 +23,8 @@ package struct RegistryPage: Equatable, Sendable {
         }
     }
 
-    /// True if a registry says that it has no such thing, and not just any server. Of a wrong path Confluent's says 404 alone.
+    /// Returns true if `body` is a registry's own "not found" error, as opposed to a 404 from any other server. For a
+    /// wrong path, Confluent's registry returns the plain error code 404.
     package static func saysUnknown(_ body: UnsafeRawBufferPointer) -> Bool {
         let document = Document()
         return (document.read(body)?.member("error_code")?.integer).map { (40_400..<40_500).contains($0) } ?? false

@@ -1,23 +1,23 @@
-// What the intake asks of a schema registry.
+// The intake's interface to a schema registry.
 
-/// Schemas by their number. Answers are kept.
+/// Looks up schemas by id. Implementations cache the results.
 package protocol SchemaSource: AnyObject {
     func schema(_ id: UInt32) -> SchemaAnswer
 }
 
 package enum SchemaAnswer: Equatable, Sendable {
     case schema(RegisteredSchema)
-    /// There is no such schema: the record is rejected.
+    /// The schema does not exist, so the record is rejected.
     case unknown
-    /// No answer, and why: the record waits.
+    /// The registry has not responded, so the record waits. The string gives the reason.
     case unreachable(String)
 }
 
 package struct RegisteredSchema: Equatable, Sendable {
-    /// AVRO, JSON or PROTOBUF.
+    /// The schema type: AVRO, JSON or PROTOBUF.
     package var type: String
     package var text: String
-    /// Texts of the schemas that it names, those first that others need.
+    /// The definitions of the referenced schemas, dependencies first.
     package var references: [String]
 
     package init(type: String = "AVRO", text: String, references: [String] = []) {

@@ -1,14 +1,14 @@
-// What a record says of money: an exact decimal in a currency that is known.
+// Reads an amount from a record, as an exact decimal in a known currency.
 import Codec
 import Model
 
 extension FieldReader {
-    /// The currency of an event's amounts, by its code.
+    /// The currency of an event's amounts.
     struct Currency {
-        /// nil: the base currency, or that of a refund's order.
+        /// The currency code. Nil means the base currency or, for a refund, the currency of its order.
         var code: String?
 
-        /// Digits behind the point; nil if the currency is not known.
+        /// Returns the currency's number of decimal places, or nil if the currency is unknown.
         func exponent(_ money: MoneyRules) -> Int? {
             guard let code else { return money.exponent }
             return code == money.currency ? money.exponent : money.rates[code]?.exponent
@@ -41,7 +41,8 @@ extension FieldReader {
         return currency
     }
 
-    /// Appends an amount as it stands in native events, without a sign; nil if there is none. Its text may name the currency.
+    /// Appends an amount in the format of native events, without a sign, and returns its range. Returns nil if there is
+    /// no amount. If the amount's string names a currency, this sets `currency`.
     func amount(_ rule: Rule, _ field: Field, _ currency: inout Currency) throws(Rejection) -> Range<Int>? {
         for source in rule.sources(field) {
             let amount: Decimal?
@@ -65,7 +66,7 @@ extension FieldReader {
         if amount.coefficient < 0 && field == .amount && rule.kind != .refund {
             throw Rejection(.negativeAmount, field: field.name)
         }
-        // The order may have been paid in a currency with more digits.
+        // A refund's order may have been paid in a currency with more decimal places than the base currency.
         let isOpen = currency.code == nil && rule.kind == .refund && !money.rates.isEmpty
         let places = isOpen ? min(max(amount.scale, 0), Decimal.mostPlaces) : currency.exponent(money) ?? 0
         let start = texts.count
@@ -79,7 +80,7 @@ extension FieldReader {
         return start..<texts.count
     }
 
-    /// In units of the currency.
+    /// Returns the amount in major units of the currency.
     private func number(
         _ scalar: Scalar, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field, _ currency: inout Currency
     ) throws(Rejection) -> Decimal {
@@ -114,7 +115,7 @@ extension FieldReader {
             let shown = String(decoding: bytes.prefix(32), as: UTF8.self)
             switch error {
             case .noAmount:
-                // Connectors write decimals so, and only a schema would tell.
+                // Connectors encode decimals as base64, which only a schema could confirm.
                 let hint =
                     PackedText.bytes(ofBase64: bytes) == nil
                     ? "" : "; if these are the bytes of a decimal, say its scale: { at: …, scale: 2 }"
@@ -137,13 +138,15 @@ extension FieldReader {
         return text.number
     }
 
-    /// Behind the point; `signs` are the currencies that the text may mean.
+    /// Returns the currency's number of decimal places. `candidates` are the currencies that the amount's string may
+    /// refer to.
     private func digits(_ currency: Currency, _ signs: [String]) -> Int? {
         if currency.code != nil || signs.isEmpty || signs.contains(money.currency) { return currency.exponent(money) }
         return signs.count == 1 ? Currencies.exponent(signs[0]) : nil
     }
 
-    /// A whole number of two's complement, the highest byte first, as base64; nil if it is something else, and nothing within if it is too large.
+    /// Decodes a big-endian two's complement integer from base64. Returns nil if the scalar is something else. The
+    /// inner value is nil if the number is too large.
     func binary(_ scalar: Scalar, _ reading: SourceMapping.Reading) -> (value: Decimal?, Void)? {
         var scale = reading.decimalScale
         if case .decimal(let written) = scalar.meaning { scale = written }
@@ -154,7 +157,7 @@ extension FieldReader {
         return ((try? Decimal(UnsafeRawBufferPointer(digits.bytes)))?.withoutZeros, ())
     }
 
-    /// nil if there is nothing to be added at any of them.
+    /// Returns the sum over all paths, or nil if none of them has anything to add.
     private func sum(
         _ paths: [RecordPath], _ times: Name?, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field,
         _ currency: inout Currency
@@ -177,7 +180,8 @@ extension FieldReader {
         return sum
     }
 
-    /// nil if there is nothing to be added; 0 if nothing of it meets the conditions of the place.
+    /// Returns the sum over one path. The result is nil if there are no elements, and 0 if no element matches the
+    /// path's filters.
     private func sum(
         _ path: RecordPath, _ times: Name?, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field,
         _ currency: inout Currency
@@ -211,7 +215,7 @@ extension FieldReader {
             guard let whole = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
             sum = whole
         }
-        // Nobody pays fractions of a cent, as a quarter of a metre may cost.
+        // Round to the minor unit. A quarter of a metre may cost a fraction of a cent, but nobody pays that.
         return times == nil ? sum : sum.rounded(to: currency.exponent(money) ?? 0)
     }
 }

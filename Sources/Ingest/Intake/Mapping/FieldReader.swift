@@ -1,8 +1,8 @@
-// The fields of one event, as a rule of the mapping finds them in a record.
+// Extracts the fields of one event from a record, according to a mapping rule.
 import Codec
 import Model
 
-/// A rule as it is used: the sources of its fields by number.
+/// A mapping rule prepared for use, with its sources in an array that is indexed by field.
 struct Rule {
     let kind: SourceMapping.Kind
     let addsToOrder: Bool
@@ -14,22 +14,22 @@ struct Rule {
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }
 
-    /// It happens to an order that was told before.
+    /// True if the event modifies an order that an earlier record created.
     var isLater: Bool { kind == .refund || addsToOrder }
 
     func sources(_ field: Field) -> [SourceMapping.Source] { sources[field.rawValue] }
 }
 
-/// Texts that it finds are appended to a buffer, and given out as where they stand in it.
+/// Reads the fields of an event. It appends the strings that it finds to `buffer` and returns their ranges.
 final class FieldReader {
     typealias Source = SourceMapping.Source
 
     let view: RecordView
     let money: MoneyRules
     let calendar: ZoneTable
-    /// The ids of the record's events.
+    /// Holds the ids and amounts of the record's events.
     let texts = ByteBuffer()
-    /// Where the event lies in the record.
+    /// The part of the record that contains the current event.
     var item: Found
 
     init(_ mapping: SourceMapping, _ view: RecordView) {
@@ -39,7 +39,7 @@ final class FieldReader {
 
     func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: texts.bytes[range]) }
 
-    /// The first value that holds something.
+    /// Returns the first non-empty value at these paths.
     func scalar(_ paths: [RecordPath]) -> Scalar? { first(paths)?.scalar }
 
     private func first(_ paths: [RecordPath]) -> (scalar: Scalar, path: RecordPath)? {
@@ -78,19 +78,20 @@ final class FieldReader {
 
     func status(_ rule: Rule) throws(Rejection) -> String { try statusAndPlace(rule).name }
 
-    /// And where it stands; nil if the mapping says it for all.
+    /// Returns the order status and the path at which it was found. The path is nil if the status comes from the
+    /// mapping itself.
     func statusAndPlace(_ rule: Rule) throws(Rejection) -> (name: String, place: RecordPath?) {
         let sources = rule.sources(.status)
         if sources.isEmpty { return ("counts", nil) }
         var whenNothing: String?
-        // What the lists so far do not name, and where it stands.
+        // The status value that no list has matched so far, and its path.
         var unnamed: (text: UnsafeRawBufferPointer, place: RecordPath)?
         var left: (text: UnsafeRawBufferPointer, place: RecordPath)?
         for source in sources {
             switch source {
             case .constant(let name): if unnamed == nil { return (name, nil) }
             case .at(let paths, let reading) where reading.statuses.leavesOthers:
-                // A flag is 1, and a sum 1.00.
+                // Trailing zeros are kept here, because they distinguish the flag 1 from the amount 1.00.
                 let there = paths.compactMap { path in scalar(path).map { (text: $0.bytes, place: path) } }
                 let named = there.map { reading.statuses.name(of: $0.text) }
                 for name in SourceMapping.Statuses.strongestFirst {
@@ -102,10 +103,11 @@ final class FieldReader {
                     whenNothing = whenNothing ?? reading.statuses.name(of: \.isNothing)
                     continue
                 }
-                // One of several payments may have failed before another one was made.
+                // With several payments, one may have failed before another succeeded.
                 if !path.isSingle, let name = strongest(path, reading.statuses) { return (name, path) }
                 let text = scalar.bytes.withoutZeros
-                // Another place says nothing of this one. Where an input names some statuses, its format knows the others.
+                // A different value at another path does not resolve the unmatched one. The same value may, because an
+                // input can list some statuses and leave the rest to its format.
                 if let unnamed, !unnamed.text.elementsEqual(text) { continue }
                 if let name = reading.statuses.name(of: text) { return (name, path) }
                 unnamed = (text, path)
@@ -125,7 +127,8 @@ final class FieldReader {
         return (whenNothing, nil)
     }
 
-    /// What one of the values says that counts, else one that is pending.
+    /// Returns the strongest status among the values at a path: counts, then pending, then gone. Returns nil if any
+    /// value is unknown.
     private func strongest(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
         let names = view.all(path, in: item).compactMap(something).map { statuses.name(of: $0.bytes.withoutZeros) }
         if names.contains(where: { $0 == nil }) { return nil }
@@ -134,7 +137,7 @@ final class FieldReader {
 
     // MARK: Ids
 
-    /// nil if there is none, or only what programs write where they know none.
+    /// Returns the range of an id in `buffer`, or nil if the id is missing or a placeholder such as `0` or `undefined`.
     func identifier(_ rule: Rule, _ field: Field) throws(Rejection) -> Range<Int>? {
         for source in rule.sources(field) {
             let start = texts.count
@@ -149,7 +152,8 @@ final class FieldReader {
                     if index > 0 { texts.append(UInt8(ascii: "-")) }
                     let part = texts.count
                     isWhole = try append(path, .init(), rule, field) && isWhole
-                    // A shop's name does not make somebody of nobody. Of other ids a part may be 0, as that of a first shop.
+                    // Joining a shop's name to a placeholder does not make a customer id. In other ids a part may be 0,
+                    // such as the id of the first shop.
                     if field == .customerID && bytes(part..<texts.count).isNobody { isWhole = false }
                 }
                 if !isWhole {
@@ -182,12 +186,12 @@ final class FieldReader {
         return nil
     }
 
-    /// 碎**: many are called so.
+    /// Returns true for a masked name such as 碎**, which many customers may share.
     private func isMasked(_ text: UnsafeRawBufferPointer) -> Bool {
         text.indices.dropFirst().contains { text[$0] == 0x2A && text[$0 - 1] == 0x2A }
     }
 
-    /// False if nothing stands there.
+    /// Appends the id at `path` to `buffer`. Returns false if there is none.
     private func append(
         _ path: RecordPath, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field
     ) throws(Rejection) -> Bool {
@@ -197,13 +201,13 @@ final class FieldReader {
             text = UnsafeRawBufferPointer(rebasing: text[(place + 1)...])
         }
         if scalar.kind == .text, case .decimal = scalar.meaning {
-            // Numbers of Oracle's and of others are decimals, and come as bytes.
+            // Oracle and other databases store numeric ids as decimals, which arrive as bytes.
             guard let number = binary(scalar, reading)?.value, let whole = try? number.minorUnits(exponent: 0) else {
                 throw wrong(rule, field, "a text or a whole number")
             }
             texts.appendDecimal(whole)
         } else if scalar.kind == .number, text.contains(where: { $0 == 0x2E || $0 | 0x20 == 0x65 }) {
-            // 7.4e12 is a whole number too.
+            // A number such as 7.4e12 is an integer too.
             guard let number = try? Decimal(text), let whole = try? number.minorUnits(exponent: 0) else {
                 throw wrong(rule, field, "a text or a whole number")
             }
@@ -222,9 +226,10 @@ final class FieldReader {
 
     // MARK: Times
 
-    /// ms since 1970; nil if there is none. A day alone takes its hour from a later place that has one on that day.
+    /// Returns a time in ms since 1970, or nil if there is none. A date without a time of day takes it from a later
+    /// path that has a time on the same date.
     func time(_ rule: Rule, _ field: Field) throws(Rejection) -> Int64? {
-        // Before what is taken off.
+        // The date-only value found so far, before its shift is subtracted.
         var day: (instant: Int64, zone: ZoneTable, earlier: Int64)?
         for source in rule.sources(field) {
             switch source {
@@ -233,7 +238,7 @@ final class FieldReader {
                 if let written { return try known(instant(written, .init(), rule, field), field) }
             case .at(let paths, let reading):
                 for path in paths {
-                    // Some write false where there is none.
+                    // Some sources write false for a missing time.
                     guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
                     if let day {
                         let later = try? time(scalar, reading, rule, field)
@@ -262,7 +267,7 @@ final class FieldReader {
 
     private static let yearOne = CivilTime.day(year: 1, month: 1, day: 1) * CivilTime.millisecondsPerDay
 
-    /// nil for the zero that systems write where they have no time.
+    /// Parses a time. Returns nil for the zero values that systems write when they have no time.
     private func time(
         _ scalar: Scalar, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field
     ) throws(Rejection) -> Int64? {
@@ -270,7 +275,7 @@ final class FieldReader {
         if text.allSatisfy({ $0 == 0x30 || $0 == 0x2D || $0 == 0x3A || $0 == 0x2E || $0 == 0x20 }) { return nil }
         var (scale, isLocal) = (reading.scale, reading.isLocal)
         if reading.hasAnyScale { scale = TimeScale.named(byDigitsOf: text) }
-        // 20250901 is a day, also as a number.
+        // 20250901 is a date, even if it is written as a number.
         if reading.hasAnyScale, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
             return try instant(day, reading, rule, field)
         }
@@ -301,7 +306,7 @@ final class FieldReader {
                     + (isNumber ? "; if this is a number since 1970, say its unit: { at: …, unit: s }" : ""))
         }
         let instant = try instant(written, reading, rule, field)
-        // 1970, 1900, and the year 1 of Go and .NET.
+        // The zero values are 1970, 1900, and the year 1 that Go and .NET use.
         let zeros = [0, Limits.earliestTime, FieldReader.yearOne]
         return zeros.contains { (instant - $0).magnitude <= UInt64(day) } ? nil : instant
     }
@@ -313,7 +318,7 @@ final class FieldReader {
         case .instant(let instant): return instant
         case .date(let day): return (reading.zone ?? calendar).instant(ofLocal: day)
         case .local(let local):
-            // Debezium writes times of columns without a zone in this way, as if they were in UTC.
+            // Debezium uses this form for columns without a time zone, and treats them as UTC.
             guard let zone = reading.zone ?? (view.hasSchema ? .utc : nil) else {
                 throw wrong(rule, field, "a time with its zone; or say in which it is: zone: Europe/Berlin")
             }
@@ -331,10 +336,10 @@ final class FieldReader {
         Rejection(.wrongField, field: field.name, expected: expected + FieldReader.places(rule, field))
     }
 
-    /// ` (at /total or /amount)`.
+    /// Lists a field's paths for an error message, as in ` (at /total or /amount)`.
     private static func places(_ rule: Rule, _ field: Field) -> String {
         var places: [String] = []
-        // An input may name a place that its format has too.
+        // An input may repeat a path that its format also has.
         for place in rule.sources(field).flatMap(\.places).map(\.text) where !places.contains(place) {
             places.append(place)
         }
@@ -343,7 +348,7 @@ final class FieldReader {
 }
 
 extension UnsafeRawBufferPointer {
-    /// `17850` of `17850.0`: programs that hold ids as floating point write them so.
+    /// The digits without an all-zero fraction. Programs that store ids as floating point write `17850` as `17850.0`.
     var withoutZeros: UnsafeRawBufferPointer {
         guard count > 2, self[count - 1] == 0x30, let point = lastIndex(of: 0x2E), point > 0,
             self[(point + 1)...].allSatisfy({ $0 == 0x30 }), self[..<point].allSatisfy({ $0 &- 0x30 < 10 })

@@ -1,19 +1,19 @@
-// Who an event belongs to: whom the record names, or whoever placed the order that it names.
+// Determines an event's customer, either from the record itself or from the order that it refers to.
 import Codec
 import Model
 
 extension RecordMapper {
-    /// What a rejection expects where a record is whole, and its order is not known.
+    /// The prefix of `Rejection.expected` when a record is valid but its order is unknown.
     package static let unknownOrder = "the customer of the order"
 
-    /// What is remembered as the customer of an order that has none: no customer can be called so.
+    /// Appends the placeholder that is stored as the owner of an anonymous order. It is not a valid customer id.
     func nobody() -> Range<Int> {
         let start = fields.texts.count
         fields.texts.append(UInt8(ascii: "-"))
         return start..<fields.texts.count
     }
 
-    /// Who ordered it first, as far as that is remembered.
+    /// Returns the first customer that was recorded for an order, if that is still known.
     private func firstOwner(of order: Range<Int>) -> Range<Int>? {
         let known = ordered.last { fields.bytes($0.order).isSame(as: fields.bytes(order)) }
         if let known { return known.customer }
@@ -23,15 +23,15 @@ extension RecordMapper {
         return start..<fields.texts.count
     }
 
-    /// Whether an earlier record of the order named somebody else than this one.
+    /// Returns true if an earlier record of the order named a different customer from the current record.
     func isNamed(by order: Range<Int>, _ rule: Rule, _ customer: Range<Int>) throws(Rejection) -> Bool {
         guard asksForOwners, firstOwner(of: order) != nil else { return false }
         guard let own = try fields.identifier(rule, .customerID) else { return true }
         return !fields.bytes(own).isSame(as: fields.bytes(customer))
     }
 
-    /// Whoever ordered it first, if that is remembered: a guest who registers would have ordered twice otherwise.
-    /// nil if nobody is named, and that is to be so.
+    /// Returns the event's customer. The order's first known owner takes precedence, or a guest who registers later
+    /// would appear to have ordered twice. Returns nil if the event is anonymous and the mapping allows that.
     func customer(_ rule: Rule, _ order: Range<Int>?) throws(Rejection) -> Range<Int>? {
         let owner = asksForOwners ? order.flatMap(firstOwner) : nil
         if let owner, !fields.bytes(owner).isNobody { return owner }

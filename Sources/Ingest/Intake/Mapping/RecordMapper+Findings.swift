@@ -1,34 +1,35 @@
-// Where a record says what it became: for people who try a mapping.
+// Explains which parts of a record produced its events, for users who are testing a mapping.
 import Codec
 
 extension RecordMapper {
-    /// A place that a mapping names, and what stands there.
+    /// A path from the mapping and the value found there.
     package struct Sight: Equatable {
         package var place: String
-        /// nil for an object and an array, and where nothing is.
+        /// Nil for an object, an array or a missing value.
         package var value: String?
         package var isThere = true
     }
 
-    /// What one of the events that lie in a record was taken for.
+    /// Explains how one event in a record was interpreted.
     package struct Finding {
-        /// nil: none of the events that the mapping names.
+        /// Nil if no event of the mapping matched.
         package var kind: SourceMapping.Kind?
-        /// What told the kind; of a record that is none of them, all that was looked at.
+        /// The values that determined the kind. If no event matched, these are all the values that were tested.
         package var told: [Sight]
-        /// Where each field has its value.
+        /// The path from which each field was read.
         package var places: [Field: String]
-        /// What says how an order stands.
+        /// The value that determined the order's status.
         package var status: Sight?
-        /// Where nothing does: what may say it, though the mapping does not look there.
+        /// A value that looks like a status but that the mapping does not read. It is set only if `status` is nil.
         package var unreadStatus: Sight?
-        /// Single values at its top of whose names the mapping knows none.
+        /// The names of the top-level scalars that the mapping does not use.
         package var unread: [String] = []
     }
 
     private static let byOrder = "whoever ordered it"
 
-    /// Of the record that was read last, as long as its bytes are there. None if it was no document.
+    /// The explanations for the most recently read record, whose bytes must still be valid. Empty if the record was not
+    /// a JSON document.
     package var findings: [Finding] {
         guard let root = view.root else { return [] }
         return items(of: root).enumerated().map { place, item in
@@ -54,10 +55,10 @@ extension RecordMapper {
         return Finding(kind: nil, told: told, places: [:])
     }
 
-    /// Of an order that counts because nothing says otherwise: what may, and is not looked at.
+    /// Returns a possible status value that the mapping ignores, for an order that counts only by default.
     private func unreadStatus(_ rule: Rule) -> Sight? {
         guard (try? fields.status(rule)) == "counts" else { return nil }
-        // A place of which only some words are known says nothing with the others.
+        // Paths with `else: next` are not treated as read, because they ignore every value that they do not list.
         let places = rule.sources(.status).flatMap { source -> [RecordPath] in
             if case .at(let paths, let reading) = source, !reading.statuses.leavesOthers { paths } else { [] }
         }
@@ -71,7 +72,8 @@ extension RecordMapper {
         return nil
     }
 
-    /// Of an item whose names are looked at as people write them in tables.
+    /// Returns the names of the item's scalars that the mapping does not use. Names are compared loosely, like column
+    /// names in databases.
     private func unread(of item: Found) -> [String] {
         let conditions = (mapping.tests + mapping.backfills + rules.flatMap(\.when)).joined()
         let sources = rules.flatMap { Field.allCases.flatMap($0.sources) }
@@ -80,13 +82,13 @@ extension RecordMapper {
         return view.names(in: item).filter { name in !names.contains { $0.isLike(Name(name.utf8)) } }
     }
 
-    /// The place at which a condition finds something, or its first.
+    /// Returns the first of the condition's paths that has a value, or else its first path.
     private func sight(_ condition: SourceMapping.Condition) -> Sight {
         condition.places.lazy.compactMap(sight).first
             ?? Sight(place: condition.places.first?.text ?? "", isThere: false)
     }
 
-    /// nil if nothing is there.
+    /// Returns nil if the path has no value.
     private func sight(_ path: RecordPath) -> Sight? {
         guard let found = view.first(path, in: fields.item), view.holdsSomething(found) else { return nil }
         return view.sight(found, at: path.text)
@@ -106,7 +108,7 @@ extension RecordMapper {
         return places
     }
 
-    /// nil if the source has nothing for this event.
+    /// Describes where a source found its value, or returns nil if it has none for this event.
     private func place(_ source: SourceMapping.Source, _ field: Field) -> String? {
         switch source {
         case .at(let paths, _): paths.first { holdsValue($0, field) }?.text
@@ -139,13 +141,13 @@ extension RecordMapper {
     }
 }
 
-/// Finds which of several JSON pointers has something in a record that is read directly.
+/// Finds which of several JSON pointers has a value, in a record that is read without the intake.
 package final class PointerFinder {
     private let view = RecordView(isLoose: false)
 
     package init() {}
 
-    /// The first that is there and not null; of several customers the first that is somebody.
+    /// Returns the first value that is present and not null. With `isCustomer`, placeholder ids are skipped too.
     package func first(
         _ pointers: [String], in value: UnsafeRawBufferPointer, isCustomer: Bool = false
     ) -> RecordMapper.Sight? {

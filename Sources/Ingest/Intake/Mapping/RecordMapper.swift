@@ -1,50 +1,50 @@
-// One record of a source in, native events out: or a reason why not, or that it is none of rfmd's business.
+// Maps one source record to native events, or reports why it was rejected or skipped.
 import Codec
 import Model
 
-/// Turns the records of one source into native events. Not for two threads at once.
+/// Maps the records of one source to native events. Not thread-safe.
 package final class RecordMapper {
-    /// A native event; valid until the next call of `read`.
+    /// A native event. Its buffers are valid until the next call to `read`.
     package struct Event {
-        /// The customer's id: the key under which the event is written.
+        /// The customer id, which becomes the key of the output record.
         package var customer: UnsafeRawBufferPointer
-        /// Flat JSON with the names of docs/inputs.md.
+        /// Flat JSON with the field names from docs/inputs.md.
         package var json: UnsafeRawBufferPointer
-        /// It changes state and calls nobody.
+        /// True for backfill, which updates state without emitting events.
         package var isBackfill: Bool
-        /// Of a purchase: a further line of an order that is known, and not a duplicate.
+        /// True if a purchase is an additional line of a known order, rather than a duplicate.
         package var addsToOrder: Bool
-        /// ms since 1970.
+        /// The event time, in ms since 1970.
         package var occurredAt: Int64
-        /// Which of the events that lie in the record it is, from 0.
+        /// The zero-based index of the event within its record.
         package var number: Int
     }
 
     package enum SkipReason: String, CaseIterable, Sendable {
-        /// A record without a value.
+        /// The record has no value.
         case tombstone
-        /// It is none of the events that the mapping names.
+        /// The record matches no event of the mapping.
         case unnamed
-        /// The mapping says so.
+        /// The record matches a `skip` rule.
         case asked
-        /// A test order.
+        /// The record is a test order.
         case test
-        /// An order that is not paid yet, and does not say enough to be one.
+        /// The order is not paid yet and lacks a required field.
         case pending
-        /// Whoever it was gave no name.
+        /// The customer is anonymous.
         case nobody
     }
 
     package enum Outcome {
-        /// `events` has them.
+        /// The results are in `events`.
         case events
         case skipped(SkipReason)
         case rejected(Rejection)
-        /// It cannot be read yet, and why: the same record is to be read again later.
+        /// The record cannot be read yet and must be retried later. The string gives the reason.
         case waiting(String)
     }
 
-    /// Those of the record that was read last.
+    /// The events of the most recently read record.
     package private(set) var events: [Event] = []
 
     private struct Made {
@@ -60,19 +60,20 @@ package final class RecordMapper {
     let rules: [Rule]
     let owners: any OrderOwners
     private let values: PrefixedValue
-    /// nil if the mapping looks at no key.
+    /// Nil if the mapping does not use the record key.
     private let keys: PrefixedValue?
     let view: RecordView
     let fields: FieldReader
     let asksForOwners: Bool
-    /// Somebody will ask for findings.
+    /// Set this before `read` if `explanations` will be used.
     package var isExplained = false
-    /// Events whose customer is another than the record names: whoever ordered it.
+    /// The indexes of the events whose customer came from the order and differs from the one in the record.
     var namedByOrder: Set<Int> = []
     private let json = ByteBuffer(capacity: 1_024)
-    /// Where the events of this record stand in `json`, and their customers in the texts of `fields`.
+    /// The current record's events, as ranges in `json` and, for customer ids, in the buffer of `fields`.
     private var made: [Made] = []
-    /// Who ordered what in this record, in the texts of `fields`: nobody is to remember it if the record is rejected.
+    /// The current record's orders and their customers, as ranges in the buffer of `fields`. They are stored in
+    /// `owners` only if the record is not rejected.
     var ordered: [(order: Range<Int>, customer: Range<Int>)] = []
 
     package init(_ mapping: SourceMapping, owners: any OrderOwners, schemas: (any SchemaSource)? = nil) {
@@ -144,16 +145,18 @@ package final class RecordMapper {
         return .events
     }
 
-    // MARK: The record
+    // MARK: Records
 
-    /// CloudEvents in binary mode need no data: headers say everything.
+    /// Returns an empty object for a binary-mode CloudEvent without data, whose attributes are all in headers. Returns
+    /// nil for any other record.
     private static func withoutData(_ record: SourceRecord) -> UnsafeRawBufferPointer? {
         let object: StaticString = "{}"
         return record.headers.contains { $0.name.elementsEqual("ce_type".utf8) }
             ? UnsafeRawBufferPointer(start: object.utf8Start, count: object.utf8CodeUnitCount) : nil
     }
 
-    /// Puts JSON in the place of what a schema registry's serializer wrote. What became of the record, if that cannot be.
+    /// Replaces a value in the schema registry wire format with JSON. Returns nil on success, and otherwise the
+    /// record's outcome.
     private static func unpack(_ bytes: inout UnsafeRawBufferPointer, _ values: PrefixedValue) -> Outcome? {
         switch values.read(bytes) {
         case .json(let json): bytes = json
@@ -163,7 +166,7 @@ package final class RecordMapper {
         return nil
     }
 
-    /// Where events lie: at the first place of `each` that has any.
+    /// Returns the parts of the record that contain events, from the first path in `each` that matches anything.
     func items(of root: Found) -> [Found] {
         if mapping.each.isEmpty { return [root] }
         for path in mapping.each {
@@ -183,16 +186,16 @@ package final class RecordMapper {
         alternatives.contains { $0.allSatisfy(fields.holds) }
     }
 
-    // MARK: An event
+    // MARK: Events
 
-    /// Why it was skipped; nil if it was made.
+    /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ place: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let rule = rules.first(where: { $0.when.isEmpty || holds(oneOf: $0.when) }) else { return .unnamed }
         if rule.kind == .skip { return .asked }
         if holds(oneOf: mapping.tests) { return .test }
         let status = rule.kind == .order ? try fields.status(rule) : nil
         do throws(Rejection) { return try write(rule, status, place, of: count) } catch {
-            // A basket that nobody paid may lack anything.
+            // An unpaid basket may lack any field.
             if status == "pending" && error.reason == .missingField { return .pending }
             throw error
         }
@@ -249,7 +252,8 @@ package final class RecordMapper {
         return fields.bytes(id)
     }
 
-    /// Where the record has none it is made of what names the same event when it comes again.
+    /// Writes the event id. If the record has none, the id is derived from values that stay the same when the event is
+    /// read again.
     private func writeEventID(
         _ rule: Rule, _ order: Range<Int>?, _ updatedAt: Int64?, _ place: Int, of count: Int
     ) throws(Rejection) {

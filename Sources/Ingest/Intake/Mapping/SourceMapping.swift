@@ -1,76 +1,79 @@
-// How the records of one source become native events: what the configuration says, checked and ready to be used.
+// The validated configuration that maps the records of one source to native events.
 import Codec
 import Model
 
 package struct SourceMapping: Sendable {
-    /// The kinds of native events, and none.
+    /// The kinds of native event, plus `skip` for records to ignore.
     package enum Kind: String, CaseIterable, Sendable { case purchase, refund, order, click, skip }
 
-    /// What a record must be like for a rule to hold.
+    /// A condition that a record must meet for a rule to match.
     package struct Condition: Sendable {
-        /// The first place that holds something is looked at; all values of a place that has several.
+        /// The paths to test. Only the first one with a value is used. If it has several values, any of them may match.
         package var places: [RecordPath]
-        /// One of these.
+        /// The value must match one of these patterns.
         package var patterns: [TextPattern]
-        /// In place of patterns: both have a value, and they differ.
+        /// An alternative to `patterns`. The condition is met if `paths` and these paths both have a value and the
+        /// values differ.
         package var unlike: [RecordPath]
 
         package init(places: [RecordPath], patterns: [TextPattern], unlike: [RecordPath] = []) {
             (self.places, self.patterns, self.unlike) = (places, patterns, unlike)
         }
 
-        /// Wherever it looks.
+        /// Every path that the condition reads.
         var allPlaces: [RecordPath] { places + unlike }
     }
 
-    /// How a value is read.
+    /// The options for parsing a value.
     package struct Reading: Sendable {
-        /// Of times; nil: a text.
+        /// The unit of a numeric time. Nil means that the time is a string.
         package var scale: TimeScale?
-        /// The size of a number tells its scale.
+        /// True if the unit is inferred from the number of digits.
         package var hasAnyScale = false
-        /// Of times without a zone.
+        /// The time zone for times that have none.
         package var zone: ZoneTable?
-        /// Numbers count what clocks of `zone` showed, too.
+        /// True if numeric times are also local times in `zone`.
         package var isLocal = false
-        /// So they do where no schema says what they are. Whole seconds are of programs that mean the instant.
+        /// Like `isLocal`, but only if no schema gives the value's type. Times in seconds are exempt, because programs
+        /// that write those mean Unix time.
         package var isLocalUnlessTold = false
-        /// ms that are taken off.
+        /// The number of milliseconds to subtract from a time.
         package var earlier: Int64 = 0
-        /// Digits behind the point of binary decimals.
+        /// The number of decimal places of a binary decimal.
         package var decimalScale: Int?
-        /// What stands before the fraction, if it was said.
+        /// The decimal separator, if one is configured.
         package var decimalSign: UInt8?
-        /// An amount in the smallest unit of its currency.
+        /// True if the amount is in the currency's minor unit.
         package var isMinor = false
-        /// Digits behind the point in which a source differs from ISO 4217.
+        /// The number of decimal places of each currency for which the source deviates from ISO 4217.
         package var digits: [String: Int] = [:]
         package var isLowercased = false
-        /// An id stands behind the last of these signs.
+        /// If set, the id is the part after the last occurrence of this byte.
         package var idSign: UInt8?
-        /// Stands before every id that is found.
+        /// A prefix for every id that is found.
         package var prefix = ""
         package var statuses = Statuses.native
 
         package init() {}
     }
 
-    /// Where a field's value comes from.
+    /// The origin of a field's value.
     package enum Source: Sendable {
-        /// The first place that holds something.
+        /// The value at the first path that has one.
         case at([RecordPath], Reading)
         case constant(String)
-        /// Of all amounts at these places, each times the number that has this name beside it.
+        /// The sum of all amounts at these paths, each multiplied by its sibling member `times`.
         case sum([RecordPath], times: Name?, Reading)
         case join([RecordPath])
-        /// Whoever ordered what `order_id` names.
+        /// The customer who placed the order in `order_id`.
         case owner
-        /// Who comes to it ordered without a name: the event is left out, and so are refunds of that order.
+        /// If no earlier source yields a customer, the event is anonymous. It is skipped, and so are refunds of its
+        /// order.
         case nobody
 
         var isOwner: Bool { if case .owner = self { true } else { false } }
 
-        /// Where it looks.
+        /// The paths that the source reads.
         var places: [RecordPath] {
             switch self {
             case .at(let paths, _), .sum(let paths, _, _), .join(let paths): paths
@@ -86,22 +89,23 @@ package struct SourceMapping: Sendable {
         }
     }
 
-    /// What the values of an order's status mean.
+    /// Maps the source's status values to `counts`, `gone` and `pending`.
     package struct Statuses: Sendable {
         package var counts: [TextPattern]
         package var gone: [TextPattern]
         package var pending: [TextPattern]
-        /// What no list names is told by the next source, and each place is looked at.
+        /// True for `else: next`. Every path is checked, and a value that no list matches is left to the next source.
         package var leavesOthers = false
 
         package init(counts: [TextPattern], gone: [TextPattern], pending: [TextPattern]) {
             (self.counts, self.gone, self.pending) = (counts, gone, pending)
         }
 
-        /// Of several places that each say something: an order that was given back may say elsewhere that it was paid.
+        /// The precedence when several paths yield a status. `gone` comes first, because a refunded order may still be
+        /// marked as paid elsewhere.
         static let strongestFirst = ["gone", "counts", "pending"]
 
-        /// `*` is what no other list names.
+        /// Returns the status for a value. The pattern `*` applies only if no other pattern matches.
         func name(of text: UnsafeRawBufferPointer) -> String? {
             name(of: { !$0.isAnything && $0.matches(text) }) ?? name(of: \.isAnything)
         }
@@ -116,14 +120,15 @@ package struct SourceMapping: Sendable {
             counts: [TextPattern("counts")], gone: [TextPattern("gone")], pending: [TextPattern("pending")])
     }
 
-    /// An event that a record may be.
+    /// A rule that maps matching records to one kind of event.
     package struct Event: Sendable {
         package var kind: Kind
-        /// Of a purchase: a further line of an order that is known, and not a duplicate.
+        /// True if a purchase is an additional line of a known order, rather than a duplicate.
         package var addsToOrder = false
-        /// All conditions of one of these must hold; none: any record is one.
+        /// The rule matches if all conditions of any one group are met. If there are no groups, it matches every
+        /// record.
         package var when: [[Condition]]
-        /// Of the sources of a field the first that holds something counts.
+        /// The sources of each field. The first source that has a value is used.
         package var fields: [Field: [Source]]
 
         package init(kind: Kind, when: [[Condition]] = [], fields: [Field: [Source]] = [:]) {
@@ -132,19 +137,19 @@ package struct SourceMapping: Sendable {
     }
 
     package var topic: String
-    /// Whose orders these are: topics with the same name find one another's customers by the order.
+    /// The shop that the orders belong to. Topics of the same shop share the lookup of customers by order id.
     package var shop: String
-    /// Where the events of a record lie; none: the record is one event.
+    /// The paths to the events within a record. If there are none, the record is a single event.
     package var each: [RecordPath] = []
-    /// Members are found though they are written with other capitals, or with `_` or `-`.
+    /// True if member names match regardless of case, `_` and `-`.
     package var namesAreLoose = false
-    /// Records for which all conditions of one of these hold are tests.
+    /// A record is a test if all conditions of any one group are met.
     package var tests: [[Condition]] = []
-    /// The same of records that change state and call nobody.
+    /// Like `tests`, but for backfill, which updates state without emitting events.
     package var backfills: [[Condition]] = []
-    /// The first whose conditions hold says what a record is.
+    /// The rules in order of precedence. The first one that matches determines the kind of event.
     package var events: [Event]
-    /// In which a date without a time begins.
+    /// The time zone in which a date without a time of day is interpreted.
     package var calendar = ZoneTable.utc
     package var money: MoneyRules
 
@@ -155,13 +160,14 @@ package struct SourceMapping: Sendable {
         self.money = money
     }
 
-    /// A record may be an array, with an event in each of its elements.
+    /// True if a record may be an array with one event per element.
     package var readsArrays: Bool { each.contains(where: \.beginsWithElements) }
 
-    /// Another topic of the same shop asks who placed an order: it may have been told here.
+    /// True if another topic of the same shop looks up customers by order, and so may need the orders in this topic.
     package var isAskedForOwners = false
 
-    /// What happens to an order later does not name its customer, or may not: then it matters in which topics the shop's orders are.
+    /// True if refunds or additions to an order may lack a customer id. It then matters which topics contain the shop's
+    /// orders.
     package var findsCustomersByOrder: Bool {
         events.contains { event in
             (event.kind == .refund || event.addsToOrder)
@@ -169,7 +175,7 @@ package struct SourceMapping: Sendable {
         }
     }
 
-    /// Who placed an order is remembered, and found by it.
+    /// True if the customer of each order is stored and looked up by order id.
     package var asksForOwners: Bool {
         isAskedForOwners
             || events.contains { event in

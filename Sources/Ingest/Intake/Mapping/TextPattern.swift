@@ -1,13 +1,14 @@
-// What a value is compared with: a text without regard to case and to blanks around it, in which `*` is anything.
+// A wildcard pattern for values. It ignores case and surrounding whitespace, and `*` matches any sequence of
+// characters.
 import Model
 
 package struct TextPattern: Sendable, Equatable {
-    /// Between the stars, in small letters.
+    /// The lower-case literals between the wildcards.
     private let parts: [[UInt8]]
     private let isASCII: Bool
-    /// Many databases have 1 for true and 0 for false.
+    /// The digit that also matches `true` or `false`, because many databases store booleans as 1 and 0.
     private let numeral: UInt8?
-    /// It holds if there is nothing.
+    /// True if the pattern matches only an absent value.
     let isNothing: Bool
 
     package init(_ text: String) {
@@ -20,17 +21,17 @@ package struct TextPattern: Sendable, Equatable {
 
     private init() { (parts, isASCII, numeral, isNothing) = ([], true, nil, true) }
 
-    /// Holds where nothing stands: no such place, null, or a text without a letter.
+    /// Matches an absent value: a missing path, null or a blank string.
     package static let nothing = TextPattern()
 
-    /// `*` alone: whatever it is.
+    /// True if the pattern is `*` alone, which matches any value.
     var isAnything: Bool { parts.count == 2 && parts[0].isEmpty && parts[1].isEmpty }
 
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
         if isNothing { return false }
         if let numeral, text.trimmed.elementsEqual([numeral]) { return true }
         if isASCII || parts.count > 1 && isAnything { return matchesPlain(text.trimmed) }
-        // Other alphabets have small letters too.
+        // A non-ASCII pattern needs Unicode case conversion.
         return Array(String(decoding: text.trimmed, as: UTF8.self).lowercased().utf8).withUnsafeBytes(matchesPlain)
     }
 
@@ -57,7 +58,7 @@ package struct TextPattern: Sendable, Equatable {
 }
 
 extension UnsafeRawBufferPointer {
-    /// Without blanks and ends of lines around it.
+    /// The bytes without leading and trailing whitespace, including line breaks.
     var trimmed: UnsafeRawBufferPointer {
         var (first, end) = (0, count)
         while first < end, self[first] <= 0x20 { first += 1 }

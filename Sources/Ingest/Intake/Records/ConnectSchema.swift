@@ -1,18 +1,18 @@
-// What a record of Kafka Connect says itself of its values: the `schema` that stands beside its `payload`.
+// Reads value types from the `schema` that Kafka Connect embeds in a record next to its `payload`.
 import CSimdJSON
 import Codec
 import Model
 
-/// What a value is beyond its JSON.
+/// The logical type of a value, which its JSON type does not show.
 enum Meaning: BitwiseCopyable, Equatable {
     case plain
-    /// The bytes of a whole number as base64, and how many of its digits stand behind the point.
+    /// A base64-encoded integer with `scale` decimal places.
     case decimal(scale: Int)
-    /// Since 1970; `isLocal` if it is what a clock without a zone showed.
+    /// A time since 1970. With `isLocal`, it is a wall-clock time without a time zone.
     case instant(TimeScale, isLocal: Bool)
 }
 
-/// Units in which a time may be a number.
+/// The unit of a numeric time.
 package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
     case seconds = "s"
     case milliseconds = "ms"
@@ -20,14 +20,15 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
     case nanoseconds = "ns"
     case days = "d"
 
-    /// ms since 1970; what is finer is cut off. nil if it is no number.
+    /// Converts a number in this unit to ms since 1970, dropping any finer precision. Returns nil if it is not a
+    /// number.
     func instant(_ text: UnsafeRawBufferPointer) -> Int64? {
         switch self {
         case .seconds: return TimeUnit.seconds.instant(text)
         case .milliseconds: return TimeUnit.milliseconds.instant(text)
         case .microseconds: return TimeUnit.microseconds.instant(text)
         case .nanoseconds:
-            // All but the last three digits of a whole number are microseconds.
+            // Dropping the last three digits of an integer gives microseconds.
             guard text.count > 3, text.allSatisfy({ $0 &- 0x30 < 10 || $0 == 0x2D }) else { return nil }
             return TimeUnit.microseconds.instant(UnsafeRawBufferPointer(rebasing: text.dropLast(3)))
         case .days:
@@ -36,7 +37,8 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
         }
     }
 
-    /// From 1997 on each unit has numbers of its own length. 8, 14 and 17 digits are a date: 20250914161231.
+    /// Infers the unit from the number of digits, which is distinct for each unit from 1997 onwards. Numbers with 8, 14
+    /// or 17 digits are compact dates, such as 20250914161231.
     static func named(byDigitsOf text: UnsafeRawBufferPointer) -> TimeScale? {
         switch text.prefix(while: { $0 &- 0x30 < 10 }).count {
         case 5: .days
@@ -49,12 +51,12 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
     }
 }
 
-/// A value, and what the schema of its record says of it, if it has one.
+/// A JSON value together with its Kafka Connect schema, if the record has one.
 struct Found: BitwiseCopyable {
     var node: Node
     var schema: Node?
 
-    /// The payload of `node` if that is a record of Kafka Connect.
+    /// Returns the payload if `node` is a Kafka Connect envelope.
     static func payload(of node: Node) -> Found? {
         guard node.isObject, let schema = node.member("schema"), let payload = node.member("payload"),
             node.children.reduce(0, { count, _ in count + 1 }) == 2, schema.isObject || schema.isNull
@@ -62,7 +64,7 @@ struct Found: BitwiseCopyable {
         return Found(node: payload, schema: schema.isObject ? schema : nil)
     }
 
-    /// What the schema says of a member, by the name that the record has for it.
+    /// Returns the schema of a member. `name` is spelled as in the record.
     func schema(of name: UnsafeRawBufferPointer) -> Node? {
         guard let schema else { return nil }
         if let fields = schema.member("fields") {

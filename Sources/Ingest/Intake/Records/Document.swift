@@ -1,8 +1,8 @@
-// A JSON text as a flat tree in memory that is used again.
+// Parses JSON into a flat tree whose memory is reused.
 import CSimdJSON
 import Model
 
-/// Owns a parser, and the tree of what it read last.
+/// Owns a parser and the tree of the most recently parsed document.
 package final class Document {
     private let parser: OpaquePointer = csj_parser_new(UInt32(Limits.jsonDepth))
 
@@ -10,14 +10,14 @@ package final class Document {
 
     deinit { csj_parser_free(parser) }
 
-    /// The value that `json` is, valid until the next call; nil if it is none.
+    /// Parses `json` and returns the root, which is valid until the next call. Returns nil for invalid JSON.
     package func read(_ json: UnsafeRawBufferPointer) -> Node? {
         guard let base = json.baseAddress, json.count > 0 else { return nil }
         return csj_tree(parser, base, json.count).map(Node.init)
     }
 }
 
-/// A value of a tree.
+/// A value in a parsed document.
 package struct Node: BitwiseCopyable {
     let raw: UnsafePointer<csj_node>
 
@@ -31,7 +31,7 @@ package struct Node: BitwiseCopyable {
     package var isArray: Bool { isContainer && raw.pointee.is_array }
     package var isObject: Bool { isContainer && !raw.pointee.is_array }
 
-    /// A text without its escapes, the digits of a number, a word, or a container as it stands.
+    /// The unescaped contents of a string, or the source text of a number, literal or container.
     package var bytes: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: raw.pointee.bytes, count: Int(raw.pointee.length))
     }
@@ -40,7 +40,7 @@ package struct Node: BitwiseCopyable {
         UnsafeRawBufferPointer(start: raw.pointee.key, count: Int(raw.pointee.key_length))
     }
 
-    /// What stands directly in a container.
+    /// The direct children of a container.
     package var children: Children { Children(rest: raw + 1, end: raw + Int(raw.pointee.span)) }
 
     package struct Children: Sequence, IteratorProtocol {
@@ -57,7 +57,7 @@ package struct Node: BitwiseCopyable {
         }
     }
 
-    /// The member of an object; of two with one name the last counts.
+    /// Returns a member of an object. If the name occurs twice, the last one wins.
     func member(_ name: Name, isLoose: Bool) -> Node? {
         guard isObject else { return nil }
         var found: Node?
@@ -84,12 +84,12 @@ package struct Node: BitwiseCopyable {
     }
 }
 
-/// The name of a member, compared with those of records.
+/// A member name from a mapping, prepared for comparison with the keys in records.
 package struct Name: Sendable, Equatable {
     private let bytes: [UInt8]
-    /// As it is compared in tables: ORDER_ID, orderId and order-id are one.
+    /// The form for loose matching, in which ORDER_ID, orderId and order-id are equal.
     private let plain: [UInt8]
-    /// Where it stands in an array; nil if it is no number.
+    /// The name as an array index, or nil if it is not a number.
     let index: Int?
 
     package init(_ text: some Sequence<UInt8>) {
@@ -120,7 +120,7 @@ package struct Name: Sendable, Equatable {
 }
 
 extension UInt8 {
-    /// A letter of ASCII in its small form, anything else as it is.
+    /// The lower-case form of an ASCII letter. Other bytes are unchanged.
     @inline(__always)
     var lowercased: UInt8 { self >= 0x41 && self <= 0x5A ? self | 0x20 : self }
 }

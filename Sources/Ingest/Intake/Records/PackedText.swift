@@ -1,15 +1,15 @@
-// Texts that hold a document: JSON as it is, URL-encoded or as base64, and the fields of a form.
+// Decodes documents that are embedded in strings: plain, URL-encoded or base64 JSON, and form fields.
 import Codec
 import Model
 
 enum PackedText {
-    /// The JSON that `text` holds, which may be `text` itself; nil if it holds none that can be told.
+    /// Returns the trimmed `text` if it starts like JSON, and nil otherwise.
     static func json(in text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         let text = text.trimmed
         return isJSON(text) ? text : nil
     }
 
-    /// The JSON that `text` packs in one of the ways above; nil if it packs none.
+    /// Decodes URL encoding, base64 or form fields to JSON. Returns nil if `text` is none of these.
     static func unpacked(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         let text = text.trimmed
         guard let first = text.first, text.count >= 2 else { return nil }
@@ -26,14 +26,15 @@ enum PackedText {
 
     // MARK: Base64
 
-    /// `{"` and `[{`, also with a blank or a line's end behind the bracket, begin with one of these letters.
+    /// Decodes base64 that contains JSON. The encodings of `{"` and `[{` start with `e` and `W`, even if a space or a
+    /// line break follows the bracket.
     private static func base64(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         guard text.count >= 4, text[0] == UInt8(ascii: "e") || text[0] == UInt8(ascii: "W") else { return nil }
         guard let plain = bytes(ofBase64: text) else { return nil }
         return plain.first == UInt8(ascii: "{") || plain.first == UInt8(ascii: "[") ? plain : nil
     }
 
-    /// With either of its alphabets.
+    /// Decodes base64 in either the standard or the URL-safe alphabet.
     static func bytes(ofBase64 text: UnsafeRawBufferPointer) -> [UInt8]? {
         PackedData.unpacked(
             text.lazy.map {
@@ -43,7 +44,8 @@ enum PackedText {
 
     // MARK: URLs
 
-    /// Forms write blanks as `+`, and every sign but these as `%XX`. Others leave `:` and `,` alone, and a `+` is one.
+    /// Returns true if `text` looks form-encoded. Form encoding writes a space as `+` and escapes every character other
+    /// than those below as `%XX`. Other encoders leave `:` and `,` unescaped, and their `+` is a literal plus.
     private static func isForm(_ text: UnsafeRawBufferPointer) -> Bool {
         for (place, byte) in text.enumerated() {
             switch byte {
@@ -85,7 +87,7 @@ enum PackedText {
 
     // MARK: Forms
 
-    /// `a=b&c=d` as an object of texts. What holds a blank is a sentence.
+    /// Converts `a=b&c=d` to a JSON object of strings. A string that contains whitespace is prose and not a form.
     private static func form(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         guard let sign = text.firstIndex(of: UInt8(ascii: "=")), sign > 0, !text.contains(where: { $0 <= 0x20 }) else {
             return nil

@@ -1,8 +1,9 @@
-// Places in a record, as the configuration writes them: `/order/lines/*/price`, `header/type`, `key/id`.
+// Parses the paths that a mapping uses to address parts of a record, such as `/order/lines/*/price`, `header/type` and
+// `key/id`.
 
 package struct RecordPath: Sendable, Equatable {
     enum Root: Sendable, Equatable {
-        /// The event's own part of the record, which is all of it unless the mapping says `each`.
+        /// The event's part of the record. This is the whole record unless the mapping has `each`.
         case item
         case record
         case header([UInt8])
@@ -12,9 +13,9 @@ package struct RecordPath: Sendable, Equatable {
 
     enum Step: Sendable, Equatable {
         case name(Name)
-        /// Every element of an array, every value of an object.
+        /// Every element of an array, or every value of an object.
         case every
-        /// Those elements, or this object if it is one, whose members are so.
+        /// The array elements that match all filters. Applied to an object, it tests the object itself.
         case those([Filter])
     }
 
@@ -23,17 +24,17 @@ package struct RecordPath: Sendable, Equatable {
         var pattern: TextPattern
     }
 
-    /// Why a text is no place, and at which byte.
+    /// A syntax error in a path, with its byte offset.
     package struct Problem: Error, Equatable {
         package var offset: Int
         package var message: String
     }
 
-    /// As it was written.
+    /// The path as written in the configuration.
     package let text: String
     let root: Root
     let steps: [Step]
-    /// It leads to one value at most.
+    /// True if the path selects at most one value.
     let isSingle: Bool
 
     package init(_ text: String) throws(Problem) {
@@ -44,7 +45,7 @@ package struct RecordPath: Sendable, Equatable {
         isSingle = steps.allSatisfy { if case .name = $0 { true } else { false } }
     }
 
-    /// The place of what holds it, and its name there; nil if it does not end in a name.
+    /// The path of the containing value and the final member name, or nil if the path does not end in a name.
     var parent: (path: RecordPath, name: Name)? {
         guard case .name(let name)? = steps.last else { return nil }
         return (RecordPath(text, root, Array(steps.dropLast())), name)
@@ -59,7 +60,7 @@ package struct RecordPath: Sendable, Equatable {
         return root == .item && !steps.isEmpty
     }
 
-    /// The steps before the first that leads to several values.
+    /// The steps before the first one that can select several values.
     var untilMany: RecordPath {
         RecordPath(text, root, Array(steps.prefix { if case .name = $0 { true } else { false } }))
     }
@@ -120,7 +121,7 @@ extension RecordPath {
             return steps
         }
 
-        /// Up to the next '/', with `~0` and `~1` as RFC 6901 has them.
+        /// Reads a name up to the next '/', unescaping `~0` and `~1` as in RFC 6901.
         private mutating func name() throws(Problem) -> [UInt8] {
             var name: [UInt8] = []
             while at < bytes.count, bytes[at] != UInt8(ascii: "/") {
@@ -138,7 +139,7 @@ extension RecordPath {
             return name
         }
 
-        /// `[kind=refund][status=success]`.
+        /// Reads a sequence of filters, such as `[kind=refund][status=success]`.
         private mutating func filters() throws(Problem) -> [Filter] {
             var filters: [Filter] = []
             while at < bytes.count, bytes[at] == UInt8(ascii: "[") {

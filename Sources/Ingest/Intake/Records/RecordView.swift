@@ -1,9 +1,9 @@
-// One record as its mapping sees it: its value, key and headers, and the documents that its texts hold.
+// Gives a mapping access to one record: its value, key and headers, and the documents embedded in its strings.
 import CSimdJSON
 import Codec
 import Model
 
-/// A value that is no container, as it is written.
+/// A string, number or boolean, as written in the record.
 struct Scalar: BitwiseCopyable {
     enum Kind: BitwiseCopyable { case text, number, boolean }
 
@@ -12,33 +12,33 @@ struct Scalar: BitwiseCopyable {
     var meaning = Meaning.plain
 }
 
-/// Everything that it gives out is valid until the next record.
+/// Evaluates paths against the current record. Everything that it returns is valid until the next record is opened.
 final class RecordView {
     private let isLoose: Bool
     private(set) var record: SourceRecord
-    /// It was written by a schema.
+    /// True if the value was in the schema registry wire format.
     private(set) var hasSchema = false
-    /// The value; nil if it is no document.
+    /// The record's value, or nil if it is not a JSON document.
     private(set) var root: Found?
-    /// What Kafka Connect put beside its schema, if it wrote the value.
+    /// The payload, if the value is a Kafka Connect envelope.
     private var payload: Found?
-    /// The record says itself what its values are.
+    /// True if a schema gives the types of the record's values.
     var hasTypes: Bool { hasSchema || payload?.schema != nil }
     private var documents: [Document] = []
     private var documentsUsed = 0
-    /// Texts that were looked into, by where they stand, and what they hold.
+    /// The strings that have already been parsed, identified by address, with the document that each contains.
     private var texts: [(text: UnsafeRawBufferPointer, held: Node?)] = []
-    /// What had to be unpacked first.
+    /// The buffers of embedded documents that had to be decoded before parsing.
     private var unpacked: [UnsafeMutableRawBufferPointer] = []
-    /// Values that are in no document: headers, the key, the timestamp.
+    /// The nodes for values that are not part of any document: headers, the key and the timestamp.
     private let loose: UnsafeMutablePointer<csj_node>
     private var looseUsed = 0
     private let timestamp = ByteBuffer(capacity: 24)
     private static let looseValues = 64
-    /// Some of its texts were not looked into, as they were too many.
+    /// True if some strings were not parsed because the record exceeded `Limits.documentsPerRecord`.
     private(set) var isTooMuch = false
     private static let payloadName = Name("payload".utf8)
-    /// A text in a text in a text: deeper is nobody's.
+    /// The limit on strings nested in strings. No real source nests them more deeply.
     private static let deepestText = 4
 
     init(isLoose: Bool) {
@@ -53,7 +53,7 @@ final class RecordView {
         loose.deallocate()
     }
 
-    /// A value that is null.
+    /// A null value.
     var nothing: Found { Found(node: Node(loose), schema: nil) }
 
     private func forget() {
@@ -63,10 +63,10 @@ final class RecordView {
         (documentsUsed, looseUsed, isTooMuch) = (0, 0, false)
     }
 
-    /// Nothing is at hand until the next record is opened.
+    /// Closes the current record. No value is available until the next record is opened.
     func close() { (root, payload) = (nil, nil) }
 
-    /// Turns to a record, whose value in JSON is `value`. False if that is no document.
+    /// Opens a record whose value, converted to JSON, is `value`. Returns false if that is not a JSON object or array.
     func open(_ record: SourceRecord, _ value: UnsafeRawBufferPointer, hasSchema: Bool) -> Bool {
         forget()
         self.hasSchema = hasSchema
@@ -77,9 +77,9 @@ final class RecordView {
         return root != nil
     }
 
-    // MARK: Places
+    // MARK: Paths
 
-    /// The first value at a place that is there and not null.
+    /// Returns the first non-null value at a path.
     func first(_ path: RecordPath, in item: Found) -> Found? {
         guard let start = start(of: path, in: item) else { return nil }
         if !path.isSingle { return all(path, in: item).first }
@@ -91,7 +91,7 @@ final class RecordView {
         return found.node.isNull ? nil : found
     }
 
-    /// All values at a place that are there and not null.
+    /// Returns all non-null values at a path.
     func all(_ path: RecordPath, in item: Found) -> [Found] {
         guard let start = start(of: path, in: item) else { return [] }
         var found = [start]
@@ -117,7 +117,7 @@ final class RecordView {
             timestamp.appendDecimal(record.timestamp)
             return Found(node: add(timestamp.bytes, CSJ_NUMBER), schema: nil)
         case .header(let name):
-            // Of two headers with one name the last counts.
+            // If a header occurs twice, the last one wins.
             let header = record.headers.last { header in
                 header.name.count == name.count && zip(header.name, name).allSatisfy { $0.lowercased == $1 }
             }
@@ -126,7 +126,7 @@ final class RecordView {
         }
     }
 
-    /// A key may be a text as it is, or JSON: a text in quotes, an object.
+    /// Parses a key, which may be plain text or JSON, such as a quoted string or an object.
     private func keyDocument(_ key: UnsafeRawBufferPointer) -> Found? {
         guard isText(key) else { return nil }
         if let node = document(in: key) { return Found.payload(of: node) ?? Found(node: node, schema: nil) }
@@ -152,13 +152,13 @@ final class RecordView {
             return name.index.flatMap { found.node.element($0) }.map { Found(node: $0, schema: found.schemaOfElements) }
         }
         if let payload, found.node.raw == root?.node.raw {
-            // Its places may begin with the payload, or in it.
+            // A path into a Kafka Connect envelope may start with `payload` or omit it.
             return name == RecordView.payloadName ? payload : member(name, of: payload)
         }
         return found.node.member(name, isLoose: isLoose).map { Found(node: $0, schema: found.schema(of: $0.key)) }
     }
 
-    /// The first single value whose name has this part, whatever its case.
+    /// Returns the first scalar member whose name contains `part`, ignoring case.
     func value(named part: String, of found: Found) -> (name: String, value: String)? {
         for child in opened(found).node.children {
             let name = String(decoding: child.key, as: UTF8.self)
@@ -170,7 +170,7 @@ final class RecordView {
         return nil
     }
 
-    /// Of all single values in it that hold something.
+    /// Returns the names of all non-null scalar members.
     func names(in found: Found) -> [String] {
         opened(found).node.children.filter { scalar(Found(node: $0, schema: nil)) != nil }
             .map { String(decoding: $0.key, as: UTF8.self) }
@@ -181,7 +181,8 @@ final class RecordView {
         return found.node.children.map { Found(node: $0, schema: found.schemaOfElements) }
     }
 
-    /// Something stands in the first array or object of the place, whatever conditions and steps follow.
+    /// Returns true if the first array or object that the path iterates over is not empty, regardless of the filters
+    /// and steps that follow.
     func hasElements(_ path: RecordPath, in item: Found) -> Bool {
         all(path.untilMany, in: item).contains { !opened($0).node.children.isEmpty }
     }
@@ -203,9 +204,9 @@ final class RecordView {
         return pattern.matches(scalar.kind == .number ? scalar.bytes.withoutZeros : scalar.bytes)
     }
 
-    // MARK: Texts that hold documents
+    // MARK: Embedded documents
 
-    /// The document that a text holds; anything else is what it is.
+    /// Returns the document that is embedded in a string. Any other value is returned unchanged.
     private func opened(_ found: Found) -> Found {
         guard found.node.isText, let held = document(in: found.node.bytes) else { return found }
         return Found.payload(of: held) ?? Found(node: held, schema: nil)
@@ -220,7 +221,7 @@ final class RecordView {
             return nil
         }
         var held = read(text)
-        // A text in quotes that holds a text.
+        // A quoted string may itself contain an encoded document.
         var depth = 1
         while let node = held, node.isText, depth < RecordView.deepestText {
             held = read(node.bytes) ?? node
@@ -248,7 +249,7 @@ final class RecordView {
 
     // MARK: Values
 
-    /// What a value says if it is no container, or one that stands for a single value.
+    /// Returns the value as a scalar if it is one, or if it is an object that wraps one.
     func scalar(_ found: Found) -> Scalar? {
         let node = found.node
         if node.isText { return Scalar(bytes: node.bytes, kind: .text, meaning: found.meaning) }
@@ -258,7 +259,7 @@ final class RecordView {
         return node.isObject ? single(node) : nil
     }
 
-    /// MongoDB's `{"$numberDecimal": "59.90"}`, and the decimals of Debezium that bring their scale along.
+    /// Unwraps MongoDB's extended JSON, such as `{"$numberDecimal": "59.90"}`, and Debezium's variable-scale decimals.
     private func single(_ node: Node) -> Scalar? {
         var children = node.children
         guard let first = children.next() else { return nil }
@@ -282,7 +283,7 @@ final class RecordView {
     }
 }
 
-/// What serializers of a schema registry write before a value: a zero, and the number of its schema.
+/// The prefix that schema registry serializers write before a value: a zero byte and the schema id.
 enum SchemaPrefix {
     static let bytes = 5
 

@@ -1,16 +1,16 @@
-// What the intake reads: a record of a source, and what it asks of others while it does.
+// The inputs of the mapper: a source record, and the lookup of customers by order.
 
-/// A record of a source, as borrowed bytes.
+/// A record from a source topic. Its bytes are borrowed.
 package struct SourceRecord {
     package typealias Header = (name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?)
 
     package var topic: String
     package var partition: Int32
     package var offset: Int64
-    /// ms since 1970; what Kafka says of the record.
+    /// The record's Kafka timestamp, in ms since 1970.
     package var timestamp: Int64
     package var key: UnsafeRawBufferPointer?
-    /// nil: a tombstone.
+    /// Nil for a tombstone.
     package var value: UnsafeRawBufferPointer?
     package var headers: [Header]
 
@@ -28,7 +28,7 @@ package struct SourceRecord {
     }
 }
 
-/// Who ordered what: asked by mappings whose refunds name an order alone.
+/// Stores the customer of each order, for mappings whose refunds contain only an order id.
 package protocol OrderOwners: AnyObject {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]?
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String)

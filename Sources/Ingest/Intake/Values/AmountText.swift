@@ -1,21 +1,21 @@
-// Amounts as people and programs write them: `1,234.50`, `€ 59,90`, `12.00 EUR`, `(5.00)`.
+// Parses amounts as people and programs write them, such as `1,234.50`, `€ 59,90`, `12.00 EUR` and `(5.00)`.
 import Model
 
-/// An amount, and what its text says of the currency.
+/// A parsed amount and the currency that its text indicates.
 package struct AmountText: Equatable {
     package var number: Decimal
-    /// What a sign or a code beside the number may stand for; empty if there is none.
+    /// The currencies that the symbol or code next to the number may stand for. Empty if there is no symbol or code.
     package var currencies: [String] = []
 
     package enum Problem: Error, Equatable {
         case noAmount
-        /// `1,234` may be a thousand or one, and so may `1.234 €`.
+        /// The separator may mark thousands or decimals, as in `1,234` and `1.234 €`.
         case ambiguous
         case tooLarge
     }
 
-    /// `decimalSign` is what stands before the fraction, if somebody said so. `digits`: how many the currency has behind the point, of those that
-    /// the text may mean.
+    /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `decimalPlaces` receives the
+    /// currencies that the text may refer to, and returns the number of decimal places that applies.
     package init(
         _ text: UnsafeRawBufferPointer, decimalSign: UInt8?, digits: (_ currencies: [String]) -> Int? = { _ in nil }
     ) throws(Problem) {
@@ -32,7 +32,7 @@ package struct AmountText: Equatable {
 
     private init(number: Decimal) { self.number = number }
 
-    /// As JSON has numbers; nil for any other form.
+    /// Parses a number in JSON syntax. Returns nil for any other format.
     private static func plain(_ text: UnsafeRawBufferPointer) throws(Problem) -> Decimal? {
         do throws(Decimal.Failure) { return try Decimal(text) } catch {
             if error == .tooLarge { throw .tooLarge }
@@ -56,7 +56,7 @@ package struct AmountText: Equatable {
             default: words.unicodeScalars.append(scalar)
             }
         }
-        // `59,-` is 59: the sign stands for the digits that are not there.
+        // `59,-` means 59. The dash stands for zero cents and is not a minus sign.
         let hasDash = text[(last + 1)...].first.map { $0 == "," || $0 == "." } ?? false
         if hasDash {
             isNegative = text[..<first].contains { $0 == "-" || $0 == "\u{2212}" }
@@ -76,7 +76,8 @@ package struct AmountText: Equatable {
 
     private static func isDigit(_ scalar: Unicode.Scalar) -> Bool { scalar >= "0" && scalar <= "9" }
 
-    /// Digits with a point at most. `isByHand`: a currency stands beside them, as no program writes a number.
+    /// Removes the grouping separators and returns digits with at most one decimal point. `isHumanFormatted` is true if
+    /// the number came with a currency, which is not how programs serialise numbers.
     private static func withoutGroups(
         _ text: [Unicode.Scalar], _ decimalSign: UInt8?, _ places: Int?, isByHand: Bool
     ) throws(Problem) -> String {
@@ -85,7 +86,7 @@ package struct AmountText: Equatable {
         if let decimalSign {
             point = marks.last { text[$0].value == UInt32(decimalSign) }
         } else if let last = point, marks.filter({ text[$0] == text[last] }).count > 1 {
-            // 1.234.567 has no fraction.
+            // A repeated separator, as in 1.234.567, groups thousands.
             point = nil
         } else if let last = point, marks.count == 1, text.count - last == 4, last <= 3, text[0] != "0" {
             if places == 0 {
@@ -97,7 +98,7 @@ package struct AmountText: Equatable {
         let whole = text[..<(point ?? text.count)]
         let groups = whole.split(omittingEmptySubsequences: false) { !isDigit($0) }
         let separators = Set(whole.filter { !isDigit($0) })
-        // 1,23,456 is how India writes it.
+        // Groups of two digits are allowed for the Indian format, as in 1,23,456.
         let areGroups =
             groups.count == 1
             || (1...3).contains(groups[0].count) && groups.last?.count == 3
@@ -107,7 +108,7 @@ package struct AmountText: Equatable {
         else { throw .noAmount }
         var digits = ""
         digits.unicodeScalars.append(contentsOf: groups.joined())
-        // Zeros before it are no octal number here.
+        // Leading zeros are dropped. They do not indicate an octal number.
         digits = String(digits.drop { $0 == "0" })
         if digits.isEmpty { digits = "0" }
         guard let point else { return digits }
@@ -119,14 +120,14 @@ package struct AmountText: Equatable {
     }
 }
 
-/// What stands beside amounts.
+/// The currency symbols and names that appear next to amounts.
 package enum CurrencySigns {
-    /// The currencies that a sign or a code may mean; nil if it is neither.
+    /// Returns the currencies that a symbol or code may stand for, or nil if `text` is neither.
     package static func currencies(_ text: String) -> [String]? {
         if let known = signs[text.lowercased()] { return known }
         let code = text.uppercased()
         if Currencies.exponent(code) != nil { return [code] }
-        // `€EUR`, `US$USD`.
+        // A symbol may be followed by its code, as in `€EUR` and `US$USD`.
         let end = String(code.suffix(3))
         return Currencies.exponent(end) != nil && signs[String(text.dropLast(3)).lowercased()]?.contains(end) == true
             ? [end] : nil

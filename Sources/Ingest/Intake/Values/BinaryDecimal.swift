@@ -1,14 +1,16 @@
-// Decimals as Avro, Kafka Connect and Java write them: a whole number in two's complement, the highest byte first, and how many digits stand after its point.
+// Formats the binary decimals of Avro, Kafka Connect and Java, which consist of a big-endian two's complement integer
+// and a scale.
 import Model
 
 enum BinaryDecimal {
-    /// Longer numbers are no money: 64 bytes hold 153 digits.
+    /// The size limit of a number. 64 bytes hold 153 digits, so anything longer is not money.
     private static let mostBytes = 64
     private static let mostScale = 200
-    /// Columns with a scale of their own have no more digits behind the point: those stay, though they are zeros.
+    /// The largest scale for which trailing zeros are kept. Columns that declare a scale do not have a larger one.
     private static let mostKept = 18
 
-    /// Appends `-129.90`, with the digits of `scale`. False, and nothing appended, if the number is empty or longer than any column's.
+    /// Appends a number such as `-129.90`, with `scale` decimal places. Returns false and appends nothing if the number
+    /// is empty or longer than any database column allows.
     static func append(_ number: UnsafeRawBufferPointer, scale: Int, to text: ByteBuffer) -> Bool {
         guard let first = number.first, number.count <= mostBytes, (-mostScale...mostScale).contains(scale) else {
             return false
@@ -23,11 +25,11 @@ enum BinaryDecimal {
         let digits = digits(of: magnitude(number, isNegative))
         if isNegative { text.append(UInt8(ascii: "-")) }
         if scale > 0 {
-            // At least one digit stands before the point.
+            // Pad so that at least one digit precedes the decimal point.
             let padded = [UInt8](repeating: 0x30, count: max(0, scale + 1 - digits.count)) + digits
             text.append(contentsOf: Array(padded[..<(padded.count - scale)]))
             var fraction = padded[(padded.count - scale)...]
-            // Oracle's NUMBER without a precision comes with 127 digits, nearly all of them zeros.
+            // Oracle's NUMBER without a precision arrives with 127 decimal places, nearly all of them zeros.
             if scale > mostKept { while fraction.last == 0x30 { fraction.removeLast() } }
             if !fraction.isEmpty { text.append(UInt8(ascii: ".")) }
             text.append(contentsOf: Array(fraction))
@@ -38,7 +40,7 @@ enum BinaryDecimal {
         return true
     }
 
-    /// In words of 32 bits, the highest first.
+    /// Returns the absolute value as 32-bit words, most significant first.
     private static func magnitude(_ number: UnsafeRawBufferPointer, _ isNegative: Bool) -> [UInt32] {
         var words = [UInt32](repeating: 0, count: (number.count + 3) / 4)
         var carry: UInt32 = isNegative ? 1 : 0
@@ -50,7 +52,7 @@ enum BinaryDecimal {
         return words
     }
 
-    /// In ASCII; nine of them at a time are what is left of a division by 10^9.
+    /// Returns the decimal digits in ASCII. Each division by 10^9 yields nine of them.
     private static func digits(of number: [UInt32]) -> [UInt8] {
         var (rest, digits) = (number, [UInt8]())
         while rest.contains(where: { $0 != 0 }) {

@@ -1,14 +1,14 @@
-// Times as texts: with a zone, without one, and dates alone.
+// Parses times from strings: with a time zone, without one, or as a date alone.
 import Model
 
 package enum TimeText {
     case instant(Int64)
-    /// What a clock showed, ms since 1970 as if it were UTC.
+    /// A wall-clock time, in ms since 1970 as if it were UTC.
     case local(Int64)
-    /// The day alone, as its first moment.
+    /// A date without a time of day, represented by its midnight.
     case date(Int64)
 
-    /// nil if it is no time.
+    /// Returns nil if `text` is not a time.
     package init?(_ text: UnsafeRawBufferPointer) {
         if let instant = CivilTime.parse(text.trimmed) {
             self = .instant(instant)
@@ -17,13 +17,14 @@ package enum TimeText {
         }
     }
 
-    /// Java writes `2025-09-14T10:00:00+02:00[Europe/Berlin]`: the offset says all.
+    /// Removes the region that Java appends, as in `2025-09-14T10:00:00+02:00[Europe/Berlin]`. The offset is
+    /// sufficient.
     private static func withoutRegion(_ text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         guard text.last == UInt8(ascii: "]"), let bracket = text.lastIndex(of: UInt8(ascii: "[")) else { return text }
         return UnsafeRawBufferPointer(rebasing: text[..<bracket])
     }
 
-    /// `14.09.2025 10:12`: with points the day stands first, in every country that writes them.
+    /// Parses a time such as `14.09.2025 10:12`. Every country that writes dates with dots puts the day first.
     package init?(dotted text: UnsafeRawBufferPointer) { self.init(text) { $0.dottedDay() } }
 
     private init?(_ text: UnsafeRawBufferPointer, _ date: (inout Reader) -> Int64?) {
@@ -43,7 +44,7 @@ package enum TimeText {
     private struct Reader {
         let bytes: UnsafeRawBufferPointer
         var at = 0
-        /// 20250914161231 has no signs between its parts.
+        /// True if the time has no separators, as in 20250914161231.
         var isCompact = false
 
         var isAtEnd: Bool { at == bytes.count }
@@ -69,7 +70,7 @@ package enum TimeText {
             return false
         }
 
-        /// ms of the day's beginning.
+        /// Reads a date that starts with the year, and returns its midnight in ms since 1970.
         mutating func date() -> Int64? {
             guard let year = number(4...4) else { return nil }
             let separator = at < bytes.count ? bytes[at] : 0
@@ -81,7 +82,8 @@ package enum TimeText {
             return number(isCompact ? 2...2 : 1...2).flatMap { Reader.beginning(year, month, $0) }
         }
 
-        /// `Sun, 14 Sep 2025`, as in e-mail and HTTP (RFC 5322), from the beginning of the text.
+        /// Reads a date such as `Sun, 14 Sep 2025`, as used in email and HTTP (RFC 5322). It restarts at the beginning
+        /// of the text.
         mutating func mailedDay() -> Int64? {
             at = 0
             if let comma = bytes.firstIndex(of: UInt8(ascii: ",")), comma <= 9 { at = comma + 1 }
@@ -115,7 +117,7 @@ package enum TimeText {
             return CivilTime.day(year: year, month: month, day: day) * CivilTime.millisecondsPerDay
         }
 
-        /// ms since the day's beginning.
+        /// Reads a time of day, in ms since midnight.
         mutating func time() -> Int64? {
             let hasSign = take("Tt ")
             guard hasSign || isCompact, let hour = number(isCompact && !hasSign ? 2...2 : 1...2) else { return nil }
@@ -138,7 +140,8 @@ package enum TimeText {
             return ((hour * 60 + minute) * 60 + second) * 1_000 + milliseconds
         }
 
-        /// ms; nil within for none, nil if something else follows.
+        /// Reads the UTC offset, in ms. Returns `.some(nil)` if the text has no offset, and nil if something else
+        /// follows.
         mutating func offset() -> Int64?? {
             while take(" ") {}
             if isAtEnd { return .some(nil) }
