@@ -6,11 +6,24 @@ import typing
 from customers import LADDERS, NOW, WARNINGS, day_of, instant
 from drafts import preview, rules
 from past import BEGINS, Past
-from rules import DAY
+from rules import DAY, WINDOWED
 from running import operations
 from shop import Answer, Query, Refused, Shop, one, paged, row, rule_of, table
 
 SHOP = Shop(600)
+FEATURES = {
+    "orders": "orders",
+    "spend": "money",
+    "average_order": "money",
+    "orders_total": "orders",
+    "spend_total": "money",
+    "recency": "days",
+    "idle": "duration",
+    "since_order": "duration",
+    "typical_gap": "duration",
+    "activity": "clicks",
+    "activity_trend": "ratio",
+}
 
 
 @functools.cache
@@ -44,6 +57,7 @@ def names() -> Answer:
     return {
         "ladders": ladders,
         "warnings": [{"name": name, "severity": severity, "rule": rule} for name, (severity, rule) in WARNINGS.items()],
+        "features": [{"name": name, "unit": unit, "window": name in WINDOWED} for name, unit in FEATURES.items()],
         "zone": "Asia/Shanghai",
         "currency": "CNY",
         "currency_digits": 2,

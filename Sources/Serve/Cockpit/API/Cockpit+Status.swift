@@ -31,6 +31,16 @@ extension Cockpit {
                     }
                 }
             }
+            json.array("features") {
+                for feature in Feature.allCases {
+                    let descriptor = feature.descriptor
+                    json.object {
+                        json.text("name", descriptor.name)
+                        json.text("unit", descriptor.unit.rawValue)
+                        json.flag("window", descriptor.takesWindow)
+                    }
+                }
+            }
             json.text("zone", version.zone.name)
             json.text("currency", version.money.currency)
             json.number("currency_digits", Int64(version.money.exponent))

@@ -77,6 +77,7 @@ export const may = what => session.may.includes(what);
 export let names = {
   ladders: [],
   warnings: [],
+  features: [],
   zone: 'UTC',
   currency: 'USD',
   currency_digits: 2,

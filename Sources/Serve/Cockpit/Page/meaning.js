@@ -1,20 +1,6 @@
 // What a rule means, in words, with a field in the place of each of its numbers.
 import { names } from './api.js';
-import { h, t, rich, rungName, ladderName } from './ui.js';
-
-const FEATURES = [
-  'orders',
-  'spend',
-  'average_order',
-  'orders_total',
-  'spend_total',
-  'recency',
-  'idle',
-  'since_order',
-  'typical_gap',
-  'activity_trend',
-];
-const MONEY = ['spend', 'average_order', 'spend_total'];
+import { h, t, rich, rungName, ladderName, describedFeature } from './ui.js';
 
 // The numbers of a rule, and where they stand.
 export const numbers = rule =>
@@ -54,11 +40,11 @@ export function meaning(rule, field) {
     return [...kids, h('code', {}, rule.slice(at, to))];
   };
   const unit = (feature, { unit: written }) =>
-    MONEY.includes(feature)
+    feature.unit === 'money'
       ? names.currency
-      : written === 'd' || feature === 'recency'
+      : written === 'd' || feature.unit === 'days'
         ? t('unit.days')
-        : written || (feature.startsWith('orders') ? t('unit.orders') : '');
+        : written || (feature.unit === 'orders' ? t('unit.orders') : '');
   function comparison([from, to]) {
     const text = rule.slice(from, to),
       [, feature, window, sign, right] = text.match(/^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/) ?? [],
@@ -72,10 +58,12 @@ export function meaning(rule, field) {
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
     if (names.ladders.some(l => l.name === feature) && name && ['==', '!='].includes(sign))
       return t(`text.${sign}`, { what: ladderName(feature), x: rungName(feature, name) });
-    if (!FEATURES.includes(feature) || only === undefined || others.length) return written(from, to);
+    const described = describedFeature(feature);
+    if (!described || only === undefined || others.length) return written(from, to);
     const [begin, ...rest] = rich(`feature.${feature}`, { n: window && field(first, '') }),
       what = [cased(begin), ...rest];
-    if (/^[\d.]+[a-z]*$/.test(right)) return rich(`takes.${sign}`, { what, x: field(only, unit(feature, all[only])) });
+    if (/^[\d.]+[a-z]*$/.test(right))
+      return rich(`takes.${sign}`, { what, x: field(only, unit(described, all[only])) });
     if (/^[\d.]+ \* typical_gap$/.test(right))
       return rich(`takes.${sign}`, { what, x: rich('times.usual', { x: field(only, '') }) });
     return written(from, to);

@@ -49,6 +49,8 @@ const known = (kind, name) =>
   catalog[`${kind}.${name}`] ?? (name[0].toUpperCase() + name.slice(1)).replaceAll('_', ' ');
 export const ladderName = name => known('ladder', name);
 export const warningName = name => known('warning', name);
+// Returns the server's description of a rule feature, or undefined if it is unknown or the catalog has no text for it.
+export const describedFeature = name => names.features.find(f => f.name === name && `feature.${name}` in catalog);
 const labelled = rung => rung?.labels?.[locale] ?? rung?.labels?.[zh() ? 'zh' : 'en'] ?? known('rung', rung.name);
 export function rungName(ladder, name) {
   const place = names.ladders.findIndex(l => l.name === ladder),

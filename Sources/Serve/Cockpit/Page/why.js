@@ -1,5 +1,5 @@
 // Why a rule holds for a customer or does not: those of its comparisons that decide, in words where we have some.
-import { h, t, icon, num, pct, exactMoney, rungName, ladderName, DAY } from './ui.js';
+import { h, t, icon, num, pct, exactMoney, rungName, ladderName, describedFeature, DAY } from './ui.js';
 
 // The rule as a tree of its comparisons, which stand in it as they are written. null: it cannot be read so.
 function tree(rule, conditions) {
@@ -71,18 +71,6 @@ export function reasons(rule, conditions) {
   return whole ? telling(shortest(whole)) : conditions;
 }
 
-const FEATURES = [
-  'orders',
-  'spend',
-  'average_order',
-  'orders_total',
-  'spend_total',
-  'recency',
-  'idle',
-  'since_order',
-  'typical_gap',
-  'activity_trend',
-];
 const OPPOSITE = { '<': '>=', '<=': '>', '>': '<=', '>=': '<', '==': '!=', '!=': '==' };
 
 // Value and threshold never look the same when they are not.
@@ -108,7 +96,7 @@ function amount(x, other, unit, feature) {
 function line(c) {
   const [, feature, window, op, right] =
     c.condition.match(/^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/) ?? [];
-  const isKnown = FEATURES.includes(feature),
+  const isKnown = describedFeature(feature) !== undefined,
     isLadder = c.unit === 'text' && /^\w+$/.test(feature ?? ''),
     name = x =>
       isLadder && x !== null ? rungName(feature, x) : amount(x, x === c.value ? c.threshold : c.value, c.unit, feature);
