@@ -33,9 +33,9 @@ extension Cockpit {
         }
         do throws(DatabaseFailure) {
             if isDone {
-                let tick = FollowUpMark(
+                let mark = FollowUpMark(
                     reason: reason, episode: episode, by: visitor.name, at: TrustedClock.machine().real)
-                try ticks.add(tick, of: customer)
+                try ticks.add(mark, of: customer)
             } else {
                 try ticks.remove(reason: reason, episode: episode, of: customer)
             }
@@ -92,8 +92,8 @@ struct FollowUpEffect: Sendable {
         let day = CivilTime.millisecondsPerDay
         let span = (now - FollowUpEffect.first * day)...(now - FollowUpEffect.last * day)
         let all = ticks.ticks
-        let ticked = all.flatMap { customer, ticks in
-            ticks.filter { span.contains($0.at) }.map { (customer: customer, at: $0.at) }
+        let ticked = all.flatMap { customer, marks in
+            marks.filter { span.contains($0.at) }.map { (customer: customer, at: $0.at) }
         }
         guard ticked.count >= FollowUpEffect.least else { return nil }
         let warned = try history.warned(from: span.lowerBound, to: span.upperBound, limit: FollowUpEffect.mostOthers)
