@@ -1,4 +1,5 @@
-// What other programs get from a running cockpit: described answers, figures of its own, and a first load that misses no event.
+// Tests what a running cockpit offers to other programs: responses that match the OpenAPI description, metrics, and an
+// initial load that misses no event.
 import Foundation
 import TestSupport
 import Testing
@@ -14,11 +15,11 @@ extension BrokerTests {
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
             let script = Repository.root.appending(path: "Tests/BrokerTests/Support/openapi.py").path()
-            // Debian's own interpreter is the one that sees Debian's package.
+            // Only Debian's own interpreter can import the Debian package that the script needs.
             let run = try Command.run("/usr/bin/python3", [script, shop.folder.url("socket").path, "c1"])
             #expect(run.status == 0 && run.outputText.wholeMatch(of: /\d\d+ answers\n/) != nil, "\(run)")
 
-            // Without a session, and nothing of customers.
+            // The health and metrics endpoints need no session and reveal no customer data.
             let found = try #require(cockpit.log.firstRange(of: #/http://127\.0\.0\.1:\d+/#))
             let address = String(cockpit.log[found])
             #expect(try Web.ask("\(address)/v1/customers").status == 401)
@@ -34,7 +35,7 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// As a CRM keeps it: by customer and ladder his rung, and his warnings.
+        /// The state as a CRM would keep it: each customer's rung in each ladder, and their warnings.
         private struct Known: Equatable {
             var rungs: [String: [String: String]] = [:]
             var warnings: [String: Set<String>] = [:]
@@ -65,7 +66,8 @@ extension BrokerTests {
             }
         }
 
-        /// Nobody says any more that the intake has nothing new: the state is that of the last batch.
+        /// After the daemon has stopped, nothing reports that the intake is idle. A query then returns the state of the
+        /// last batch.
         @Test(.timeLimit(.minutes(2))) func whoStoppedIsAskedAllTheSame() throws {
             let shop = try FollowedShop("stopped")
             shop.clock = "wall"
@@ -109,7 +111,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// Orders come in all the while.
+        /// Orders keep arriving during each load.
         @Test func aFirstLoadGoesOnWithTheEvents() throws {
             let shop = try FollowedShop("loaded")
             let outputs = shop.scene.outputs

@@ -1,4 +1,5 @@
-// Avro on its whole way: records in a topic, schemas in a registry that has trouble at first, events and letters.
+// Tests Avro end to end, from records in a topic to events and dead letters, with a schema registry that fails at
+// first.
 import Foundation
 import TestSupport
 import Testing

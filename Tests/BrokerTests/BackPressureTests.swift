@@ -1,4 +1,5 @@
-// A backlog larger than what a daemon may hold, behind a slow disk and slow commits: it waits in Kafka, not in memory.
+// Tests that a backlog larger than the daemon's memory bound stays in Kafka, not in memory, when the disk or the
+// commits are slow.
 import Foundation
 import Model
 import TestSupport
@@ -8,7 +9,7 @@ import Worker
 extension BrokerTests {
     @Suite struct BackPressure {
         private static let records = TestForm.choose(short: 120_000, long: 400_000)
-        /// Of one record.
+        /// The size of one record.
         private static let bytes = 2_000
         private static let start: Int64 = 1_735_689_600_000
 
@@ -21,10 +22,12 @@ extension BrokerTests {
             return NewRecord(customer, "\(text)\(padding)\"}", timestamp: at)
         }
 
-        /// KiB that wait of each of two partitions in the short form, for which as many records would take minutes.
+        /// The KiB that may be queued for each of the two partitions in the short form. Exceeding the default limit
+        /// would take minutes.
         private static let waitingKilobytes = 16_384
 
-        /// What docs/limits.md lets wait in a client and in batches, the two of them that there are at a time, and a process around it.
+        /// The memory bound. It adds up what docs/limits.md allows for the client's queue, the snapshot buffer and the
+        /// two batches that exist at a time, plus the rest of the process.
         private static let bound =
             TestForm.choose(short: 2 * waitingKilobytes, long: Limits.waitingKilobytes) << 10
             + Limits.snapshotBufferBytes + 2 * Limits.effectBytesPerBatch

@@ -1,4 +1,5 @@
-// Records that cannot be used: each in the dead-letter topic, whole, with its reason, and the stream goes on.
+// Tests that each invalid record reaches the dead-letter topic intact and with its reason, and that processing
+// continues.
 import Codec
 import Foundation
 import Model
@@ -11,7 +12,7 @@ extension BrokerTests {
         private static let noon = 1_735_732_800_000 as Int64
         private static let at = "2025-01-01T12:00:00Z"
 
-        /// One record per reason. The customer id tells them apart.
+        /// One record per rejection reason. The customer id identifies each one.
         private static var unusable: [(reason: RejectionReason, record: NewRecord)] {
             func record(_ reason: RejectionReason, _ json: (String) -> String, key: [UInt8]? = nil) -> (
                 RejectionReason, NewRecord
@@ -52,7 +53,7 @@ extension BrokerTests {
             let scene = try Scene("bad", partitions: 1)
             let producer = try scene.producer()
             for (_, record) in BadInput.unusable { try producer.send(record, to: scene.inputs[0]) }
-            // What is skipped: a tombstone and a type that the mapping does not name. And a record without a key, which is rejected.
+            // A tombstone and a type that the mapping does not name are skipped. A record without a key is rejected.
             try producer.send(
                 NewRecord(key: Array("gone".utf8), value: nil, timestamp: BadInput.noon), to: scene.inputs[0])
             try producer.send(
@@ -83,7 +84,7 @@ extension BrokerTests {
             #expect(daemon.log.contains("key_mismatch=2"))
         }
 
-        /// Limits of one customer: what is kept of him, and his total.
+        /// Covers the per-customer limits: the number of stored entries and the total spend.
         @Test func limitsOfACustomerAreTold() throws {
             let scene = try Scene("limits", partitions: 1)
             let producer = try scene.producer()
@@ -92,7 +93,8 @@ extension BrokerTests {
                     NewRecord("whale", purchase("whale", "w\(number)", "1", BadInput.at), timestamp: BadInput.noon),
                     to: scene.inputs[0])
             }
-            // Orders of long ago are not kept one by one, but they count in the total: each is later than those that are forgotten, and so no repetition.
+            // Old orders are rolled up, but they still count towards the total. Each one is later than the rolled-up
+            // orders, so it is not treated as a duplicate.
             for number in 0...50_001 {
                 let at = CivilTime.text(1_577_836_800_000 + Int64(number) * 1_000)
                 try producer.send(
@@ -109,14 +111,15 @@ extension BrokerTests {
             #expect(audit.counts.reasons[Int(RejectionReason.limitSpend.rawValue)] > 0)
         }
 
-        /// The dead-letter topic takes less than the input: what does not fit is named, and what fits is whole, though it is more than fits together,
-        /// or fits only once it is compressed.
+        /// The dead-letter topic has a lower size limit than the input. A record that does not fit is replaced by a
+        /// reference to it. Records that fit stay intact, even if they exceed the limit together or fit only when
+        /// compressed.
         @Test func aLetterThatIsTooLargeIsCutShort() throws {
             let scene = try Scene("huge", partitions: 1)
             try scene.cluster.create(
                 [scene.outputs.deadLetters], partitions: 1, configuration: [("max.message.bytes", "40000")])
             let producer = try TestProducer(scene.cluster.bootstrap, compression: "gzip")
-            // Random text, so that it does not shrink.
+            // Random text does not compress well.
             var dice = RandomSource(seed: 7)
             func noise(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8(dice.int(33...122)) } }
             let small =

@@ -1,13 +1,13 @@
-// Tests against real brokers: what cannot be shown in any other way. One broker serves most of them; each has its own topics and group.
+// Tests that need real brokers. Most of them share one broker, and each has its own topics and consumer group.
 import Foundation
 import TestSupport
 import Testing
 import Worker
 
-/// Everything here runs one after the other: the machine has few cores, and time limits must mean something.
+/// These tests run serially, because the machine has few cores and time limits must be meaningful.
 @Suite(.serialized, .enabled(if: Kafka.home != nil, Comment(rawValue: Kafka.howToEnable))) struct BrokerTests {}
 
-/// `{"type":"purchase",…}`.
+/// Returns a purchase record: `{"type":"purchase",…}`.
 func purchase(_ customer: String, _ event: String, _ amount: String, _ at: String, more: String = "") -> String {
     "{\"type\":\"purchase\",\"event_id\":\"\(event)\",\"customer_id\":\"\(customer)\",\"amount\":\"\(amount)\",\"occurred_at\":\"\(at)\"\(more)}"
 }
@@ -16,7 +16,7 @@ func click(_ customer: String, _ event: String, _ at: String) -> String {
     "{\"type\":\"click\",\"event_id\":\"\(event)\",\"customer_id\":\"\(customer)\",\"occurred_at\":\"\(at)\"}"
 }
 
-/// Events of each customer in each topic, in order, without what names the run (id and source).
+/// Groups events by topic and customer. Keeps their order and strips the fields that identify the run (id and source).
 func decisions(_ records: [StoredRecord], topic: (String) -> String) -> [String: [String]] {
     var result: [String: [String]] = [:]
     for record in records {
@@ -28,7 +28,7 @@ func decisions(_ records: [StoredRecord], topic: (String) -> String) -> [String:
     return result
 }
 
-/// The first difference between two runs, in words.
+/// Describes the first difference between two runs, or returns nil if there is none.
 func difference(_ one: [String: [String]], _ other: [String: [String]]) -> String? {
     for key in Set(one.keys).union(other.keys).sorted() {
         let (left, right) = (one[key] ?? [], other[key] ?? [])

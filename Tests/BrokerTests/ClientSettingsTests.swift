@@ -1,4 +1,4 @@
-// What every client of librdkafka is set to, whatever the configuration says.
+// Tests the librdkafka settings that rfmd enforces regardless of the configuration.
 import CRDKafka
 import Testing
 
@@ -17,7 +17,7 @@ import Testing
         return cText(text)
     }
 
-    /// Each statistic would wait in the queue of its client, and some clients are never polled.
+    /// Statistics would pile up in a client's queue, because some clients are never polled.
     @Test func nobodyCollectsStatistics() throws {
         let kinds: [Client.Kind] = [
             .reader, .consumer(FetchAhead(partitions: 1)), .producer(transactionalID: "t"), .admin,
@@ -29,7 +29,7 @@ import Testing
         }
     }
 
-    /// A user who may read the group need have no right to another one.
+    /// A Kafka user with ACLs for the configured group must not need ACLs for another group.
     @Test func readersNameNoOtherGroup() throws {
         #expect(try ClientSettingsTests.value("group.id", .reader, []) == "shop")
     }

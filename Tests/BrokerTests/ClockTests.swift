@@ -1,4 +1,4 @@
-// A machine whose clock is wrong: a week that passes while nobody runs, and a jump while somebody does.
+// Tests a shifted system clock: a week that passes while the daemon is stopped, and a jump while it runs.
 import Foundation
 import TestSupport
 import Testing
@@ -54,7 +54,8 @@ extension BrokerTests {
             try scene.awaitEvents("a week of deadlines", after) { events in
                 events.filter { $0.valueText.contains("\"to\":\"gone\"") }.count == 300
             }
-            // It is killed in the middle of nothing, and a clock that is right again moves nobody back.
+            // Kill the daemon while it is idle. When the clock is correct again, no customer may move back to an
+            // earlier rung.
             try after.kill9()
             let last = try scene.start(options).awaitReady()
             try sendClicks(scene, "d", count: 10)
@@ -82,7 +83,8 @@ extension BrokerTests {
             let daemon = try scene.start(options, fault: jump).awaitReady()
             let collector = try JournalCollector(scene)
             try daemon.awaitLog("clock jumped and is not believed")
-            // Seconds go on as seconds: who is silent for three of them is cold, and nobody is a year older.
+            // Time keeps advancing at its normal rate. A customer who is idle for 3 s becomes cold, and no customer
+            // ages by a year.
             try sendClicks(scene, "late", count: 20)
             try scene.awaitEvents("the silence of three seconds", daemon, seconds: 20) { events in
                 events.filter {

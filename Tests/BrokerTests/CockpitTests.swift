@@ -1,4 +1,5 @@
-// What the cockpit says of everybody and of earlier days is what the engine makes of the events until then.
+// Tests that the cockpit's aggregates and history match the state that the engine computes from the events up to each
+// day.
 import Foundation
 import TestSupport
 import Testing
@@ -6,7 +7,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Cockpits {
-        /// A shop with a past, told by the events' own time.
+        /// A shop that runs on event time and has a history of orders.
         final class Shop {
             let scene: Scene
             let folder: TemporaryFolder
@@ -31,7 +32,8 @@ extension BrokerTests {
                 }
             }
 
-            /// Who orders often, seldom, and no more. Each day ends with a click in both partitions.
+            /// Produces events for frequent, occasional and lapsed customers. Each day ends with a click in both
+            /// partitions.
             func live(days: Int) throws {
                 for _ in 0..<days {
                     today += 1
@@ -45,7 +47,7 @@ extension BrokerTests {
                 try producer.flush()
             }
 
-            /// Records that nobody can read.
+            /// Produces records that are not valid JSON.
             func sendFaulty(_ count: Int) throws {
                 for number in 0..<count {
                     try producer.send(NewRecord("c1", "no JSON \(number)"), to: scene.inputs[0], partition: 1)
@@ -68,7 +70,7 @@ extension BrokerTests {
                     try Repository.binary(), arguments + ["--config", try folder.write(yaml, to: "rfmd.yaml")])
             }
 
-            /// By tier, at the last instant of a day, as the engine makes it of the events until then.
+            /// Returns the number of customers per tier at the end of `day`, by replaying the events up to then.
             func replayed(until day: Int) throws -> [String: Int] {
                 let events = told.filter { $0.day <= day }.map { $0.json + "\n" }.joined()
                 let file = try folder.write(events, to: "until.ndjson")
@@ -85,7 +87,7 @@ extension BrokerTests {
                 return counts
             }
 
-            /// Over the socket, as any program on the machine.
+            /// Sends an HTTP request over the Unix socket, as any local program would.
             func ask(_ path: String, _ parameters: [String: String] = [:], post: String? = nil) throws -> (
                 status: Int, body: [String: Any]
             ) {
@@ -108,7 +110,8 @@ extension BrokerTests {
                 return (status, answer["body"] as? [String: Any] ?? [:])
             }
 
-            /// The points of the trend by day since the shop began, once all are there.
+            /// Waits until the trend is complete and returns its points, keyed by the number of days since the shop
+            /// opened.
             func trend(_ cockpit: DaemonProcess) throws -> [Int: [String: Int]] {
                 var points: [Int: [String: Int]] = [:]
                 try wait(
@@ -145,7 +148,7 @@ extension BrokerTests {
             try ticksAreForOneReason(shop)
             try listsAreDelivered(shop)
             try whatIsUnusualIsTold(shop)
-            // It stood for some days, and lost its file: Kafka has all of it.
+            // The cockpit is down for some days, and later loses its database. It must recover everything from Kafka.
             try cockpit.kill9()
             try shop.live(days: 7)
             try shop.scene.awaitDrained(daemon)
@@ -162,7 +165,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// Every figure is the number of those whom it names.
+        /// Checks that each aggregate equals the number of customers that its drill-down query selects.
         private func figuresLeadToTheirCustomers(_ shop: Shop) throws {
             var checked = 0
             func check(_ figure: [String: Any], _ name: String) throws {
@@ -187,7 +190,7 @@ extension BrokerTests {
             let count = try shop.rfmd("query", "--moved", "30d", "--count").outputText
             let flows = try #require(tiers["flows"] as? [[String: Any]])
             #expect(count == "\(flows.reduce(0) { $0 + ($1["customers"] as? Int ?? 0) })\n")
-            // And what would change is what a question says.
+            // The counts in a rules preview must also match their queries.
             let draft = #"{"ladders":{"tier":{"high_value":"orders(90d) >= 3"}}}"#
             let preview = try shop.ask("/v1/rules/preview", post: draft)
             #expect(preview.status == 200 && (preview.body["moved"] as? Int ?? 0) > 0)
@@ -200,7 +203,7 @@ extension BrokerTests {
             #expect(wrong.status == 422 && wrong.body["rung"] as? String == "high_value" && wrong.body["offset"] is Int)
         }
 
-        /// Records that are not counted, and whom one order would bring to the highest tier.
+        /// Checks the alerts for rejected records and for customers who are one order short of the highest tier.
         private func whatIsUnusualIsTold(_ shop: Shop) throws {
             func alerts() throws -> [String: [String: Any]] {
                 let all = try #require(try shop.ask("/v1/overview").body["alerts"] as? [[String: Any]])
@@ -217,7 +220,7 @@ extension BrokerTests {
             }
         }
 
-        /// Into the folder, and to the machine's own sendmail.
+        /// Checks that a list is written to its folder and passed to the local sendmail.
         private func listsAreDelivered(_ shop: Shop) throws {
             let program = try shop.folder.write(
                 "#!/bin/sh\necho \"$@\" > \"$0.sent\"\ncat >> \"$0.sent\"\n", to: "sendmail")

@@ -1,4 +1,4 @@
-// The real ports keep the contract that the simulated ones are held to (Tests/PortContract).
+// Tests that the real ports satisfy the same contract as the simulated ones (Tests/PortContract).
 import PortContract
 import Testing
 

@@ -1,5 +1,5 @@
-// kill -9 at named places: between every two calls of a batch's transaction, with requests of Kafka's protocol under way, and in every
-// step of a snapshot.
+// Tests kill -9 at named points: between any two calls of a batch's transaction, while Kafka requests are in flight,
+// and at every step of a snapshot.
 import Foundation
 import Model
 import TestSupport
@@ -8,7 +8,8 @@ import Worker
 
 extension BrokerTests {
     @Suite struct CrashPoints {
-        /// How often a place is passed before the crash, at most: so the crash comes when there is something to lose.
+        /// The crash points. Each is passed up to `maxHits` times before the crash, so that there is work to lose by
+        /// then.
         private static let points: [(place: String, comings: Int)] = [
             ("before rd_kafka_init_transactions", 1), ("after rd_kafka_init_transactions", 1),
             ("sent InitProducerId", 1), ("sent JoinGroup", 1), ("sent SyncGroup", 1), ("sent OffsetFetch", 1),
@@ -34,7 +35,7 @@ extension BrokerTests {
             let first = try scene.start().awaitReady()
             let collector = try JournalCollector(scene)
             try first.kill9()
-            // The short form takes every fourth place, and another fourth each time.
+            // The short form tests every fourth point, starting from a random one.
             let (step, from) = TestForm.isLong ? (1, 0) : (4, dice.roll(4))
             for (place, comings) in stride(from: from, to: CrashPoints.points.count, by: step).map({
                 CrashPoints.points[$0]
@@ -65,7 +66,7 @@ extension BrokerTests {
             #expect(difference(with, without) == nil, "seed \(dice.seed)")
         }
 
-        /// Swift ends a process that gets no memory, wherever that is.
+        /// Swift terminates a process when an allocation fails, wherever that happens.
         @Test func anAllocationThatFailsIsACrashLikeAnyOther() throws {
             var dice = TestDice("anAllocationThatFailsIsACrashLikeAnyOther")
             let scene = try Scene("memory", partitions: 2)
@@ -79,7 +80,7 @@ extension BrokerTests {
                 let fault = PlannedFault(action: .fail, place: "malloc", every: 1_000 + dice.roll(60_000))
                 let daemon = try scene.start(fault: fault)
                 try daemon.awaitLog(fault.line)
-                // A library may do without; then it goes on.
+                // A library may tolerate the failed allocation, in which case the daemon keeps running.
                 try wait(for: "its end, or its work", seconds: 60, context: "\(fault): \(daemon.log)") {
                     !daemon.isRunning || daemon.isReady
                 }
@@ -92,8 +93,8 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
         }
 
-        /// Killed, or stopped for longer than its session, when its positions are with the broker and its commit is not; its shards go
-        /// to another, and then it comes back.
+        /// A worker is killed, or suspended for longer than its session timeout, after it has sent its offsets but
+        /// before its commit completes. Its shards move to another worker, and then it rejoins.
         @Test func aWorkerBetweenItsOffsetsAndItsCommitLosesItsShards() throws {
             let scene = try Scene("between", partitions: 4)
             let load = Load(

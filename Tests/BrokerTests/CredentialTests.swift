@@ -1,4 +1,5 @@
-// Passwords: a wrong one is told and tried again, connections that end are made anew, and a new password needs a new start and nothing else.
+// Tests SASL passwords. A wrong password is reported and retried, expired connections are re-established, and a new
+// password needs only a restart.
 import Foundation
 import TestSupport
 import Testing
@@ -29,7 +30,7 @@ extension BrokerTests {
             let scene = try Scene("password", cluster: cluster)
             var generator = EventGenerator(seed: 45, customers: 100, step: 240_000)
 
-            // It waits, says why, and is let in as soon as its password is the user's.
+            // The daemon waits and logs the reason. It connects as soon as the broker accepts its password.
             let early = try start(scene, password: try secret(scene, "second-one"))
             try early.awaitLog("no broker can be reached")
             try early.awaitLog("uthentication failed")
@@ -39,7 +40,7 @@ extension BrokerTests {
             try early.awaitReady()
             let collector = try JournalCollector(scene)
 
-            // Each of its connections ends at least twice, and is made anew.
+            // In this time, each connection expires and is re-established at least twice.
             let producer = try scene.producer()
             let began = Date()
             while Date().timeIntervalSince(began) < 8 {

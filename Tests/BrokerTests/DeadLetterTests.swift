@@ -1,4 +1,4 @@
-// `rfmd dlq`: letters are listed, shown, and sent to their inputs again, each exactly once.
+// Tests `rfmd dlq`, which lists and shows dead letters and sends each one back to its input exactly once.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -10,7 +10,7 @@ extension BrokerTests {
         private static let noon = 1_735_732_800_000 as Int64
         private static let at = "2025-01-01T12:00:00Z"
 
-        /// A shop that sends a currency before its rate is configured, and one record that no configuration can mend.
+        /// A shop that sends a currency before its rate is configured, and one record that no configuration can fix.
         private struct Shop {
             let scene: Scene
             let folder: TemporaryFolder
@@ -30,7 +30,7 @@ extension BrokerTests {
                     try Repository.binary(), ["dlq"] + arguments + ["--config", config ?? withRate])
             }
 
-            /// Runs the daemon until it has committed `records` records and knows of no more.
+            /// Runs the daemon until it has committed `records` records and has no lag.
             func drain(_ records: Int, rate: Bool) throws {
                 let daemon = try scene.start {
                     $0.more = rate ? "money: { currency: CNY, rates: { SEK: \"0.7\" } }" : "money: { currency: CNY }"
@@ -39,7 +39,7 @@ extension BrokerTests {
                 try daemon.stop()
             }
 
-            /// `count` purchases in SEK, and one record that is no JSON, from c1.
+            /// Produces `count` purchases in SEK, and one record from c1 that is not valid JSON.
             func sell(_ count: Int) throws {
                 let producer = try scene.producer()
                 for number in 0..<count {
@@ -70,7 +70,7 @@ extension BrokerTests {
             #expect(places.count == 1)
             let whole = try shop.dlq(["show"] + places)
             #expect(whole.outputText.contains("reason     not_json: "))
-            // What came from outside does not reach the terminal as it is.
+            // Control characters from a record are escaped before they reach the terminal.
             #expect(whole.outputText.contains("{\"broken\\u{1b}[2J") && !whole.outputText.contains("\u{1B}"))
             #expect(try shop.dlq(["show", "--value"] + places).output == Data("{\"broken\u{1B}[2J".utf8))
 
@@ -87,7 +87,7 @@ extension BrokerTests {
             let tiers = try shop.scene.read("\(shop.scene.name).tier")
             #expect(Set(tiers.map(\.key)).count == 20 && tiers.count == 20)
             #expect(tiers.allSatisfy { $0.valueText.contains("\"spend\":{\"90d\":\"70.00\"}") })
-            // The record is as it was, its headers and time too, and says where it came from.
+            // A replayed record keeps its value, headers and timestamp, and gains a header that names its origin.
             let inputs = try shop.scene.read(shop.scene.inputs[0])
             let sent = inputs.filter { $0.header("rfmd-replayed-from") != nil && $0.header("trace") != nil }
             #expect(sent.count == 20)
@@ -96,13 +96,13 @@ extension BrokerTests {
                 #expect(original?.value == record.value && original?.timestamp == record.timestamp)
                 #expect(record.headers.count == 2 && record.header("trace") == original?.header("trace"))
             }
-            // What could not be mended is a new letter.
+            // The record that is still invalid becomes a new dead letter.
             #expect(
                 try shop.dlq(["list"]).outputText
                     .hasSuffix("22 letters: 20 unknown_currency, 2 not_json; 21 replayed\n"))
         }
 
-        /// Killed at whatever moment, and run by two at a time: each letter is sent once.
+        /// Each dead letter is sent exactly once, no matter when a replay is killed and the next one takes over.
         @Test func aReplayThatIsKilledSendsNothingTwice() throws {
             let shop = try Shop("dlqkill")
             try shop.sell(3_000)
@@ -134,7 +134,8 @@ extension BrokerTests {
             #expect(Set(inputs.map { $0.header("rfmd-replayed-from") }).count == 3_001)
         }
 
-        /// A record that already has headers of letters, as one has that was copied back by hand, and a letter that is named twice.
+        /// Covers a record that already has dead-letter headers, as it would if it was copied back by hand, and a dead
+        /// letter that is named twice on the command line.
         @Test func headersOfTheRecordMoveNoLetter() throws {
             let shop = try Shop("dlqhead")
             let forged = [("topic", "other"), ("partition", "-1"), ("offset", "zz"), ("reason", "none")].map {
@@ -158,7 +159,7 @@ extension BrokerTests {
             #expect(records.last?.headers.map(\.name) == ["rfmd-replayed-from"])
         }
 
-        /// The letter holds a note; the record is read from its input.
+        /// The dead letter contains only a reference, so the record is read from its input.
         @Test func aLetterThatWasCutShortIsReplayedWhole() throws {
             let shop = try Shop("dlqcut")
             try shop.scene.cluster.create(
@@ -176,7 +177,8 @@ extension BrokerTests {
             #expect(sent.count == 1 && sent.first?.value == Array(json.utf8))
         }
 
-        /// Its mark is taken, and has to be aborted with it: readers of committed letters would wait.
+        /// The broker accepts the replay marker but not the record, so the transaction must be aborted. Otherwise
+        /// `read_committed` consumers of the dead-letter topic would block.
         @Test func aLetterThatItsInputRefusesIsLeftAndHoldsUpNobody() throws {
             let shop = try Shop("dlqlarge")
             let (input, letters) = (shop.scene.inputs[0], shop.scene.outputs.deadLetters)

@@ -1,4 +1,4 @@
-// Transactions of which nobody knows whether they were committed, that take too long, or whose owner stands still.
+// Tests transactions whose outcome is unknown, that time out, or whose worker stalls.
 import Foundation
 import TestSupport
 import Testing
@@ -12,7 +12,8 @@ extension BrokerTests {
                 count: 400_000, perSecond: 1_000)
         }
 
-        /// The last request of a transaction, or its answer, is lost: it was committed, or it was not, and the daemon does not learn which.
+        /// The last request of a transaction, or its response, is lost. The daemon cannot tell whether the transaction
+        /// was committed.
         @Test func aCommitWhoseOutcomeIsUnknownIsCountedOnce() throws {
             let scene = try Scene("doubt", partitions: 2)
             let load = try load(scene, seed: 41)
@@ -36,7 +37,8 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
         }
 
-        /// The broker aborts it; the daemon, which goes on polling meanwhile, hears so and recovers without being fenced by anybody.
+        /// The broker aborts the transaction. The daemon keeps polling meanwhile, learns of the abort, and recovers
+        /// without being fenced by another process.
         @Test func aTransactionThatTakesTooLongIsAbortedAndMadeAgain() throws {
             let scene = try Scene("overtime", partitions: 2)
             let load = try load(scene, seed: 42)
@@ -58,13 +60,15 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
         }
 
-        /// Its heartbeats go on, but it does not poll: the group goes on without it, and takes it back.
+        /// The worker keeps sending heartbeats but does not poll. The group continues without it, and later lets it
+        /// rejoin.
         @Test func aWorkerThatDoesNotPollLosesItsShardsAndComesBack() throws {
             let scene = try Scene("standstill", partitions: 4)
             let load = try load(scene, seed: 43)
             let other = try scene.start { $0.instance = "other" }.awaitReady()
             let collector = try JournalCollector(scene)
-            // Longer than the poll interval and the session together, 12 s: only then does the broker give its shards away.
+            // Sleep for longer than the poll interval plus the session timeout (12 s). Only then does the broker
+            // reassign the shards.
             let fault = PlannedFault(
                 action: .sleep, place: "before rd_kafka_consume_batch_queue", every: 2_000, milliseconds: 20_000)
             let idle = try scene.start(

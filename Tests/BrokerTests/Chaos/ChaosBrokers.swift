@@ -1,4 +1,5 @@
-// What is done to the brokers of a chaos run: to one at a time, and the next when everything is in sync again.
+// Injects faults into the brokers of a chaos run, one at a time. The next fault waits until all replicas are in sync
+// again.
 import Foundation
 import TestSupport
 
@@ -44,7 +45,7 @@ final class ChaosBrokers: @unchecked Sendable {
             pause(Double(dice.int(0...6)), isOver)
             try cluster.start()
         case .freeze:
-            // Its session with the controllers ends after 9 s: now and then it is taken for dead.
+            // The broker's controller session expires after 9 s, so it is sometimes declared dead.
             cluster.signal(broker, SIGSTOP)
             pause(Double(dice.int(1...14)), isOver)
             cluster.signal(broker, SIGCONT)
@@ -62,7 +63,8 @@ final class ChaosBrokers: @unchecked Sendable {
         }
     }
 
-    /// Another order of replicas for every partition, the coordinators' too, and then the first of each leads.
+    /// Shuffles the replicas of every partition, including those of the coordinators, and then elects the preferred
+    /// leaders.
     private func moveLeaders() throws {
         let internalTopics: [(name: String, partitions: Int32)] = [
             ("__consumer_offsets", 4), ("__transaction_state", 4),
@@ -84,7 +86,7 @@ final class ChaosBrokers: @unchecked Sendable {
         let elected = try tool(
             "org.apache.kafka.tools.LeaderElectionCommand",
             ["--election-type", "preferred", "--all-topic-partitions"])
-        // Either may be refused while a broker is slow; then nothing moved this time.
+        // Either request may be refused while a broker is slow. In that case no leader moves this time.
         if moved.status != 0 || elected.status != 0 {
             record.count("moves of leaders that were refused")
             record.note("refused: \((moved.outputText + moved.errorText + elected.errorText).prefix(600))")
@@ -100,7 +102,7 @@ final class ChaosBrokers: @unchecked Sendable {
         while Date() < end, !isOver() { usleep(20_000) }
     }
 
-    /// Undoes whatever an interrupted fault left.
+    /// Undoes the effects of any interrupted fault.
     func heal() throws {
         for broker in 0..<cluster.count {
             network?.set(TestCluster.host(broker), Network.Quality())

@@ -1,4 +1,5 @@
-// What was lost, doubled or moved, with its offset: the decisions of each customer on each partition of two runs.
+// Compares the decisions of two runs by customer and partition, and reports lost, duplicated or reordered ones with
+// their offsets.
 import Foundation
 import Testing
 import Worker
@@ -9,7 +10,7 @@ enum ChaosComparison {
         var place: String
     }
 
-    /// One line for each decision that is in one run only, or at another place.
+    /// Returns one line for each decision that occurs in only one run or in a different order.
     static func differences(
         _ records: [StoredRecord], of name: String, from expected: [StoredRecord], of expectedName: String
     ) -> [String] {
@@ -30,7 +31,8 @@ enum ChaosComparison {
         return lines
     }
 
-    /// In their order, without what names the run.
+    /// Groups the decisions by topic, partition and customer. Keeps their order and strips the fields that identify the
+    /// run.
     private static func byCustomer(_ records: [StoredRecord], _ run: String) -> [String: [Decision]] {
         var result: [String: [Decision]] = [:]
         for record in records {
@@ -45,7 +47,7 @@ enum ChaosComparison {
     }
 }
 
-/// The comparison notices what chaos must not do.
+/// Checks that the comparison detects the errors that a chaos run must not cause.
 @Suite struct ChaosComparisonTests {
     private func record(_ offset: Int64, _ customer: String, _ decision: String, _ run: String) -> StoredRecord {
         StoredRecord(

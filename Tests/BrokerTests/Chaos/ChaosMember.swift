@@ -1,9 +1,9 @@
-// One daemon of a chaos run, on a host of its own, and what is done to it.
+// Runs one daemon of a chaos run on its own host and injects faults into it.
 import Foundation
 import Synchronization
 import TestSupport
 
-/// Faults of a daemon, with how often of a hundred they are drawn.
+/// The faults of a daemon. `weight` is the percentage of draws that select each one.
 enum DaemonFault: String, CaseIterable {
     case kill = "daemon killed (-9)"
     case stop = "daemon stopped (SIGTERM)"
@@ -26,9 +26,10 @@ enum DaemonFault: String, CaseIterable {
     }
 }
 
-/// Its thread alone touches its process while faults go on, and the run's thread after that.
+/// During the fault phase, only the member's own thread accesses its process. Afterwards, only the run's thread does.
 final class ChaosMember: @unchecked Sendable {
-    /// The session ends after 6 s, a transaction after 10 s (Scene.Options).
+    /// Durations in seconds that exceed the session timeout of 6 s and the transaction timeout of 10 s
+    /// (`Scene.Options`).
     private static let overSession = 8.0
     private static let overTransaction = 13.0
 
@@ -52,14 +53,14 @@ final class ChaosMember: @unchecked Sendable {
         try DaemonProcess(yaml, on: network.map { ($0, name) })
     }
 
-    /// One fault after the other until `isOver`.
+    /// Injects one fault after another until `isOver` returns true.
     func suffer(until isOver: () -> Bool) throws {
         while !isOver() {
-            // Usually it does some work first; now and then it is hit while it starts.
+            // The daemon usually gets time to work first. Sometimes the fault hits it during startup.
             if !dice.one(in: 4) {
                 let limit = Date().addingTimeInterval(20)
                 while process.isRunning, !process.isReady, Date() < limit, !isOver() { usleep(20_000) }
-                // Short lives, and now and then one in which it gets on.
+                // Most runs are short, but an occasional longer one lets the daemon make progress.
                 pause(Double(dice.int(0...(dice.one(in: 4) ? 6_000 : 1_500))) / 1_000, isOver)
             } else {
                 pause(Double(dice.int(0...500)) / 1_000, isOver)
@@ -71,8 +72,10 @@ final class ChaosMember: @unchecked Sendable {
         }
     }
 
-    /// Does what the service manager does, for one end that is not a fault: a network that holds back a member's request to join and lets it
-    /// arrive behind the repetition lets the broker take them for two processes. Any other end is a failure.
+    /// Restarts a daemon that was fenced, as the service manager would, and returns whether it did.
+    ///
+    /// This is the only expected exit. If the network delays a JoinGroup request until after its retry, the broker
+    /// treats the two requests as two processes. Any other exit is a failure.
     func startAgainIfFenced() throws -> Bool {
         if process.isRunning { return false }
         let code = try process.waitForEnd()
@@ -85,7 +88,8 @@ final class ChaosMember: @unchecked Sendable {
         return true
     }
 
-    /// Waits until it is at work. A request that was held back while there were faults may arrive only now.
+    /// Waits until the daemon is running. A request that was delayed during the fault phase may still arrive and fence
+    /// it.
     func awaitRunning() throws {
         try wait(for: "\(name) to run", seconds: 120, context: String(process.log.suffix(2_000))) {
             try !startAgainIfFenced() && process.status.hasPrefix("running; ")
@@ -110,7 +114,7 @@ final class ChaosMember: @unchecked Sendable {
         case .stop:
             process.signal(SIGTERM)
             note(fault)
-            // In order, although what it has in hand may not be committed any more.
+            // The daemon should stop cleanly, even if it can no longer commit its pending work.
             try wait(for: "\(name) to stop", seconds: 90) { !process.isRunning }
             if try process.waitForEnd() == 0 { try restart() } else { _ = try startAgainIfFenced() }
         case .zombie: freeze(fault, ChaosMember.overSession, isOver)
@@ -160,7 +164,7 @@ final class ChaosMember: @unchecked Sendable {
         try record.keep(log, of: name)
     }
 
-    /// What a log tells of the way back.
+    /// The log fragments that indicate a recovery, each with the name under which it is counted.
     private static let recoveries = [
         ("from=\"snapshot of batch", "shards recovered from a snapshot"),
         ("from=genesis", "shards recovered from the genesis"),
@@ -168,13 +172,13 @@ final class ChaosMember: @unchecked Sendable {
         ("snapshot could not be written", "snapshots that could not be written"),
     ]
 
-    /// The length of a fault, or of work between two.
+    /// Sleeps for the duration of a fault, or for the time between two faults.
     private func pause(_ seconds: Double, _ isOver: () -> Bool) {
         let end = Date().addingTimeInterval(seconds)
         while Date() < end, !isOver() { usleep(20_000) }
     }
 
-    /// SIGTERM in peace: everything is committed and the code is 0.
+    /// Sends SIGTERM after the faults have ended. The daemon must commit everything and exit with code 0.
     func stop() throws {
         let result = Result { try process.stop() }
         try keepLog()
@@ -184,7 +188,7 @@ final class ChaosMember: @unchecked Sendable {
     func keepLastLog() throws { try keepLog() }
 }
 
-/// A file system of a few MB for the snapshot folder, where this process may mount one.
+/// A small file system for the snapshot folder. It is available only if this process is allowed to mount one.
 final class SmallDisk: @unchecked Sendable {
     private let folder: URL
 
@@ -194,7 +198,7 @@ final class SmallDisk: @unchecked Sendable {
         self.folder = folder
     }
 
-    /// Takes the last byte.
+    /// Fills the file system to the last byte.
     func fill() throws {
         let file = folder.appending(path: "filler")
         let descriptor = open(file.path, O_WRONLY | O_CREAT | O_APPEND, 0o600)
@@ -211,7 +215,7 @@ final class SmallDisk: @unchecked Sendable {
 
     deinit { umount2(folder.path, Int32(MNT_DETACH)) }
 
-    /// Removes the disks of test processes that were killed.
+    /// Unmounts the disks that killed test processes left behind.
     private static func removeOld() {
         let mounts = (try? String(contentsOfFile: "/proc/mounts", encoding: .utf8)) ?? ""
         for line in mounts.split(separator: "\n") {

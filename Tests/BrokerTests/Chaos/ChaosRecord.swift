@@ -1,4 +1,4 @@
-// What happens in a chaos run: a trace with times, how often each fault struck, what went wrong, and where it is kept.
+// Records a chaos run: a timestamped trace, the count of each fault, the failures, and the folder that keeps them.
 import Foundation
 import Synchronization
 import TestSupport
@@ -6,7 +6,7 @@ import TestSupport
 final class ChaosRecord: Sendable {
     let seed: UInt64
     let minutes: Double
-    /// Logs of every life of every daemon, and the trace. Deleted when nothing went wrong.
+    /// The folder with the trace and the logs of every daemon process. It is deleted if the run passes.
     let folder: URL
     private let began = Date()
 
@@ -30,7 +30,7 @@ final class ChaosRecord: Sendable {
     var counts: [String: Int] { state.withLock { $0.counts } }
     var problems: [String] { state.withLock { $0.problems } }
 
-    /// A line of the trace.
+    /// Appends a line to the trace.
     func note(_ what: String) {
         let time = seconds
         state.withLock { $0.trace += String(format: "%8.2f ", time) + what + "\n" }
@@ -43,7 +43,7 @@ final class ChaosRecord: Sendable {
         state.withLock { $0.problems.append(what) }
     }
 
-    /// Appends what a daemon's life logged.
+    /// Appends the log of one process to the daemon's log file.
     func keep(_ log: String, of daemon: String) throws {
         let file = folder.appending(path: "\(daemon).log")
         if !FileManager.default.fileExists(atPath: file.path) { try Data().write(to: file) }
@@ -53,7 +53,7 @@ final class ChaosRecord: Sendable {
         try handle.close()
     }
 
-    /// How often it struck, most often first.
+    /// The counts as one line, highest first.
     var figures: String {
         counts.filter { $0.value > 0 }.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
             "\($0.value) \($0.key)"
@@ -61,7 +61,8 @@ final class ChaosRecord: Sendable {
         .joined(separator: ", ")
     }
 
-    /// Keeps everything and says so, or removes it.
+    /// If the run failed, saves the trace and the brokers' data and returns a failure report. Otherwise removes the
+    /// folder.
     func close(_ cluster: TestCluster) throws -> String? {
         guard hasFailed else {
             try FileManager.default.removeItem(at: folder)

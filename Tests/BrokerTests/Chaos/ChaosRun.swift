@@ -1,10 +1,11 @@
-// A chaos run: three brokers, two groups of two daemons under load, faults for a while, peace, and then the audit of what is left.
+// A chaos run with three brokers and two groups of two daemons under load. It injects faults for a while, lets the
+// daemons recover, and then audits the output.
 import Foundation
 import Synchronization
 import TestSupport
 import Worker
 
-/// A group of two daemons with one snapshot folder, its load, and what must have come of it.
+/// A consumer group of two daemons that share a snapshot folder, together with its load and its journal collector.
 private final class ChaosGroup {
     let scene: Scene
     let change: (inout Scene.Options) -> Void
@@ -22,7 +23,8 @@ private final class ChaosGroup {
             let name = "\(label)-\(number)"
             let yaml = scene.yaml {
                 $0.instance = name
-                // The journal is trimmed behind the oldest: its collector must have read it also over a bad network.
+                // The journal is trimmed up to the oldest snapshot. Keep enough snapshots for the collector to read it
+                // first, even over a bad network.
                 $0.snapshotsKept = 10
                 $0.snapshotEvery = "5s"
                 change(&$0)
@@ -34,7 +36,7 @@ private final class ChaosGroup {
         collector = try JournalCollector(scene)
         let (record, bootstrap) = (run.record, run.cluster.bootstrap)
         load = Load(generator, try scene.producer(), topics: inputs, count: .max, perSecond: perSecond) { reason in
-            // As a shop does.
+            // Replace the failed producer, as a shop would.
             record.note("\(label): another producer of records: \(reason)")
             record.count("producer of records begun anew")
             return try TestProducer(bootstrap)
@@ -57,7 +59,7 @@ final class ChaosRun {
     private var dice: RandomSource
     private var groups: [ChaosGroup] = []
 
-    /// Both groups at once: they share the brokers' faults.
+    /// Sets up one cluster for both groups, so that they experience the same broker faults.
     init(seed: UInt64, minutes: Double) throws {
         record = try ChaosRecord(seed: seed, minutes: minutes)
         dice = RandomSource(seed: seed)
@@ -70,7 +72,7 @@ final class ChaosRun {
 
     fileprivate func fork() -> RandomSource { RandomSource(seed: dice.next()) }
 
-    /// nil, or what went wrong and how to see it again.
+    /// Returns nil if the run passes. Otherwise returns the failures and the command that reproduces them.
     func run() throws -> String? {
         do {
             try begin()
@@ -86,11 +88,12 @@ final class ChaosRun {
 
     private func begin() throws {
         let name = "chaos-\(record.seed)"
-        // Event clock and one input: an uninterrupted run decides the same.
+        // With the event clock and one input, an uninterrupted run must make the same decisions.
         let event = EventGenerator(seed: record.seed, customers: 3_000, step: 120_000)
         groups.append(
             try ChaosGroup("event", inputs: ["\(name).events"], ladders: [], self, event, perSecond: 600) { _ in })
-        // Wall clock, two inputs, and deadlines all the time: the journal says what was decided upon.
+        // With the wall clock, two inputs and frequent timers, only the journal records what the decisions were based
+        // on.
         let wall = EventGenerator(seed: record.seed, customers: 400, step: nil)
         groups.append(
             try ChaosGroup(
@@ -125,7 +128,7 @@ final class ChaosRun {
         all.wait()
     }
 
-    /// Liveness: when faults are over, everything is read and committed within bounds.
+    /// Checks liveness: after the faults end, the daemons must read and commit everything within a time limit.
     private func recover() throws {
         for group in groups { try group.load.stop() }
         let began = Date()
@@ -143,7 +146,7 @@ final class ChaosRun {
     // MARK: Audit
 
     private func audit() throws {
-        // Each of Java's readers is a process that costs as much as a daemon: in a short run one of each group is enough.
+        // Each Java consumer is a process that costs as much as a daemon, so a short run starts only one per group.
         let isShort = record.minutes < 1
         var seen = try JavaReader.read(
             groups.flatMap { isShort ? Array($0.topics.prefix(1)) : $0.topics }, cluster.bootstrap)
@@ -167,7 +170,8 @@ final class ChaosRun {
         try compareWithCalm(groups[0], seen)
     }
 
-    /// What Java's consumer reads of a topic is what librdkafka reads, which the auditor has compared with the journal.
+    /// Checks that the Java consumer reads the same records as librdkafka. The auditor has already compared those with
+    /// the journal.
     private func compare(_ java: [StoredRecord], _ own: [StoredRecord]) {
         for (left, right) in zip(java, own)
         where left.partition != right.partition || left.offset != right.offset || left.key != right.key
@@ -183,7 +187,7 @@ final class ChaosRun {
         }
     }
 
-    /// The decisions of each customer are those of a daemon to which nothing happened.
+    /// Checks that the decisions for each customer equal those of a daemon that ran without faults.
     private func compareWithCalm(_ group: ChaosGroup, _ seen: [String: [StoredRecord]]) throws {
         let scene = group.scene
         let calm = try Scene("calm", cluster: cluster, inputs: scene.inputs, partitions: 4, creates: false)

@@ -1,12 +1,13 @@
-// Everything at once: faults of daemons, brokers, disk and network, drawn by dice, and nothing lost, doubled or moved (`make chaos`).
+// Injects random daemon, broker, disk and network faults together, and checks that no event is lost, duplicated or
+// reordered (`make chaos`).
 import Foundation
 import TestSupport
 import Testing
 
 extension BrokerTests {
-    /// In this target, for it uses the same clients, scenes and auditor as the tests of single faults.
+    /// This suite is in this target because it uses the same clients, scenarios and auditor as the single-fault tests.
     @Suite struct Chaos {
-        /// RFMD_CHAOS_MINUTES of it, or a short one.
+        /// The duration of the fault phase: RFMD_CHAOS_MINUTES, or a short default.
         private static let minutes =
             ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"].flatMap { Double($0) } ?? 0.25
 

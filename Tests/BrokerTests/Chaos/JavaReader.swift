@@ -1,11 +1,12 @@
-// Reads topics by Kafka's own consumer, which shares no code with librdkafka.
+// Reads topics with Kafka's console consumer, which shares no code with librdkafka.
 import Foundation
 import Synchronization
 import TestSupport
 import Worker
 
 enum JavaReader {
-    /// Every committed record of each topic, by partition and offset. All are read at once: each waits in the end for what does not come.
+    /// Returns every committed record of each topic, sorted by partition and offset. The topics are read in parallel,
+    /// because each consumer ends only after an idle timeout.
     static func read(_ topics: [String], _ bootstrap: String) throws -> [String: [StoredRecord]] {
         let results = Mutex<[String: Result<Command, any Error>]>([:])
         for topic in topics {
@@ -25,7 +26,7 @@ enum JavaReader {
             }
     }
 
-    /// `patience`: s without a record after which it ends.
+    /// Runs the console consumer until no record has arrived for `idleSeconds`.
     private static func consume(_ topic: String, _ bootstrap: String, patience: Int = 10) throws -> Command {
         let properties = ["print.partition=true", "print.offset=true", "print.key=true", "null.literal=\u{1}"]
         let command = try Kafka.tool(
@@ -34,7 +35,7 @@ enum JavaReader {
                 "--bootstrap-server", bootstrap, "--topic", topic, "--from-beginning",
                 "--isolation-level", "read_committed", "--timeout-ms", "\(patience)000",
             ] + properties.flatMap { ["--formatter-property", $0] })
-        // On a busy machine that may not be enough for it to begin.
+        // On a busy machine, the timeout may expire before the consumer has started.
         let hasBegun = !command.errorText.contains("Processed a total of 0 messages")
         return hasBegun || patience > 20 ? command : try consume(topic, bootstrap, patience: 90)
     }

@@ -1,17 +1,18 @@
-// Hosts of a test: network namespaces, joined by a wire in this process that can delay, lose and hold back what they send.
+// A test network. Its hosts are network namespaces, and this process forwards their packets, so it can delay, drop and
+// block them.
 import Foundation
 import Model
 import Synchronization
 import TestSupport
 
-/// Each host has its own addresses and ports. Between them there is one wire: TUN devices that this process reads and writes. So it needs
-/// nothing of the kernel but namespaces and TUN; tc's netem is a module that many kernels do not have.
+/// Each host has its own addresses and ports. The hosts are connected through TUN devices that this process reads and
+/// writes. This needs only namespaces and TUN from the kernel, whereas tc's netem is a module that many kernels lack.
 final class Network: Sendable {
-    /// What happens to packets from and to a host.
+    /// The conditions that apply to the packets from and to a host.
     struct Quality: Sendable {
         var delayMilliseconds: Int64 = 0
         var lossPercent: UInt64 = 0
-        /// Nothing passes, and nobody is told.
+        /// Whether all packets are silently dropped.
         var isCut = false
     }
 
@@ -22,11 +23,12 @@ final class Network: Sendable {
     }
 
     private let subnet: String
-    /// The first is this process's own side; its address ends with 1.
+    /// The first host is this process itself. Its address ends in 1.
     private let hosts: Mutex<[Host]>
     private let isOver = Atomic<Bool>(false)
 
-    /// nil where there is no root or no TUN: then this process and its children share one host, and its network is not touched.
+    /// Returns nil without root or TUN. In that case this process and its children share one host, and no network
+    /// faults are injected.
     static func make(_ names: [String]) throws -> Network? {
         guard getuid() == 0, access("/dev/net/tun", R_OK | W_OK) == 0 else { return nil }
         return try Network(names)
@@ -62,14 +64,14 @@ final class Network: Sendable {
         for name in hosts.withLock({ $0.map(\.name) }) where !name.isEmpty { Network.delete(Network.space(name)) }
     }
 
-    /// Ends the wire; hosts can no longer reach each other.
+    /// Stops forwarding packets, so the hosts can no longer reach each other.
     func close() { isOver.store(true, ordering: .relaxed) }
 
     func address(_ host: String) -> String {
         "\(subnet).\((hosts.withLock { $0.firstIndex { $0.name == host } } ?? 0) + 1)"
     }
 
-    /// The program and arguments that run this program on a host.
+    /// Returns the command line that runs `program` on `host`.
     func command(on host: String, _ program: String, _ arguments: [String]) -> (program: String, arguments: [String]) {
         ("/usr/bin/nsenter", ["--net=/run/netns/\(Network.space(host))", "--", program] + arguments)
     }
@@ -89,13 +91,13 @@ final class Network: Sendable {
         if result.status != 0 { throw Missing("ip \(arguments.joined(separator: " ")): \(result.errorText)") }
     }
 
-    /// A namespace's name is a file on which it is mounted.
+    /// Deletes a namespace, which is mounted on a file that has its name.
     private static func delete(_ space: String) {
         umount2("/run/netns/\(space)", Int32(MNT_DETACH))
         unlink("/run/netns/\(space)")
     }
 
-    /// Removes the hosts of test processes that were killed.
+    /// Removes the namespaces that killed test processes left behind.
     private static func removeOld() {
         for name in (try? FileManager.default.contentsOfDirectory(atPath: "/run/netns")) ?? [] {
             guard let match = name.wholeMatch(of: /rfmd-test-(\d+)-.*/), let owner = pid_t(match.1),
@@ -105,7 +107,7 @@ final class Network: Sendable {
         }
     }
 
-    /// A TUN device that lives as long as its descriptor.
+    /// Creates a TUN device that exists as long as its descriptor is open.
     private static func open(_ interface: String) throws -> Int32 {
         let device = Glibc.open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC)
         // struct ifreq: the name, then flags: IFF_TUN | IFF_NO_PI.
@@ -121,7 +123,7 @@ final class Network: Sendable {
         return device
     }
 
-    // MARK: The wire
+    // MARK: Packet forwarding
 
     private struct Packet {
         var due: Int64
@@ -155,7 +157,7 @@ final class Network: Sendable {
     private func send(
         _ bytes: ArraySlice<UInt8>, from: Int, _ now: Int64, _ dice: inout SplitMix64, _ waiting: inout [Packet]
     ) {
-        // IPv4: the last byte of the destination's address.
+        // In IPv4, byte 19 is the last byte of the destination address.
         guard bytes.count >= 20, bytes[0] >> 4 == 4 else { return }
         let to = Int(bytes[19]) - 1
         let ends = hosts.withLock { hosts in
@@ -168,7 +170,7 @@ final class Network: Sendable {
             _ = bytes.withUnsafeBytes { write(ends.2, $0.baseAddress, $0.count) }
             return
         }
-        // Up to a quarter more or less: packets overtake each other.
+        // Vary the delay by up to a quarter either way, so that packets are reordered.
         let due = now + delay - delay / 4 + Int64(dice.next() % UInt64(delay / 2 + 1))
         let place = waiting.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
         waiting.insert(Packet(due: due, device: ends.2, bytes: Array(bytes)), at: place)

@@ -1,14 +1,29 @@
-// Faults at named places in a process that this library is preloaded into (LD_PRELOAD), so that the daemon holds no code for its tests.
+// Injects faults at named points in a process that preloads this library (LD_PRELOAD), so that the daemon itself needs
+// no test code.
 //
-// RFMD_FAULT="ACTION,PLACE,EVERY,TIMES,MILLISECONDS" asks for one of them: at every EVERY-th time that the process comes to PLACE, ACTION
-// is done, TIMES times at most.
-//   PLACE   "before CALL" or "after CALL" of a wrapped function, "inside write" (half of it is written), "sent REQUEST" (a request of Kafka's
-//           protocol has left, its answer has not come), "deadline" (an event that a deadline caused is about to be produced), "malloc",
-//           "clock" (the time of day is read), or "batch to TOPIC" (a request with messages for that topic is about to leave).
-//   ACTION  kill: SIGKILL. stop: SIGSTOP. sleep: MILLISECONDS. deaf: the connection's answers are lost. lose: the request is not sent, and
-//           nobody is told (at "sent REQUEST" alone, as deaf is). fail: there is no memory (at "malloc" alone). shift: from here on the
-//           time of day is MILLISECONDS later than it is (at "clock" alone). refuse: the broker does not know the partition, as one that is about to
-//           lead it, and its answers are MILLISECONDS late (at "batch to TOPIC" alone).
+// RFMD_FAULT="ACTION,POINT,EVERY,TIMES,MILLISECONDS" selects one fault. ACTION is performed on every EVERY-th pass
+// through POINT, at most TIMES times.
+//
+// POINT is one of:
+//   before CALL     before a wrapped function
+//   after CALL      after a wrapped function
+//   inside write    after half of the bytes have been written
+//   sent REQUEST    a Kafka request has been sent, and its response has not arrived yet
+//   deadline        an event caused by a timer is about to be produced
+//   malloc          memory is allocated
+//   clock           the wall clock is read
+//   batch to TOPIC  a Produce request for that topic is about to be sent
+//
+// ACTION is one of:
+//   kill    Sends SIGKILL.
+//   stop    Sends SIGSTOP.
+//   sleep   Sleeps for MILLISECONDS.
+//   deaf    Drops all further responses on the connection. Only at "sent REQUEST".
+//   lose    Silently drops the request. Only at "sent REQUEST".
+//   fail    Makes the allocation fail. Only at "malloc".
+//   shift   Adds MILLISECONDS to the wall clock from then on. Only at "clock".
+//   refuse  Makes the broker report an unknown partition, as it does just before it becomes the leader, and delays its
+//           responses by MILLISECONDS. Only at "batch to TOPIC".
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -47,7 +62,7 @@ static int is_asked_for(const char *when, const char *what) {
   return every > 0 && strncmp(place, when, length) == 0 && strcmp(place + length, what) == 0;
 }
 
-// True if it is time to strike; says so in the log.
+// Returns true if the fault should be injected now, and logs it.
 static int is_due(const char *when, const char *what) {
   if (!is_asked_for(when, what) || (atomic_fetch_add(&comings, 1) + 1) % every != 0) return 0;
   if (atomic_fetch_add(&strikes, 1) >= most) return 0;
@@ -68,7 +83,7 @@ static void reach(const char *when, const char *what) {
   if (is_due(when, what)) strike();
 }
 
-// A function of this process that comes before the one of the system or of librdkafka.
+// Defines a wrapper that takes precedence over a function of the system or of librdkafka.
 #define WRAP(type, name, parameters, arguments)                                                                        \
   type name parameters {                                                                                               \
     static type(*next) parameters;                                                                                     \
@@ -106,7 +121,7 @@ void rd_kafka_DeleteRecords(rd_kafka_t *client, rd_kafka_DeleteRecords_t **delet
   reach("after ", "rd_kafka_DeleteRecords");
 }
 
-// Files and folders are different places.
+// Files and folders are separate injection points.
 int fsync(int descriptor) {
   static int (*next)(int);
   if (!next) next = real("fsync");
@@ -121,7 +136,7 @@ int fsync(int descriptor) {
   return result;
 }
 
-// Of files only, and not of the log.
+// Faults apply only to writes to regular files, and never to the log.
 ssize_t write(int descriptor, const void *bytes, size_t count) {
   static ssize_t (*next)(int, const void *, size_t);
   if (!next) next = real("write");
@@ -140,7 +155,7 @@ ssize_t write(int descriptor, const void *bytes, size_t count) {
   return result;
 }
 
-// glibc's own name for it: looking up the next one by dlsym would ask for memory.
+// glibc's internal name for malloc. Looking it up with dlsym would itself allocate memory.
 void *__libc_malloc(size_t size);
 
 void *malloc(size_t size) {
@@ -162,7 +177,7 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
   return result;
 }
 
-// Its arguments are a list with an end, which librdkafka also takes as an array.
+// Variadic arguments cannot be forwarded, so this collects them in an array for rd_kafka_produceva.
 rd_kafka_resp_err_t rd_kafka_producev(rd_kafka_t *client, ...) {
   rd_kafka_vu_t units[16];
   size_t count = 0;
@@ -202,7 +217,7 @@ rd_kafka_resp_err_t rd_kafka_producev(rd_kafka_t *client, ...) {
   return code;
 }
 
-// Kafka's requests on the wire: four bytes of length, two that say which request it is.
+// A Kafka request starts with a four-byte length and a two-byte API key. This returns the name for a key.
 static const char *request_name(int key) {
   switch (key) {
   case 0: return "Produce";
@@ -219,7 +234,7 @@ static const char *request_name(int key) {
   }
 }
 
-// Each connection has a thread of its own.
+// This is thread-local because librdkafka serves each connection on its own thread.
 static _Thread_local long long late_until;
 
 static long long elapsed(void) {
@@ -228,7 +243,8 @@ static long long elapsed(void) {
   return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
-// Behind the name of its topic a request to produce has the number of its partitions, and then the first of them: that becomes one which there is not.
+// In a Produce request, the topic name is followed by the partition count and the first partition index. This changes
+// that index to one that does not exist.
 static void refuse_batch(const struct iovec *head) {
   static const char when[] = "batch to ";
   if (strncmp(place, when, sizeof when - 1) != 0) return;
@@ -250,7 +266,7 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
     uint16_t key;
     memcpy(&length, message->msg_iov[0].iov_base, sizeof length);
     memcpy(&key, (const char *)message->msg_iov[0].iov_base + sizeof length, sizeof key);
-    // What is left of a request that was sent in pieces does not begin so.
+    // The remainder of a partially sent request does not start with its own length.
     if (ntohl(length) + sizeof length == total) name = request_name(ntohs(key));
   }
   if (name && strcmp(name, "Produce") == 0) refuse_batch(&message->msg_iov[0]);
@@ -272,13 +288,13 @@ ssize_t recvmsg(int descriptor, struct msghdr *message, int flags) {
     return -1;
   }
   ssize_t result = next(descriptor, message, flags);
-  // The end of a connection is seen; what came before it is not.
+  // The client still sees the connection close, but none of the data before that.
   if (result <= 0 || descriptor >= (int)sizeof deaf || !atomic_load(&deaf[descriptor])) return result;
   errno = EAGAIN;
   return -1;
 }
 
-// A new connection may have the number of an old one.
+// A new connection may reuse the descriptor of an old one.
 int connect(int descriptor, const struct sockaddr *address, socklen_t length) {
   static int (*next)(int, const struct sockaddr *, socklen_t);
   if (!next) next = real("connect");

@@ -1,4 +1,5 @@
-// Promise 1: applies the committed slices again with the engine alone, by a loop of its own, and compares with what a reader sees.
+// Checks promise 1 (exactly once). Replays the committed slices through the engine in a loop that is independent of the
+// worker's, and compares the result with the records that a consumer reads.
 import Codec
 import Engine
 import Foundation
@@ -8,7 +9,7 @@ import Rules
 import TestSupport
 import Worker
 
-/// What must be there, and what is not as it must be.
+/// The expected output of an audit, and the mismatches that it found.
 struct Audit {
     struct Message: Equatable {
         var key: [UInt8]?
@@ -24,9 +25,9 @@ struct Audit {
     var letters: [Int32: [Letter]] = [:]
     var counts = RecordCounts()
     var batches = 0
-    /// Positions after the last journal record of each shard.
+    /// The input offsets in the last journal record of each shard.
     var positions: [TopicPartition: Int64] = [:]
-    /// How many effects each cause had.
+    /// The number of effects per cause.
     var causes: [Cause: Int] = [:]
     private(set) var problems: [String] = []
 
@@ -35,10 +36,10 @@ struct Audit {
     }
 }
 
-/// Runs an audit of everything that a scene's daemons committed. They have stopped.
+/// Audits everything that the daemons of a scenario committed. The daemons must have stopped.
 struct Auditor {
     let scene: Scene
-    /// Topics that any version named.
+    /// Every input topic that any rules version named.
     var inputs: [String]
 
     init(_ scene: Scene, inputs: [String]? = nil) {
@@ -89,7 +90,7 @@ struct Auditor {
     }
 
     private func source() throws -> String {
-        // The cluster's id stands in the source of any event; an audit without events needs none.
+        // The source contains the cluster id, so take it from any event. An audit without events needs no source.
         let event = try scene.events().first
         guard let event, let range = event.valueText.range(of: "\"source\":\"") else { return "" }
         return String(event.valueText[range.upperBound...].prefix { $0 != "\"" })
@@ -154,7 +155,7 @@ struct Auditor {
         }
     }
 
-    /// What the group has committed is what the last journal records say.
+    /// Checks that the group's committed offsets match the last journal records.
     private func comparePositions(_ audit: inout Audit) throws {
         let last = audit.positions
         let committed =
@@ -167,7 +168,7 @@ struct Auditor {
     }
 }
 
-/// One life of one shard's state, from a genesis on.
+/// Replays the state of one shard from a genesis onwards.
 private struct ShardAudit {
     let outputs: OutputTopics
     let source: String
@@ -256,7 +257,7 @@ private struct ShardAudit {
         }
     }
 
-    /// Applies the records of a slice in the order of their Kafka timestamps, ties by topic name.
+    /// Applies the records of a slice in Kafka timestamp order. The topic name breaks ties.
     private mutating func apply(
         _ slice: Slice, _ record: JournalRecord, _ records: [TopicPartition: [StoredRecord]], _ marks: ByteBuffer,
         _ audit: inout Audit,
@@ -313,7 +314,7 @@ private struct ShardAudit {
         }
     }
 
-    /// Turns the engine's effects into the events that must have been sent.
+    /// Encodes the engine's effects as the events that the daemon should have emitted.
     private func take(_ record: JournalRecord, _ position: inout Int, _ audit: inout Audit) throws {
         var reader = ByteReader(engine.effects.bytes)
         let text = ByteBuffer()
@@ -334,7 +335,7 @@ private struct ShardAudit {
 }
 
 extension Auditor {
-    /// Records with offsets in `range`; they are in offset order.
+    /// Returns the records whose offsets are in `range`. `records` must be sorted by offset.
     fileprivate static func part(_ records: [StoredRecord], _ range: Range<Int64>) -> ArraySlice<StoredRecord> {
         func place(_ offset: Int64) -> Int {
             var (low, high) = (0, records.count)

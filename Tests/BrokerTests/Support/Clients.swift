@@ -1,14 +1,14 @@
-// What tests do to Kafka besides reading: produce records as a shop does, and look at or move a group's positions.
+// Kafka clients for tests. They produce records as a shop would, read or set a group's offsets, and join a group.
 import CRDKafka
 import Foundation
 import TestSupport
 import Worker
 
-/// A record that a test writes.
+/// A record that a test produces.
 struct NewRecord {
     var key: [UInt8]?
     var value: [UInt8]?
-    /// ms; nil: the client's clock.
+    /// The timestamp in ms, or nil to use the client's clock.
     var timestamp: Int64?
     var headers: [RecordHeader] = []
 
@@ -34,7 +34,7 @@ private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)])
     return client
 }
 
-/// An idempotent producer that places keys as Java's does (murmur2). May be used from one thread at a time.
+/// An idempotent producer that partitions by key like the Java client (murmur2). Use it from one thread at a time.
 final class TestProducer: @unchecked Sendable {
     private let client: OpaquePointer
 
@@ -56,7 +56,7 @@ final class TestProducer: @unchecked Sendable {
         return Missing("a transaction: \(String(cString: rd_kafka_error_string(error)))")
     }
 
-    /// `partition` nil: by the key.
+    /// Queues a record. If `partition` is nil, the key selects the partition.
     func send(_ record: NewRecord, to topic: String, partition: Int32? = nil) throws {
         let headers = record.headers.isEmpty ? nil : rd_kafka_headers_new(record.headers.count)
         for header in record.headers {
@@ -65,7 +65,7 @@ final class TestProducer: @unchecked Sendable {
                 continue
             }
             value.withUnsafeBytes {
-                // An empty value is not a missing one.
+                // Pass a non-null pointer for an empty value, to distinguish it from a null value.
                 _ = rd_kafka_header_add(
                     headers, header.name, -1, $0.baseAddress ?? UnsafeRawPointer(bitPattern: 1), $0.count)
             }
@@ -80,7 +80,7 @@ final class TestProducer: @unchecked Sendable {
         }
     }
 
-    /// Why nothing can be sent any more; empty while that is not so.
+    /// The producer's fatal error, or an empty string if it can still send.
     var fatalReason: String {
         var text = [CChar](repeating: 0, count: 512)
         if rd_kafka_fatal_error(client, &text, text.count) == RD_KAFKA_RESP_ERR_NO_ERROR { return "" }
@@ -92,7 +92,7 @@ final class TestProducer: @unchecked Sendable {
     {
         (record.key ?? []).withUnsafeBytes { key in
             (record.value ?? []).withUnsafeBytes { value in
-                // An empty key or value is not a missing one.
+                // Pass a non-null pointer for an empty key or value, to distinguish it from null.
                 let some = UnsafeRawPointer(bitPattern: 1)
                 return rfmd_produce(
                     client, topic, partition ?? RD_KAFKA_PARTITION_UA,
@@ -103,7 +103,7 @@ final class TestProducer: @unchecked Sendable {
         }
     }
 
-    /// Waits until everything is acknowledged.
+    /// Waits until the brokers have acknowledged every record.
     func flush(seconds: Int32 = 60) throws {
         if rd_kafka_flush(client, seconds * 1_000) != RD_KAFKA_RESP_ERR_NO_ERROR {
             throw Missing("acknowledged records")
@@ -120,7 +120,7 @@ final class TestProducer: @unchecked Sendable {
     func abort() throws { if let error = rd_kafka_abort_transaction(client, -1) { throw failure(error) } }
 }
 
-/// Positions of a consumer group, seen and set from outside.
+/// Reads and sets the committed offsets of a consumer group without joining it.
 final class GroupPositions {
     private let client: OpaquePointer
 
@@ -135,7 +135,7 @@ final class GroupPositions {
 
     deinit { rd_kafka_destroy(client) }
 
-    /// nil while a transaction with positions is open, or no broker answers.
+    /// Returns the committed offsets. Returns nil while a transaction with offsets is open or no broker responds.
     func committed(_ partitions: [TopicPartition]) -> [TopicPartition: Int64]? {
         let list = rd_kafka_topic_partition_list_new(Int32(partitions.count))
         defer { rd_kafka_topic_partition_list_destroy(list) }
@@ -150,7 +150,7 @@ final class GroupPositions {
         return positions
     }
 
-    /// Moves a position. False while the group has members.
+    /// Commits an offset. Returns false while the group has members.
     func set(_ partition: TopicPartition, to offset: Int64) -> Bool {
         let list = rd_kafka_topic_partition_list_new(1)
         defer { rd_kafka_topic_partition_list_destroy(list) }
@@ -159,7 +159,8 @@ final class GroupPositions {
     }
 }
 
-/// A member of a consumer group that takes partitions and reads nothing of them. It has no name that outlives it, so it leaves at once.
+/// A member of a consumer group that is assigned partitions but processes no records. It does not use static
+/// membership, so it leaves the group immediately.
 final class GroupMember {
     private let client: OpaquePointer
 
@@ -196,7 +197,7 @@ final class GroupMember {
     func leave() { rd_kafka_consumer_close(client) }
 }
 
-/// In-sync replicas of the partition that has the fewest; nil if no broker answers.
+/// Returns the smallest number of in-sync replicas of any partition, or nil if no broker responds.
 func leastInSync(_ bootstrap: String) throws -> Int? {
     let client = try makeClient(RD_KAFKA_PRODUCER, [("bootstrap.servers", bootstrap), ("log_level", "0")])
     defer { rd_kafka_destroy(client) }

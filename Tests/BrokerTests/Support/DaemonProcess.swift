@@ -1,4 +1,4 @@
-// The daemon as the service manager sees it: a process with a notify socket, signals and an exit code.
+// Runs the daemon as the service manager does: as a process with a notify socket, signals and an exit code.
 import Foundation
 import Synchronization
 import TestSupport
@@ -8,10 +8,11 @@ final class DaemonProcess {
     private let folder: TemporaryFolder
     private let manager: ServiceManager
     private let logFile: URL
-    /// The path of the file.
+    /// The path of the configuration file.
     let configuration: String
 
-    /// Starts `rfmd run`, or another verb, with this configuration, on this host if there are several, with this fault in it.
+    /// Starts `rfmd run`, or another command, with the configuration `yaml`. `host` selects a host of a test network,
+    /// and `fault` injects a fault into the process.
     init(
         _ yaml: String, verb: String = "run", arguments: [String] = [],
         on host: (network: Network, name: String)? = nil,
@@ -34,7 +35,7 @@ final class DaemonProcess {
     var pid: pid_t { child.pid }
     var isRunning: Bool { child.process.isRunning }
     var isReady: Bool { manager.messages.contains("READY=1") }
-    /// What it said last that it does.
+    /// The latest status that the process sent to the service manager.
     var status: String { manager.messages.last { $0.hasPrefix("STATUS=") }.map { String($0.dropFirst(7)) } ?? "" }
 
     private var lastWords: String { "the daemon (status '\(status)') said:\n\(log.suffix(4_000))" }
@@ -54,7 +55,7 @@ final class DaemonProcess {
         }
     }
 
-    /// Waits until what it says now begins so.
+    /// Waits until the current status starts with `prefix`.
     func awaitNow(_ beginning: String, seconds: Double = 60) throws {
         try wait(for: "the status '\(beginning)'", seconds: seconds, context: lastWords) {
             guard isRunning else { throw Missing("the daemon ended; \(lastWords)") }
@@ -62,7 +63,7 @@ final class DaemonProcess {
         }
     }
 
-    /// Waits until the log holds `text` at least `count` times.
+    /// Waits until the log contains `text` at least `count` times.
     func awaitLog(_ text: String, count: Int = 1, seconds: Double = 60) throws {
         try wait(for: "'\(text)' in the log (\(count) times)", seconds: seconds, context: lastWords) {
             log.components(separatedBy: text).count > count
@@ -71,7 +72,8 @@ final class DaemonProcess {
 
     func signal(_ number: Int32) { child.signal(number) }
 
-    /// As `systemctl reload` does, with another text in the file. Why it was refused; nil if it was not.
+    /// Replaces the configuration file and reloads it, as `systemctl reload` does. Returns the error text if the reload
+    /// was refused, and nil otherwise.
     func reload(_ yaml: String) throws -> String? {
         _ = try folder.write(yaml, to: "rfmd.yaml")
         let run = try Command.run(try Repository.binary(), ["reload", String(pid)])
@@ -83,7 +85,7 @@ final class DaemonProcess {
         _ = try child.waitForEnd()
     }
 
-    /// SIGTERM; everything in hand is committed when it returns.
+    /// Sends SIGTERM and waits for a clean exit. All pending work has been committed when this returns.
     func stop(seconds: Double = 60) throws {
         child.signal(SIGTERM)
         let code = try waitForEnd(seconds: seconds)
@@ -96,12 +98,12 @@ final class DaemonProcess {
     }
 }
 
-/// Stands in for systemd: receives what a service tells, on a thread of its own, so that the service never waits.
+/// A stand-in for systemd. It receives notifications on its own thread, so that the service never blocks.
 private final class ServiceManager: Sendable {
     let path: String
     private let received = Received()
 
-    /// What the thread and the tests share.
+    /// The state that the receiving thread shares with the tests.
     private final class Received: Sendable {
         let messages = Mutex<[String]>([])
         let stops = Atomic<Bool>(false)

@@ -1,4 +1,5 @@
-// Believable records from one number: purchases, refunds, clicks, orders as they stand, duplicates, late ones, and some that cannot be used.
+// Generates realistic records from a seed: purchases, refunds, clicks, order updates, duplicates, late records and
+// invalid records.
 import Foundation
 import Model
 import TestSupport
@@ -7,13 +8,13 @@ import Worker
 struct EventGenerator {
     private var dice: SplitMix64
     private let customers: Int
-    /// ms between two events on the average; nil: events happen now.
+    /// The mean time between two events in ms, or nil to use the current time for each event.
     private let step: Int64?
     private var time: Int64
     private var count = 0
     private var recent: [(customer: String, order: String, json: String)] = []
 
-    /// Event time begins with 2025.
+    /// Creates a generator whose event time starts on 1 January 2025.
     init(seed: UInt64, customers: Int, step: Int64?) {
         dice = SplitMix64(seed: seed)
         self.customers = customers
@@ -26,7 +27,7 @@ struct EventGenerator {
     mutating func next() -> NewRecord {
         count += 1
         if let step { time += Int64(random(Int(2 * step) + 1)) } else { time = machineTime() }
-        // Few customers do most of it.
+        // Skew the distribution, so that a few customers cause most of the events.
         let customer = "c\(min(random(customers), random(customers)))"
         let kind = random(100)
         switch kind {
@@ -73,7 +74,7 @@ struct EventGenerator {
             timestamp: timestamp)
     }
 
-    /// Of an order that was told before, now and then of a new one.
+    /// Returns an order update. It usually refers to an earlier order, and occasionally to a new one.
     private mutating func standing() -> NewRecord {
         let old = recent[random(recent.count)]
         let order = random(4) == 0 ? "s\(count)" : old.order
@@ -104,17 +105,17 @@ struct EventGenerator {
     }
 }
 
-/// Sends records at a rate from a thread of its own: the load under which things fail.
+/// Produces records at a fixed rate on its own thread, so that faults are injected under load.
 final class Load: @unchecked Sendable {
     private let progress = NSCondition()
     private var isDone = false
     private var stops = false
     private var failure: (any Error)?
 
-    /// Makes another producer when one cannot go on, and is told why; nil: that is a failure.
+    /// Creates a new producer after a fatal error, which it receives as `reason`. If nil, a fatal error fails the load.
     private let renew: (@Sendable (_ reason: String) throws -> TestProducer)?
 
-    /// `count` records, spread over `topics`, `perSecond`.
+    /// Starts to produce `count` records at `perSecond` records per second, spread over `topics`.
     init(
         _ generator: EventGenerator, _ producer: TestProducer, topics: [String], count: Int, perSecond: Int,
         renew: (@Sendable (_ reason: String) throws -> TestProducer)? = nil
@@ -133,14 +134,15 @@ final class Load: @unchecked Sendable {
             for number in 0..<count {
                 if progress.withLock({ stops }) { break }
                 if let renew, !producer.fatalReason.isEmpty { producer = try renew(producer.fatalReason) }
-                // One customer's events stay in one topic, so that their order is the generator's.
+                // All events of a customer go to one topic, so that they keep the order in which they were generated.
                 let record = generator.next()
                 let topic = topics[Int((record.key?.last ?? 0)) % topics.count]
                 try producer.send(record, to: topic)
                 let ahead = Double(number) / Double(perSecond) - Date().timeIntervalSince(began)
                 if ahead > 0.02 { usleep(UInt32(ahead * 1_000_000)) }
             }
-            // What a producer that cannot go on has in hand is lost: what counts is what the topic holds.
+            // After a fatal error, the producer's queued records are lost. That is harmless, because only the records
+            // in the topic count.
             if renew == nil || producer.fatalReason.isEmpty { try producer.flush() }
         } catch { progress.withLock { failure = error } }
         progress.withLock { isDone = true }
@@ -148,7 +150,7 @@ final class Load: @unchecked Sendable {
 
     var isOver: Bool { progress.withLock { isDone } }
 
-    /// Sends nothing more.
+    /// Stops producing and waits for the thread to finish.
     func stop() throws {
         progress.withLock { stops = true }
         try finish()

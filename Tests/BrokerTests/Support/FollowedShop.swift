@@ -1,4 +1,4 @@
-// A shop whose events tell the time, with a daemon and a cockpit beside it, and what each of them must know in the end.
+// A test shop that runs on event time, with a daemon and a cockpit, and the state that both must eventually reach.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -10,10 +10,10 @@ final class FollowedShop {
     private let producer: TestProducer
     private var day = 0
     private var count = 0
-    /// Where events go, in turn.
+    /// The input topics. Events are distributed over them in rotation.
     var inputs: [String]
     var clock = "event"
-    /// YAML of inputs that are mapped.
+    /// The YAML of the mapped inputs.
     var sources = ""
 
     init(_ label: String) throws {
@@ -23,7 +23,7 @@ final class FollowedShop {
         inputs = scene.inputs
     }
 
-    /// Of the daemon "a" and of the cockpit.
+    /// The configuration of the daemon "a" and of the cockpit.
     var yaml: String { yaml("a") }
 
     private func yaml(_ instance: String) -> String {
@@ -44,7 +44,7 @@ final class FollowedShop {
 
     func cockpit() throws -> DaemonProcess { try DaemonProcess(yaml, verb: "cockpit") }
 
-    /// An input behind the intake, in which nothing ever comes.
+    /// Adds a mapped input, which the intake reads and which stays empty.
     func addSource() throws {
         let source = "\(scene.name).source"
         try scene.cluster.create([source], partitions: 1)
@@ -58,7 +58,7 @@ final class FollowedShop {
 
     // MARK: Events
 
-    /// Days of orders and clicks. The last event of each partition is of the same instant.
+    /// Produces orders and clicks for `days` days. The last event of every partition has the same timestamp.
     func live(days: Int, customers: Int = 40) throws {
         for _ in 0..<days {
             day += 1
@@ -74,7 +74,7 @@ final class FollowedShop {
         try producer.flush()
     }
 
-    /// Kafka's timestamp is that of the event: so several inputs have one order.
+    /// Uses the event time as the Kafka timestamp, so that the records of several inputs have one defined order.
     private func send(_ number: Int, at hour: Int, _ json: (String) -> String) throws {
         let time = Date(timeIntervalSince1970: 1_735_689_600 + Double(day) * 86_400 + Double(hour) * 3_600)
         try producer.send(
@@ -84,16 +84,16 @@ final class FollowedShop {
             to: inputs[(number + day) % inputs.count], partition: Int32(number % 2))
     }
 
-    // MARK: What is known
+    // MARK: State
 
-    /// Where it lies in a file.
+    /// Writes the configuration to a file and returns its path.
     func configuration() throws -> String { try folder.write(yaml("a"), to: "rfmd.yaml") }
 
     private func rfmd(_ arguments: [String]) throws -> Command {
         try Command.run(try Repository.binary(), arguments + ["--config", configuration()])
     }
 
-    /// What the engine makes of the records alone, a line a customer.
+    /// Returns the state that `rfmd replay` computes from the input records, one line per customer.
     func replayed() throws -> [String] {
         let state = folder.url("state").path
         let run = try rfmd(["replay", "--state", state] + inputs.flatMap { ["--topic", $0] })
@@ -105,14 +105,15 @@ final class FollowedShop {
         try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n").map { String($0) }
     }
 
-    /// The instant for which the cockpit answers about a customer; nil: it does not know him.
+    /// Returns the `as_of` time of the cockpit's result for a customer, or nil if the customer is unknown.
     func instant(of customer: String) throws -> Date? {
         let answer = try rfmd(["explain", customer, "--json"]).outputText
         guard let text = answer.firstMatch(of: /"as_of":"([^"]+)"/)?.1 else { return nil }
         return try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
     }
 
-    /// Waits until the cockpit answers what a replay says, or once said, and sees to it that it never told against the daemon.
+    /// Waits until the cockpit's state equals `state`, or a fresh replay if that is nil. Also checks that the cockpit
+    /// never logged a replay mismatch.
     func awaitEqual(_ cockpit: DaemonProcess, to state: [String]? = nil, seconds: Double = 60) throws {
         let expected = try state ?? replayed()
         var answer: [String] = []
@@ -127,7 +128,7 @@ final class FollowedShop {
         if cockpit.log.contains("came out otherwise") { throw Missing("a cockpit in peace: \(cockpit.log)") }
     }
 
-    /// Lets days go by until no journal begins with its genesis any more.
+    /// Produces one day after another until the genesis has been trimmed from every journal partition.
     func awaitTrimmedJournal(_ daemon: DaemonProcess) throws {
         let reader = try scene.cluster.reader()
         defer { reader.close() }

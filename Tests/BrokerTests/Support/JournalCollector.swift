@@ -1,4 +1,5 @@
-// Follows the journal and the versions while a test runs: the journal is trimmed behind snapshots, so it must be read as it is written.
+// Consumes the journal and the rules versions while a test runs. The journal is trimmed after snapshots, so it must be
+// read as it is written.
 import CRDKafka
 import Codec
 import Foundation
@@ -8,7 +9,7 @@ import Synchronization
 import TestSupport
 import Worker
 
-/// Reads committed records only, from the first one on, on a thread of its own.
+/// Reads committed records from the first offset onwards, on its own thread.
 final class JournalCollector: Sendable {
     struct Entry: Sendable {
         var offset: Int64
@@ -29,7 +30,7 @@ final class JournalCollector: Sendable {
     private let versionsTopic: String
     private let partitions: Int32
 
-    /// The topics exist already.
+    /// Starts to consume. The topics must already exist.
     init(_ scene: Scene) throws {
         journal = scene.outputs.journal
         versionsTopic = scene.outputs.versions
@@ -102,7 +103,8 @@ final class JournalCollector: Sendable {
         }
     }
 
-    /// Everything that was committed by now, by shard.
+    /// Waits until everything committed so far has been read. Returns the journal records by shard, and the rules
+    /// versions.
     func catchUp(_ scene: Scene) throws -> (entries: [Int32: [Entry]], versions: [Digest: [UInt8]]) {
         let reader = try scene.cluster.reader()
         defer { reader.close() }

@@ -1,4 +1,4 @@
-// A real broker as the port contract wants it: topics and a group of its own for each clause.
+// Adapts a real broker to the port contract. Each clause gets its own topics and consumer group.
 import Foundation
 import KafkaTransport
 import PortContract

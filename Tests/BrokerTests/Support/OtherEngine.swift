@@ -1,4 +1,5 @@
-// An rfmd with another engine: the worker of this one on its real ports, whose version names another engine's number.
+// Simulates an rfmd with an older engine. It runs the current worker on real ports, with the previous engine number in
+// its rules version.
 import Codec
 import Engine
 import Foundation
@@ -19,7 +20,7 @@ final class OtherEngine {
         func observe(_ event: WorkerEvent, worker: Int) {}
     }
 
-    /// Takes the place of the daemon `instance`, which was stopped, with its rules.
+    /// Replaces the stopped daemon `instance` and uses the same rules.
     init(_ scene: Scene, instance: String = "a") throws {
         let stored = try scene.read(scene.outputs.versions, partitions: 1).last?.value
         guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else { throw Missing("a version") }
@@ -49,7 +50,7 @@ final class OtherEngine {
         worker.start()
     }
 
-    /// In order: it leaves a snapshot of all that it read.
+    /// Stops the worker cleanly, so that it leaves a snapshot of everything it has read.
     func stop() throws {
         worker.requestStop()
         try wait(for: "the other engine to stop") { worker.ending != nil }

@@ -1,30 +1,31 @@
-// A fault at a named place of a daemon: the library that is preloaded into it (Preload/faults.c), and what is asked of it.
+// Describes a fault to inject at a named point in a daemon, and configures the preloaded library that injects it
+// (Preload/faults.c).
 import Foundation
 import TestSupport
 
 struct PlannedFault: CustomStringConvertible {
     enum Action: String {
-        /// SIGKILL, SIGSTOP, or standing still for a while.
+        /// Sends SIGKILL, sends SIGSTOP, or sleeps for a while.
         case kill, stop, sleep
-        /// A connection's answers are lost from here on; a request is lost.
+        /// `deaf` drops all further responses on a connection, and `lose` drops one request.
         case deaf, lose
-        /// No memory for one request; the time of day is wrong from here on.
+        /// `fail` makes one allocation fail, and `shift` offsets the wall clock from then on.
         case fail, shift
-        /// A broker refuses one batch of messages, and takes those behind it.
+        /// Makes a broker reject one record batch and accept the following ones.
         case refuse
     }
 
     var action: Action
-    /// Preload/faults.c says which there are.
+    /// The injection point. Preload/faults.c lists the valid names.
     var place: String
-    /// At every so many-th coming to the place, and at most so often.
+    /// The fault is injected on every `every`-th pass through the point, at most `times` times.
     var every = 1
     var times = 1
-    /// ms, of `sleep`, `shift` and `refuse`.
+    /// The duration of `sleep`, the clock offset of `shift`, or the response delay of `refuse`.
     var milliseconds: Int64 = 0
 
     var description: String { "\(action) at '\(place)', every \(every), \(times) times" }
-    /// The line in the log of the daemon.
+    /// The line that appears in the daemon's log when the fault is injected.
     var line: String { "fault: \(action) at '\(place)'" }
 
     var environment: [String: String] {

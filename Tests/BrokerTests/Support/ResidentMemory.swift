@@ -1,9 +1,9 @@
-// The memory of a process as the kernel counts it.
+// Reads the resident memory of a process from the kernel.
 import Foundation
 import TestSupport
 
 struct ResidentMemory {
-    /// Now, and the most there ever was; bytes.
+    /// The current and the peak resident size, in bytes.
     var now: Int
     var most: Int
 

@@ -1,10 +1,11 @@
-// One test's corner of the cluster: a group, input and output topics of its own, a snapshot folder, and configurations for them.
+// Isolates one test on the cluster, with its own consumer group, input and output topics, snapshot folder and
+// configuration.
 import Foundation
 import KafkaTransport
 import TestSupport
 import Worker
 
-/// A record as it was read back.
+/// A record that was read from Kafka.
 struct StoredRecord {
     var partition: TopicPartition
     var offset: Int64
@@ -26,7 +27,7 @@ final class Scene {
     let inputs: [String]
     let partitions: Int32
     let folder: TemporaryFolder
-    /// Ladders besides the preset's.
+    /// The ladders that the test adds to those of the preset.
     let addedLadders: [String]
 
     var group: String { name }
@@ -42,7 +43,7 @@ final class Scene {
     }
     var eventTopics: [String] { outputs.ladders.values.sorted() + [outputs.warnings] }
 
-    /// `inputs` are made unless they exist, as topics that keep everything.
+    /// If `creates` is true, creates any missing `inputs` as topics with unlimited retention.
     init(
         _ label: String, cluster: TestCluster? = nil, inputs: [String]? = nil, partitions: Int32 = 2,
         ladders: [String] = [],
@@ -65,7 +66,7 @@ final class Scene {
         var emitFrom: String? = "earliest"
         var snapshotEvery = "1s"
         var snapshotsKept = 2
-        /// YAML of ladders, warnings and what else a test sets.
+        /// Additional YAML, such as ladders and warnings.
         var more = ""
         var inputYAML: String?
         var preset = "four-tier"
@@ -110,7 +111,7 @@ final class Scene {
 
     // MARK: Reading
 
-    /// Every committed record of a topic, partition by partition.
+    /// Returns every committed record of a topic, partition by partition.
     func read(_ topic: String, partitions: Int32? = nil) throws -> [StoredRecord] {
         let reader = try cluster.reader()
         defer { reader.close() }
@@ -131,10 +132,10 @@ final class Scene {
         return records
     }
 
-    /// All output events.
+    /// Returns all output events.
     func events() throws -> [StoredRecord] { try eventTopics.flatMap { try read($0) } }
 
-    /// Waits until the group has committed everything that the inputs hold. `meanwhile` is called before each look.
+    /// Waits until the group has committed the end offsets of all inputs. Calls `onEachPoll` before each check.
     func awaitDrained(
         _ daemon: DaemonProcess, group: String? = nil, inputs: [String]? = nil, seconds: Double = 120,
         meanwhile: () throws -> Void = {}

@@ -1,4 +1,4 @@
-// Throw-away brokers in KRaft mode from $KAFKA_HOME, on free loopback ports, ended by the ids of their processes.
+// Runs temporary KRaft brokers from $KAFKA_HOME on free loopback ports, and stops them by process id.
 import Foundation
 import KafkaTransport
 import Synchronization
@@ -10,7 +10,7 @@ enum Kafka {
     static let howToEnable: String =
         "no broker: set KAFKA_HOME to a Kafka distribution (4.3.1 is what they are run with; Java 17), then these tests run"
 
-    /// The broker that most tests share, started by the first of them.
+    /// The broker that most tests share. The first test that needs it starts it.
     static let shared = Shared()
 
     final class Shared: Sendable {
@@ -32,15 +32,16 @@ enum Kafka {
     }
 }
 
-/// One broker, or three with everything replicated three times.
+/// A cluster of one broker, or of three brokers with a replication factor of 3.
 final class TestCluster: @unchecked Sendable {
     private let folder: TemporaryFolder
     private let ports: [(client: Int, controller: Int)]
     private var brokers: [Child?]
     private let replicas: Int
-    /// Each broker is a host of its own there.
+    /// If set, each broker runs on its own host in this network.
     private let network: Network?
-    /// A second port of the only broker, where the user rfmd must show his password; each connection lives 3 s, and must be made anew.
+    /// The SASL port of a single broker, on which the user rfmd must authenticate with a password. Each connection
+    /// expires after 3 s, so the client must reconnect.
     private let guarded: Int
     private var password: String?
 
@@ -110,7 +111,7 @@ final class TestCluster: @unchecked Sendable {
         ]
     }
 
-    /// Changes the password, for which the broker is started again.
+    /// Changes the password and restarts the broker to apply it.
     func setPassword(_ new: String) throws {
         password = new
         _ = try folder.write(properties(0), to: "broker-0.properties")
@@ -118,7 +119,7 @@ final class TestCluster: @unchecked Sendable {
         try start()
     }
 
-    /// Starts those that do not run and waits until all answer.
+    /// Starts the brokers that are not running and waits until all of them respond.
     func start() throws {
         for broker in brokers.indices where !(brokers[broker]?.process.isRunning ?? false) { try launch(broker) }
         try waitUntilReady()
@@ -143,7 +144,7 @@ final class TestCluster: @unchecked Sendable {
         let admin = try KafkaAdmin(options)
         defer { admin.close() }
         let probe = "probe-\(UUID().uuidString)"
-        // A topic with all its replicas can be made only when every broker has joined.
+        // A fully replicated topic can be created only after every broker has joined.
         try wait(for: "the brokers at \(bootstrap)", seconds: 180, context: self.log) {
             do throws(TransportFailure) {
                 try admin.create([TopicSpecification(name: probe, partitions: 1, configuration: [])])
@@ -152,7 +153,7 @@ final class TestCluster: @unchecked Sendable {
         }
     }
 
-    /// Waits until every partition has all its replicas: the next broker may die then.
+    /// Waits until all replicas of every partition are in sync. After that, it is safe to kill the next broker.
     func awaitInSync(seconds: Double = 90) throws {
         try wait(for: "replicas in sync", seconds: seconds, context: self.log) {
             try leastInSync(bootstrap) == replicas
@@ -166,7 +167,7 @@ final class TestCluster: @unchecked Sendable {
         }.joined(separator: "\n")
     }
 
-    /// SIGTERM or SIGKILL, and waits until the process is gone.
+    /// Sends SIGTERM or SIGKILL and waits until the process has exited.
     func stop(_ broker: Int, with signal: Int32) throws {
         guard let child = brokers[broker] else { return }
         child.signal(signal)
@@ -176,7 +177,7 @@ final class TestCluster: @unchecked Sendable {
 
     func signal(_ broker: Int, _ number: Int32) { brokers[broker]?.signal(number) }
 
-    /// Copies what the brokers wrote and logged.
+    /// Copies the brokers' data and logs to `destination`.
     func keep(in destination: URL) throws { try FileManager.default.copyItem(at: folder.url, to: destination) }
 
     deinit { for broker in brokers { broker?.signal(SIGKILL) } }
@@ -186,9 +187,10 @@ final class TestCluster: @unchecked Sendable {
         defer { admin.close() }
         try admin.create(
             topics.map { TopicSpecification(name: $0, partitions: partitions, configuration: configuration) })
-        // Other brokers hear of it a little later.
+        // The other brokers learn of a new topic a little later.
         try wait(for: "topics \(topics)") { try topics.allSatisfy { try admin.topics()[$0] == partitions } }
-        // And leaders take it up later still: who writes before that may lose his first batch (docs/development/decisions/0038).
+        // The leaders become ready later still. A producer that writes before then may lose its first batch
+        // (docs/development/decisions/0038).
         let reader = try reader()
         defer { reader.close() }
         let all = topics.flatMap { topic in (0..<partitions).map { TopicPartition(topic: topic, partition: $0) } }
@@ -226,10 +228,10 @@ final class TestCluster: @unchecked Sendable {
         }
     }
 
-    /// 16 random bytes in the way Kafka writes them.
+    /// Returns a cluster id: 16 random bytes in URL-safe Base64, as Kafka writes them.
     private static func identifier() -> String {
         var bytes = withUnsafeBytes(of: UUID().uuid) { Data($0) }
-        // A leading "-" would be taken for an option.
+        // A leading "-" would be parsed as an option.
         bytes[0] &= 0x7F
         return bytes.base64EncodedString().replacingOccurrences(of: "+", with: "-")
             .replacingOccurrences(of: "/", with: "_").replacingOccurrences(of: "=", with: "")

@@ -1,4 +1,4 @@
-// Chance of a test, from one number that is printed.
+// A seeded random generator for tests. It prints its seed, so that a run can be repeated.
 import Foundation
 import Model
 

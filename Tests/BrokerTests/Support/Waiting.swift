@@ -1,10 +1,10 @@
-// Waiting for brokers.
+// Helpers that wait for a partition leader and read the wall clock.
 import Foundation
 import TestSupport
 import Worker
 
 extension LogReader {
-    /// Where a partition begins and ends, asked again while its leader moves.
+    /// Returns the first offset and the end offset of a partition. Retries while its leader changes.
     func rangeWhenLed(of partition: TopicPartition) throws -> (first: Int64, end: Int64) {
         var answer: (first: Int64, end: Int64)?
         var problem: TransportFailure?
@@ -20,5 +20,5 @@ extension LogReader {
     }
 }
 
-/// ms since 1970.
+/// Returns the wall-clock time in ms since 1970.
 func machineTime() -> Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
