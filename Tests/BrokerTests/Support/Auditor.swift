@@ -326,7 +326,11 @@ private struct ShardAudit {
                 position: position, to: text)
             position += 1
             let name = String(decoding: effect.name, as: UTF8.self)
-            let topic = effect.kind == .rungChanged ? outputs.topic(ofLadder: name) : outputs.warnings
+            let topic: String
+            switch effect.kind {
+            case .rungChanged: topic = outputs.topic(ofLadder: name)
+            case .warningRaised, .warningResolved: topic = outputs.warnings
+            }
             audit.events[TopicPartition(topic: topic, partition: record.shard), default: []]
                 .append(.init(key: [UInt8](effect.customer), value: text.array))
             audit.causes[effect.cause, default: 0] += 1
