@@ -1,14 +1,14 @@
-// The parts of an event of rfmd that the demo shows (docs/events.md).
+// Extracts the parts of an rfmd event (docs/events.md) that the demo shows.
 import Model
 
 struct DemoEvent {
     enum Kind { case tier, lifecycle, raised, resolved, other }
 
     let kind: Kind
-    /// A line for people; nil for what says little: the first rung of somebody who was just seen.
+    /// The line to print, or nil for an uninteresting event such as the first rung of a new customer.
     let line: String?
 
-    /// `value`: an event in structured mode.
+    /// Parses `value`, which is a CloudEvent in structured mode.
     init(_ value: UnsafeRawBufferPointer) {
         func text(_ name: StaticString) -> String? { DemoEvent.text(name, in: value) }
         let customer = text("customer_id") ?? "?"
@@ -31,8 +31,9 @@ struct DemoEvent {
         }
     }
 
-    /// The text of the first member `name` that is a string. Inside a string every quote has a backslash before it, so what is
-    /// looked for stands only where a member begins. Escapes are shown as they are: a line stays a line.
+    /// Returns the value of the first string member called `name`. Quotes inside a JSON string are always escaped, so
+    /// the search pattern can match only at the start of a member. Escapes are not decoded, which keeps the output on
+    /// one line.
     private static func text(_ name: StaticString, in value: UnsafeRawBufferPointer) -> String? {
         let wanted =
             [0x22] + UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount) + Array("\":\"".utf8)

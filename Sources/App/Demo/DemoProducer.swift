@@ -1,8 +1,8 @@
-// Sends invented records to the mock cluster.
+// Sends generated records to the mock cluster.
 import CRDKafka
 import Model
 
-/// What was sent, for the summary and for the wait until it was read.
+/// Counts of the records sent. The demo uses them for its summary and to wait until rfmd has read everything.
 package struct DemoSent: Equatable, Sendable {
     package var events = 0
     package var purchases = 0
@@ -10,9 +10,9 @@ package struct DemoSent: Equatable, Sendable {
     package var clicks = 0
     package var duplicates = 0
     package var bad = 0
-    /// Customers with at least one record that is not bad.
+    /// The number of customers with at least one valid record.
     package var customers = 0
-    /// Per partition: the offset behind the last record.
+    /// The end offset of each partition.
     package var ends: [Int64]
 }
 
@@ -24,13 +24,13 @@ package final class DemoProducer {
     private var customers: Set<[UInt8]> = []
     private var counts: DemoSent
 
-    /// The topic is empty and nobody else writes to it.
+    /// Creates a producer for `topic`, which must be empty and have no other producers.
     package init(_ cluster: MockCluster, topic: String, partitions: Int32) throws(DemoFailure) {
         self.topic = topic
         self.partitions = partitions
         delivery = Handle.Delivery()
         counts = DemoSent(ends: [Int64](repeating: 0, count: Int(partitions)))
-        // Compressed batches keep a partition far below the mock's limits.
+        // Compression keeps each partition far below the mock cluster's size limits.
         handle = try Handle(
             RD_KAFKA_PRODUCER,
             [
@@ -45,7 +45,7 @@ package final class DemoProducer {
         return sent
     }
 
-    /// Hands records over; they are on their way when it returns.
+    /// Queues the records for sending, without waiting for their delivery.
     package func send(_ records: [DemoRecord]) throws(DemoFailure) {
         for record in records {
             let partition = record.partition(of: partitions)
@@ -83,7 +83,7 @@ package final class DemoProducer {
         }
     }
 
-    /// Waits until everything that was sent is in the topic.
+    /// Waits until all records have been delivered.
     package func finish() throws(DemoFailure) {
         let error = rd_kafka_flush(handle.pointer, 10_000)
         if let failure = delivery.failure { throw failure }

@@ -1,11 +1,16 @@
-// The demo's world: a broker, a shop that sends its events to it, and a subscriber. rfmd itself stands between the two.
+// The demo's environment, which consists of a broker, a shop that sends events and a subscriber. rfmd runs between the
+// shop and the subscriber.
 import CRDKafka
 import Glibc
 import Model
 
-/// How to use it: make one, start a worker with `bootstrap` on `inputTopic` (native records, event clock, the same number of
-/// partitions everywhere), `run`, then `watch` until the journal's positions are `sent.ends`, then read `sent` and `changes`.
-/// One thread at a time.
+/// Runs the demo's environment. It is not thread-safe. To use it:
+///
+/// 1. Create a shop.
+/// 2. Start a worker that connects to `bootstrap` and reads `inputTopic`, with native records, the event clock and the
+///    same partition count for all topics.
+/// 3. Call `run`, then call `watch` until the journal's offsets reach `sent.endOffsets`.
+/// 4. Read `sent` and `changes`.
 package final class DemoShop {
     package let partitions: Int32
     package let inputTopic: String
@@ -15,15 +20,16 @@ package final class DemoShop {
     private var generator: ShopperGenerator
     private let duration: Int64
 
-    /// ms of the machine's clock that one simulated day takes.
+    /// The real time that one simulated day takes, in milliseconds.
     package static let dayMilliseconds: Int64 = 100
 
     package var bootstrap: String { cluster.bootstrap }
     package var sent: DemoSent { producer.sent }
     package var changes: DemoChanges { watcher.changes }
 
-    /// Starts the broker with all topics. `duration` in ms. `watched`: the topics of tier changes, lifecycle changes and warnings;
-    /// `others`: what else rfmd writes, with its partitions.
+    /// Starts the broker and creates all topics. `duration` is in milliseconds. `watched` lists the topics of tier
+    /// changes, lifecycle changes and warnings. `others` lists the other topics that rfmd writes, with their partition
+    /// counts.
     package init(
         duration: Int64, partitions: Int32 = 4, inputTopic: String, watched: [String],
         others: [(name: String, partitions: Int32)],
@@ -42,17 +48,19 @@ package final class DemoShop {
             start: DemoShop.start(endingAt: Clock.wall, after: duration))
     }
 
-    /// So many that what they send in `duration` stays far below what the mock keeps of a partition.
+    /// Returns a number of shoppers whose records over `duration` stay far below what the mock cluster retains per
+    /// partition.
     static func shoppers(duration: Int64) -> Int { Int(max(40, min(400, 400 * 60_000 / max(1, duration)))) }
 
-    /// The first simulated midnight: the last simulated day ends about now.
+    /// Returns the first simulated midnight, chosen so that the last simulated day ends at about the current time.
     private static func start(endingAt now: Int64, after duration: Int64) -> Int64 {
         (CivilTime.floorDivide(now, CivilTime.millisecondsPerDay) - duration / dayMilliseconds - 1)
             * CivilTime.millisecondsPerDay
     }
 
-    /// Sends a simulated day every `dayMilliseconds` until the duration is over or `isCancelled`, and watches meanwhile. `show` is
-    /// called with lines for people. Everything that was sent is in the topic when it returns.
+    /// Sends one simulated day every `dayMilliseconds` and watches the output in between, until the duration is over or
+    /// `isCancelled` returns true. Calls `show` with each line to print. All records have been delivered when it
+    /// returns.
     package func run(isCancelled: () -> Bool, show: (String) -> Void) throws(DemoFailure) {
         let began = Clock.milliseconds
         var days: Int64 = 0
@@ -64,16 +72,16 @@ package final class DemoShop {
         try producer.finish()
     }
 
-    /// Watches for so long, or what has arrived if the time is over.
+    /// Watches the output topics for the given time. If that is zero or negative, it polls once without waiting.
     package func watch(milliseconds: Int64, show: (String) -> Void) {
         for line in watcher.watch(milliseconds: max(0, milliseconds)) { show(line) }
     }
 }
 
 enum Clock {
-    /// Monotonic, ms.
+    /// The monotonic clock, in milliseconds.
     static var milliseconds: Int64 { read(CLOCK_MONOTONIC) }
-    /// UTC, ms.
+    /// The UTC time, in milliseconds.
     static var wall: Int64 { read(CLOCK_REALTIME) }
 
     private static func read(_ clock: clockid_t) -> Int64 {

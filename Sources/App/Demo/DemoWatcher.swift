@@ -1,4 +1,4 @@
-// Reads what rfmd writes, as any subscriber would: counts it all, and tells people a little of it.
+// Consumes rfmd's output like any other subscriber. It counts all events and picks a few to print.
 import CRDKafka
 import Model
 
@@ -16,7 +16,7 @@ package final class DemoWatcher {
     package private(set) var changes = DemoChanges()
     private var lines = LineBudget()
 
-    /// Reads every partition of `topics` from the beginning.
+    /// Creates a consumer that reads every partition of `topics` from the beginning.
     package init(_ cluster: MockCluster, topics: [String], partitions: Int32) throws(DemoFailure) {
         handle = try Handle(
             RD_KAFKA_CONSUMER,
@@ -40,7 +40,8 @@ package final class DemoWatcher {
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw DemoFailure(error, "read the changes") }
     }
 
-    /// Reads for about `milliseconds` and returns lines worth showing: at most a few a second, whatever happens.
+    /// Reads for about `milliseconds` and returns the lines to print. There are at most a few per second, however many
+    /// events arrive.
     package func watch(milliseconds: Int64) -> [String] {
         let end = Clock.milliseconds + milliseconds
         var shown: [String] = []
@@ -68,7 +69,7 @@ package final class DemoWatcher {
     }
 }
 
-/// What is shown: one line of each kind in a second, so that no kind crowds out the others.
+/// Limits the output to one line per second for each kind of event, so that no kind crowds out the others.
 private struct LineBudget {
     private var nextAt: [DemoEvent.Kind: Int64] = [:]
 

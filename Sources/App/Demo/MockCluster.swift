@@ -1,7 +1,7 @@
-// librdkafka's mock cluster: a broker inside this process, on a port of the loopback interface.
+// Wraps librdkafka's mock cluster, an in-process broker that listens on a loopback port.
 import CRDKafka
 
-/// What went wrong in the demo, for people.
+/// An error in the demo, with a message for the user.
 package struct DemoFailure: Error, Equatable, CustomStringConvertible {
     package var description: String
 
@@ -12,12 +12,12 @@ package struct DemoFailure: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// Good for showing the flow. It keeps at most 5 MiB and 100,000 message sets of a partition, and its transactions are not real: what a
-/// transaction writes is there at once, and positions that it commits are thrown away.
+/// A broker that is good enough for a demo. It retains at most 5 MiB and 100,000 message sets per partition. Its
+/// transactions are not real: their records are visible at once, and the offsets that they commit are discarded.
 package final class MockCluster {
-    /// For `bootstrap.servers`.
+    /// The value for `bootstrap.servers`.
     package let bootstrap: String
-    /// Owns the cluster's thread and log; it talks to nobody.
+    /// The client that owns the cluster's thread and log. It does not connect to any broker.
     private let host: Handle
     private let cluster: OpaquePointer
 
@@ -34,7 +34,7 @@ package final class MockCluster {
 
     deinit { rd_kafka_mock_cluster_destroy(cluster) }
 
-    /// The mock knows no CreateTopics request, so topics are made here before anybody asks for them.
+    /// Creates topics before any client needs them, because the mock does not support the CreateTopics request.
     package func createTopics(_ names: [String], partitions: Int32) throws(DemoFailure) {
         for name in names {
             let error = rd_kafka_mock_topic_create(cluster, name, partitions, 1)
@@ -43,14 +43,15 @@ package final class MockCluster {
     }
 }
 
-/// A client of librdkafka, destroyed with its owner.
+/// Owns a librdkafka client and destroys it on deinit.
 final class Handle {
     let pointer: OpaquePointer
     private let onDelivery: Delivery?
-    /// Outlives the client: one whose broker is gone complains.
+    /// Keeps the cluster alive for as long as the client, which would log errors if its broker disappeared.
     private let cluster: MockCluster?
 
-    /// Called by `rd_kafka_poll` and `rd_kafka_flush`, so on the thread that calls those.
+    /// The delivery results. `rd_kafka_poll` and `rd_kafka_flush` update them, on the thread that calls those
+    /// functions.
     final class Delivery {
         var delivered = 0
         var bytes = 0

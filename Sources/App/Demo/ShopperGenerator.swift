@@ -1,4 +1,4 @@
-// Invented shoppers: their purchases, refunds and clicks, day by day, as native records.
+// Generates the purchases, refunds and clicks of fictional shoppers as native records, one day at a time.
 import Model
 
 package struct DemoRecord: Equatable, Sendable {
@@ -7,30 +7,31 @@ package struct DemoRecord: Equatable, Sendable {
     package var kind: Kind
     package var key: [UInt8]
     package var value: [UInt8]
-    /// ms UTC; the Kafka timestamp too.
+    /// The event time in UTC milliseconds, which is also the Kafka timestamp.
     package var occurredAt: Int64
 
-    /// The partition of every record of this customer.
+    /// Returns the partition for the record's key, so that all records of a customer go to the same partition.
     package func partition(of partitions: Int32) -> Int32 { Int32(Digest(of: key).low % UInt64(partitions)) }
 }
 
-/// The same seed, number of shoppers and first day give the same records.
+/// A deterministic generator. The same seed, shopper count and first day produce the same records.
 ///
-/// Shoppers arrive over the first weeks, buy in a rhythm of their own, look around in between, and at some day fade: they stop
-/// buying, and look less and less. Some come back. So every tier, both warnings and their resolves turn up within two simulated months.
+/// Shoppers arrive over the first weeks, buy at their own pace and browse in between. At some point many of them fade,
+/// which means that they stop buying and browse less and less. Some come back. As a result, every tier appears, and
+/// both warnings are raised and resolved, within two simulated months.
 package struct ShopperGenerator: Sendable {
     private struct Shopper: Sendable {
         var name: String
-        /// Days between purchases, on average.
+        /// The average number of days between purchases.
         var gap: Int64
-        /// Whole units of the currency.
+        /// The range of purchase amounts, in major currency units.
         var amount: ClosedRange<Int64>
-        /// Looks around on so many of 100 days.
+        /// The percentage of days on which the shopper browses.
         var curiosity: Int64
         var arrives: Int64
-        /// From this day on he does not buy.
+        /// The day on which the shopper stops buying.
         var fades: Int64
-        /// From this day on he does again.
+        /// The day on which the shopper starts buying again.
         var returns: Int64
         var nextPurchase: Int64
         var lastOrder: (id: String, amount: Int64)?
@@ -50,7 +51,7 @@ package struct ShopperGenerator: Sendable {
     private static let actions = ["view", "view", "view", "click", "search", "cart", "favourite", "visit"]
     private static let products = ["tea-pot", "lamp", "scarf", "headphones", "backpack", "mug", "novel", "sneakers"]
 
-    /// `start` is the first simulated midnight, ms UTC.
+    /// Creates `count` shoppers. `start` is the first simulated midnight, in UTC milliseconds.
     package init(seed: UInt64, shoppers count: Int, start: Int64) {
         dice = ShopperRandom(seed: seed)
         self.start = start
@@ -78,7 +79,7 @@ package struct ShopperGenerator: Sendable {
         return shopper
     }
 
-    /// Everything that happens on the next day, in the order of time.
+    /// Returns all records of the next day, in time order.
     package mutating func nextDay() -> [DemoRecord] {
         var records: [DemoRecord] = []
         for index in shoppers.indices where shoppers[index].arrives <= day {
@@ -87,13 +88,13 @@ package struct ShopperGenerator: Sendable {
             if day >= shoppers[index].nextPurchase && !isAway { buy(index, &records) }
         }
         day += 1
-        // Swift's sort keeps equals in their order.
+        // Swift's sort is stable, so records with the same time keep their order.
         return records.sorted { $0.occurredAt < $1.occurredAt }
     }
 
     private mutating func look(_ index: Int, isAway: Bool, _ records: inout [DemoRecord]) {
         let shopper = shoppers[index]
-        // Interest dies down within two weeks of the last purchase, and does not end at once.
+        // Browsing does not stop at once. It dies down within two weeks of the last purchase.
         let curiosity = isAway ? shopper.curiosity / (2 + (day - shopper.fades) / 3) : shopper.curiosity
         if !dice.holds(percent: curiosity) { return }
         for _ in 0..<dice.number(1...3) {
@@ -108,7 +109,7 @@ package struct ShopperGenerator: Sendable {
     private mutating func buy(_ index: Int, _ records: inout [DemoRecord]) {
         let shopper = shoppers[index]
         let at = instant()
-        // A refund, now and then, comes with the next purchase.
+        // Occasionally, the previous order is refunded at the time of the next purchase.
         if let order = shopper.lastOrder, dice.once(in: 15) {
             let amount = dice.holds(percent: 50) ? ",\"amount\":\"\(ShopperGenerator.money(order.amount / 2))\"" : ""
             records.append(record(.refund, shopper.name, newID(), at: at, "\"order_id\":\"\(order.id)\"\(amount)"))
@@ -129,7 +130,7 @@ package struct ShopperGenerator: Sendable {
         shoppers[index].nextPurchase = day + max(1, shopper.gap + dice.number(-1...1))
     }
 
-    /// What a till with a fault might send.
+    /// Returns an invalid record, such as a faulty till might send.
     private mutating func bad(_ name: String, at: Int64) -> DemoRecord {
         switch dice.number(1...3) {
         case 1: return record(.bad, name, newID(), at: at, "\"amount\":\"-5.00\"", type: "purchase")

@@ -1,4 +1,4 @@
-// The chance by which shoppers are invented: the same for the same seed.
+// The seeded random generator for the demo's shoppers. The same seed produces the same sequence.
 import Model
 
 struct ShopperRandom {
@@ -6,15 +6,15 @@ struct ShopperRandom {
 
     init(seed: UInt64) { source = SplitMix64(seed: seed) }
 
-    /// In `range`. The bias of the remainder is below one in 10^15 for what the demo asks.
+    /// Returns a number in `range`. The modulo bias is below one in 10^15 for the ranges that the demo uses.
     mutating func number(_ range: ClosedRange<Int64>) -> Int64 {
         range.lowerBound + Int64(source.next() % UInt64(range.upperBound - range.lowerBound + 1))
     }
 
-    /// True once in `times`, on average.
+    /// Returns true once in `times` calls, on average.
     mutating func once(in times: Int64) -> Bool { number(1...times) == 1 }
 
-    /// True `percent` times of 100, on average.
+    /// Returns true with a probability of `percent` in 100.
     mutating func holds(percent: Int64) -> Bool { number(1...100) <= percent }
 
     mutating func one<Element>(of elements: [Element]) -> Element {

@@ -1,34 +1,35 @@
-// The configuration as it was written: one struct per section, with defaults filled in. Daemon turns it into what the parts need.
+// The configuration as written, with one struct per section and defaults filled in. The Daemon target converts it into
+// the types that the components use.
 
 package struct Settings: Sendable {
     package var instance: Located<String>?
     package var kafka = KafkaSettings()
     package var schemaRegistry: RegistrySettings?
-    /// Where it is told how the daemon is: an address and port.
+    /// The address and port at which the daemon serves its health and metrics.
     package var listen: Located<String>?
     package var cockpit = CockpitSettings()
     package var inputs: [InputSettings] = []
     package var time = TimeSettings()
     package var money = MoneySettings()
-    /// `four-tier` or `none`.
-    /// nil: four-tier.
+    /// `four-tier` or `none`. nil means `four-tier`.
     package var preset: Located<String>?
     package var ladders: [LadderSettings] = []
     package var warnings: [WarningSettings] = []
-    /// ms.
+    /// The two half-lives of activity, in milliseconds.
     package var halfLives: [Int64] = [7 * 86_400_000, 28 * 86_400_000]
     package var outputs = OutputSettings()
     package var snapshots = SnapshotSettings()
     package var limits = LimitSettings()
     package var workers = 1
-    /// Of the topic of the intake's events, where no input that is read directly says it.
+    /// The partition count of the intake's events topic. It applies only if no directly read input determines the
+    /// count.
     package var partitions: Int?
     package var emitFrom: EmitFrom?
 
     package enum EmitFrom: Sendable, Equatable {
         case firstStart
         case earliest
-        /// RFC 3339 text, checked by who reads times.
+        /// An RFC 3339 time. The Daemon target parses and validates it.
         case instant(String, FileLocation)
     }
 }
@@ -36,9 +37,9 @@ package struct Settings: Sendable {
 package struct KafkaSettings: Sendable {
     package var bootstrap = ""
     package var group = "rfmd"
-    /// librdkafka properties as text.
+    /// The librdkafka properties, as strings.
     package var properties: [(name: String, value: Located<String>)] = []
-    /// Credentials that were out of reach.
+    /// The systemd credentials that were not read, because this process has no access to them.
     package var unread: [Located<String>] = []
 }
 
@@ -54,25 +55,26 @@ package struct InputSettings: Sendable {
 
     package var topic = Located("", place: FileLocation(line: 0, column: 0))
     package var format = Format.native
-    /// Its records become native events first. What stands below is of inputs that are read directly.
+    /// Set if the intake converts this input's records to native events. The properties below apply only to inputs that
+    /// shards read directly.
     package var intake: IntakeSettings?
     package var kindAt: FieldSource?
-    /// purchase, refund, click: the values that name them.
+    /// The record values that identify each kind of event (purchase, refund, click or order).
     package var kinds: [String: [Located<String>]] = [:]
-    /// By the field names of docs/inputs.md.
+    /// The source of each field, keyed by the field names in docs/inputs.md.
     package var fields: [String: FieldSource] = [:]
-    /// rfc3339, utc, s, ms, us.
+    /// One of rfc3339, utc, s, ms and us.
     package var timeUnit: String?
     package var amountsAreMinor = false
     package var addsToOrder = false
-    /// ms.
+    /// The deduplication window for clicks, in milliseconds.
     package var clickDeduplication: Int64 = 0
 }
 
 package struct TimeSettings: Sendable {
     package var zone = Located("UTC", place: FileLocation(line: 1, column: 1))
     package var usesEventClock = false
-    /// ms.
+    /// How far in the future an event's time may be, in milliseconds.
     package var maxFuture: Int64 = 600_000
 }
 
@@ -97,29 +99,30 @@ package struct WarningSettings: Sendable {
     package var name: Located<String>
     package var severity: String
     package var when: Located<String>
-    /// ms.
+    /// The cooldown in milliseconds.
     package var cooldown: Int64?
 }
 
 package struct OutputSettings: Sendable {
     package enum Format: String, CaseIterable, Sendable { case structured, binary }
 
-    /// By key: `tier`, `lifecycle`, the name of a ladder, `warnings`, `dead_letters`, `journal`, `versions`.
+    /// The configured topic names, keyed by output: `tier`, `lifecycle`, a ladder's name, `warnings`, `dead_letters`,
+    /// `journal` or `versions`.
     package var topics: [String: Located<String>] = [:]
     package var format = Format.structured
 }
 
 package struct LimitSettings: Sendable {
-    /// nil: as many as the program counts.
+    /// The maximum number of customers in a shard. nil means the built-in maximum.
     package var customersPerShard: Int?
-    /// Bytes; nil: none.
+    /// The maximum size of a shard's state in bytes. nil means no limit.
     package var bytesPerShard: Int?
 }
 
 package struct SnapshotSettings: Sendable {
     package var folder = Located(
         "/var/lib/rfmd/snapshots", place: FileLocation(line: 1, column: 1), key: "snapshots.folder")
-    /// ms.
+    /// The interval between snapshots, in milliseconds.
     package var every: Int64 = 300_000
     package var keep = 2
 }

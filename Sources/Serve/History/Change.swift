@@ -1,4 +1,4 @@
-// What the output topics told of customers.
+// The customer changes that the cockpit reads from rfmd's output topics, and the batches in which it stores them.
 
 package struct Change: Sendable, Equatable {
     package enum Kind: Int64, Sendable {
@@ -13,18 +13,18 @@ package struct Change: Sendable, Equatable {
         package var name: String { ["event", "deadline", "version"][Int(rawValue)] }
     }
 
-    /// When it was decided, ms, and the day of the zone.
+    /// The time of the decision in milliseconds. `day` is its day in the configured time zone.
     package var at: Int64
     package var day: Int64
     package var customer: [UInt8]
     package var kind: Kind
-    /// The ladder or the warning.
+    /// The name of the ladder or the warning.
     package var subject: String
-    /// Rungs. nil: the customer is new, or it is a warning.
+    /// The previous rung, or nil for a new customer. For a warning, both `from` and `to` are nil.
     package var from: String?
     package var to: String?
     package var cause: Cause
-    /// Of the rules.
+    /// The rules version that made the decision.
     package var version: String
 
     package init(
@@ -36,7 +36,7 @@ package struct Change: Sendable, Equatable {
     }
 }
 
-/// What was read of Kafka, and how far: written together.
+/// The data read from Kafka together with the offsets reached. Both are written in one transaction.
 package struct Chapter: Sendable {
     package struct Place: Hashable, Sendable {
         package var topic: String
@@ -46,17 +46,17 @@ package struct Chapter: Sendable {
     }
 
     package struct Hour: Hashable, Sendable {
-        /// Since 1970.
+        /// The number of hours since 1970.
         package var number: Int64
-        /// An output topic, or the reason of dead letters.
+        /// The name of an output topic, or a dead letter reason if `isReason` is true.
         package var name: String
         package var isReason: Bool
     }
 
     package var changes: [Change] = []
-    /// How many records came in an hour, and when the last.
+    /// The number of records in each hour, and the time of the last one.
     package var hours: [Hour: (count: Int64, last: Int64)] = [:]
-    /// Where reading goes on.
+    /// The next offset to read in each partition.
     package var positions: [Place: Int64] = [:]
 
     package init() {}

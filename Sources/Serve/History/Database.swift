@@ -1,13 +1,13 @@
-// An SQLite file. What a transaction writes is there whole or not at all.
+// A thin wrapper around an SQLite file, with atomic transactions.
 import CSQLite
 
 package struct DatabaseFailure: Error, Equatable, Sendable {
     package var text: String
-    /// What is in the file is no database, or not any more.
+    /// Whether the file is corrupt or is not a database.
     package var isDamaged = false
 }
 
-/// Used by one thread at a time.
+/// An SQLite connection. Only one thread may use it at a time.
 package final class Database {
     package enum Value {
         case number(Int64)
@@ -16,7 +16,7 @@ package final class Database {
         case none
     }
 
-    /// A line of an answer, valid inside the call that gives it.
+    /// A result row. It is valid only during the callback that receives it.
     package struct Row {
         fileprivate let statement: OpaquePointer
 
@@ -31,10 +31,10 @@ package final class Database {
     }
 
     private let pointer: OpaquePointer
-    /// By their text: a statement is prepared once.
+    /// Prepared statements cached by their SQL, so that each is prepared only once.
     private var statements: [String: OpaquePointer] = [:]
 
-    /// Makes the file if it is not there.
+    /// Opens the file, and creates it if it does not exist.
     package init(_ path: String) throws(DatabaseFailure) {
         var pointer: OpaquePointer?
         let flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX
@@ -59,13 +59,13 @@ package final class Database {
             isDamaged: [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF))
     }
 
-    /// Several statements at once, without values.
+    /// Executes one or more statements that have no parameters.
     package func execute(_ text: String) throws(DatabaseFailure) {
         let code = sqlite3_exec(pointer, text, nil, nil, nil)
         if code != SQLITE_OK { throw failure(code) }
     }
 
-    /// One statement, whose question marks stand for `values`. `body` gets each line of its answer.
+    /// Runs one statement with `values` bound to its `?` parameters, and calls `body` for each result row.
     package func run(
         _ text: String, _ values: Value..., body: (Row) -> Void = { _ in }
     ) throws(DatabaseFailure) {
@@ -89,7 +89,7 @@ package final class Database {
         }
     }
 
-    /// The first number of its answer; nil if there is no line, or nothing in it.
+    /// Runs a query and returns the first column of its first row. Returns nil if there is no row or the value is NULL.
     package func number(_ text: String, _ values: Value...) throws(DatabaseFailure) -> Int64? {
         let statement = try prepared(text)
         defer {
@@ -121,7 +121,7 @@ package final class Database {
         }
     }
 
-    /// All that `body` writes, or nothing of it.
+    /// Runs `body` in a transaction, which is rolled back if anything throws.
     package func transaction<Result>(
         _ body: () throws(DatabaseFailure) -> Result
     ) throws(DatabaseFailure) -> Result {
@@ -136,7 +136,8 @@ package final class Database {
         }
     }
 
-    /// Makes the tables of a new file by `schema`. `purpose` says in an error what the file is for.
+    /// Creates the tables in `schema` if the file is new, and rejects a file with a newer schema version. `purpose`
+    /// names the file's contents in that error.
     package func prepare(_ schema: String, version: Int64, purpose: String) throws(DatabaseFailure) {
         let found = try number("PRAGMA user_version") ?? 0
         if found > version {

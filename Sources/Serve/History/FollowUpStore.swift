@@ -1,13 +1,14 @@
-// Who was followed up, by whom and when. People told it, so nothing can make it anew: the file is theirs to back up.
+// Stores which customers were followed up, by whom and when. Users enter these marks, so they cannot be rebuilt from
+// Kafka, and the operator has to back up the file.
 import Synchronization
 
 package struct FollowUpMark: Sendable, Equatable {
-    /// Why he was on the list, and which time: as the list has it.
+    /// Why the customer was on the follow-up list. `episode` identifies the occurrence. Both values come from the list.
     package var reason: String
     package var episode: Int64
-    /// nil: somebody on the machine itself.
+    /// The user who set the mark, or nil for a local user of the machine.
     package var by: String?
-    /// ms.
+    /// The time of the mark, in milliseconds.
     package var at: Int64
 
     package init(reason: String, episode: Int64, by: String?, at: Int64) {
@@ -29,7 +30,7 @@ package final class FollowUpStore: Sendable {
 
     package init(_ path: String) throws(DatabaseFailure) {
         let database = try Database(path)
-        // Each tick is on the disk before whoever made it is told so.
+        // Each mark is synced to disk before the user gets a confirmation.
         try database.execute("PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL")
         try database.prepare(FollowUpStore.schema, version: 1, purpose: "ticks of the follow-up list")
         var ticks: [[UInt8]: [FollowUpMark]] = [:]
@@ -41,7 +42,7 @@ package final class FollowUpStore: Sendable {
         state = Mutex(State(database: database, ticks: ticks))
     }
 
-    /// By customer; the last is the newest.
+    /// The marks of each customer, oldest first.
     package var ticks: [[UInt8]: [FollowUpMark]] { state.withLock { $0.ticks } }
 
     package func add(_ tick: FollowUpMark, of customer: [UInt8]) throws(DatabaseFailure) {
@@ -54,7 +55,7 @@ package final class FollowUpStore: Sendable {
         }
     }
 
-    /// Takes back what stands there for this reason.
+    /// Removes the customer's mark for this reason and episode.
     package func remove(reason: String, episode: Int64, of customer: [UInt8]) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.run(

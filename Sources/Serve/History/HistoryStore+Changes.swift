@@ -1,8 +1,8 @@
-// Who changed, and from where to where.
+// Queries about which customers changed, and between which rungs they moved.
 import Synchronization
 
 extension HistoryStore {
-    /// Which changes somebody wants to see; nil: any.
+    /// Selects changes. A nil property matches any value.
     package struct Filter: Sendable {
         package var customer: [UInt8]?
         package var ladder: String?
@@ -13,7 +13,7 @@ extension HistoryStore {
         package init() {}
     }
 
-    /// A change as it is told: without its day and its version.
+    /// A change as queries return it, without its day and its rules version.
     package struct Told: Sendable, Equatable {
         package var at: Int64
         package var customer: [UInt8]
@@ -24,7 +24,7 @@ extension HistoryStore {
         package var cause: Change.Cause
     }
 
-    /// The newest first.
+    /// Returns the changes that match `filter`, newest first.
     package func changes(_ filter: Filter, limit: Int) throws(DatabaseFailure) -> [Told] {
         var wanted: [String] = []
         var values: [Database.Value] = []
@@ -61,7 +61,7 @@ extension HistoryStore {
         }
     }
 
-    /// Who was warned of, and when; the newest first.
+    /// Returns the customer and the time of each warning raised in the period, newest first.
     package func warned(
         from first: Int64, to last: Int64, limit: Int
     ) throws(DatabaseFailure) -> [(customer: [UInt8], at: Int64)] {
@@ -77,14 +77,15 @@ extension HistoryStore {
         }
     }
 
-    /// When the oldest change was that is kept, ms.
+    /// Returns the time of the oldest stored change, in milliseconds.
     package func firstChange() throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.number("SELECT at FROM changes ORDER BY at LIMIT 1")
         }
     }
 
-    /// From one rung to another in a time, whatever lay between: `from` is nil for newcomers.
+    /// A net move from one rung to another over a period, ignoring the rungs in between. `from` is nil for new
+    /// customers.
     package struct Move: Hashable, Sendable {
         package var from: String?
         package var to: String
@@ -92,7 +93,7 @@ extension HistoryStore {
         package init(from: String?, to: String) { (self.from, self.to) = (from, to) }
     }
 
-    /// How many made each move on a ladder behind `after`, up to `until`, ms.
+    /// Returns how many customers made each move on a ladder in the period (`after`, `until`], in milliseconds.
     package func moves(
         on ladder: String, after: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Move: Int] {
@@ -108,17 +109,17 @@ extension HistoryStore {
         }
     }
 
-    /// Where somebody was before he moved.
+    /// Selects customers by the rung they were on before they moved.
     package enum Origin: Hashable, Sendable {
         case anywhere
-        /// On no rung: a newcomer.
+        /// The customer was on no rung, and so is new.
         case nowhere
-        /// On whatever rung: no newcomer.
+        /// The customer was on some rung, and so is not new.
         case somewhere
         case rung(String)
     }
 
-    /// Who made a move, in the order of ids. `to`: nil is any.
+    /// Returns the customers who made a move, sorted by id. If `to` is nil, any destination matches.
     package func customers(
         on ladder: String, after: Int64, from: Origin, to: String?
     ) throws(DatabaseFailure) -> [[UInt8]] {
@@ -143,21 +144,23 @@ extension HistoryStore {
         }
     }
 
-    /// How many are on a rung at `until` who stood on another one at `after`.
+    /// Returns how many customers are on `rung` at `until` and were on another rung at `after`.
     package func arrivals(
         on ladder: String, at rung: String, after: Int64, until: Int64
     ) throws(DatabaseFailure) -> Int {
         try crossings(on: ladder, of: rung, after: after, until: until, sign: 1)
     }
 
-    /// How many stood on a rung at `after` who are on another one at `until`.
+    /// Returns how many customers were on `rung` at `after` and are on another rung at `until`.
     package func departures(
         on ladder: String, from rung: String, after: Int64, until: Int64
     ) throws(DatabaseFailure) -> Int {
         try crossings(on: ladder, of: rung, after: after, until: until, sign: -1)
     }
 
-    /// Who comes to a rung leaves it before he comes again: what is left over tells whether he is there. Newcomers stood nowhere.
+    /// Counts the customers whose entries to `rung` minus their exits from it equal `sign`. Entries and exits
+    /// alternate, so 1 means a net arrival and -1 a net departure. New customers are excluded, because they were on no
+    /// rung before.
     private func crossings(
         on ladder: String, of rung: String, after: Int64, until: Int64, sign: Int64
     ) throws(DatabaseFailure) -> Int {
@@ -176,14 +179,14 @@ extension HistoryStore {
     }
 }
 
-/// Numbers of two rungs.
+/// The ids of the first and the last rung of a move.
 private struct Net: Hashable {
     var from: Int64
     var to: Int64
 }
 
 extension HistoryStore.State {
-    /// Of each customer who changed on a ladder, where he was before and where he is behind it.
+    /// Returns the rungs before and after the period for each customer who changed on a ladder during it.
     fileprivate mutating func net(
         _ ladder: String, after: Int64, until: Int64
     ) throws(DatabaseFailure) -> [Int64: Net] {
@@ -200,7 +203,7 @@ extension HistoryStore.State {
 }
 
 extension Database {
-    /// The words of all numbers.
+    /// Returns the `words` table, which maps ids to names.
     func names() throws(DatabaseFailure) -> [Int64: String] {
         var names: [Int64: String] = [:]
         try run("SELECT id, word FROM words") { names[$0.number(0)] = $0.text(1) }

@@ -1,11 +1,12 @@
-// Figures by day: how many stood where when a day ended, and whatever else was counted.
+// Daily aggregates, such as the number of customers on each rung at the end of a day.
 import Synchronization
 
 extension HistoryStore {
-    /// How many are on each rung, by its name.
+    /// The number of customers on each rung, keyed by rung name.
     package typealias Counts = [String: Int64]
 
-    /// Fills in each day before `today` that is not known yet, back to `first`: counted back from how many stood where when `today` began.
+    /// Fills in the rung counts of each missing day from `first` up to the day before `today`. It starts from `counts`,
+    /// the counts at the start of `today`, and works backwards by undoing each day's moves.
     package func complete(
         _ ladder: String, back first: Int64, from today: Int64, _ counts: Counts
     ) throws(DatabaseFailure) {
@@ -46,7 +47,7 @@ extension HistoryStore {
         }
     }
 
-    /// Who came and went on a ladder from a day on, as it was read so far.
+    /// Returns how many moves of each kind happened on a ladder from `day` on, according to the changes read so far.
     package func flows(on ladder: String, from day: Int64) throws(DatabaseFailure) -> [Move: Int64] {
         try state.withLock { state throws(DatabaseFailure) in
             var flows: [Move: Int64] = [:]
@@ -63,7 +64,7 @@ extension HistoryStore {
         }
     }
 
-    /// How many stood where when these days ended; absent: not known.
+    /// Returns the rung counts at the end of each of `days`. Days without stored counts are omitted.
     package func standing(on ladder: String, _ days: [Int64]) throws(DatabaseFailure) -> [Int64: Counts] {
         try state.withLock { state throws(DatabaseFailure) in
             let subject = try state.number(of: ladder)
@@ -79,12 +80,12 @@ extension HistoryStore {
         }
     }
 
-    /// The first day of which it is known who stood where.
+    /// Returns the first day that has rung counts.
     package func firstStanding(on ladder: String) throws(DatabaseFailure) -> Int64? {
         try first("SELECT min(day) FROM standing WHERE ladder = ?", ladder)
     }
 
-    /// The first day on which somebody changed.
+    /// Returns the first day on which a customer changed rung on the ladder.
     package func firstChange(on ladder: String) throws(DatabaseFailure) -> Int64? {
         try first("SELECT min(day) FROM flows WHERE ladder = ?", ladder)
     }
@@ -95,9 +96,9 @@ extension HistoryStore {
         }
     }
 
-    // MARK: Other figures
+    // MARK: Other aggregates
 
-    /// By day. What was there is written over.
+    /// Stores values of the series `name` by day, overwriting any existing values for those days.
     package func set(_ name: String, _ values: [Int64: Int64]) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             let database = state.database
@@ -127,7 +128,7 @@ extension HistoryStore {
         }
     }
 
-    /// A number that stands for itself.
+    /// Returns a single named value that belongs to no day.
     package func fact(_ name: String) throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.number("SELECT value FROM facts WHERE name = ?", .text(name))
@@ -143,11 +144,11 @@ extension HistoryStore {
     package struct Version: Sendable, Equatable {
         package var name: String
         package var at: Int64
-        /// Whom it moved.
+        /// The number of rung changes that this rules version caused.
         package var customers: Int64
     }
 
-    /// The newest first.
+    /// Returns the rules versions that appear in changes, newest first.
     package func versions() throws(DatabaseFailure) -> [Version] {
         try state.withLock { state throws(DatabaseFailure) in
             var found: [Version] = []
@@ -164,7 +165,8 @@ extension HistoryStore {
         package var last: Int64
     }
 
-    /// Records of output topics, or dead letters by reason, since an instant, ms, whose hour counts whole.
+    /// Returns record counts by output topic, or dead letter counts by reason if `areReasons` is true. Times are in
+    /// milliseconds, and the whole hour that contains `time` is included.
     package func traffic(
         areReasons: Bool, since instant: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Traffic] {

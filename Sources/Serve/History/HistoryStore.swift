@@ -1,4 +1,5 @@
-// What time takes away: changes of customers, and figures by day, in an SQLite file. It can be made anew from Kafka, as far as that goes back.
+// An SQLite store for data that the current state no longer holds, namely customers' past changes and daily aggregates.
+// It can be rebuilt from Kafka, as far back as the topics' retention reaches.
 import Glibc
 import Synchronization
 
@@ -10,11 +11,11 @@ package final class HistoryStore: Sendable {
         package init(days: Int64, bytes: Int64) { (self.days, self.bytes) = (days, bytes) }
     }
 
-    /// The file, and numbers of what is in it.
+    /// The database connection and its cached ids.
     struct State {
         let database: Database
         var words: [String: Int64] = [:]
-        /// Of the next change: tells apart those of one instant, in their order.
+        /// The sequence number of the next change. It distinguishes and orders changes that have the same time.
         var next: Int64 = 0
     }
 
@@ -22,7 +23,8 @@ package final class HistoryStore: Sendable {
     package let limits: Limits
 
     private static let version: Int64 = 1
-    // `standing`: how many stood on a rung when a day ended. `flows`: who went from where to where on a day. In `flows`, 0 is no rung: a newcomer.
+    // `standing` holds the number of customers on each rung at the end of a day. `flows` holds the number of moves
+    // between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer.
     private static let schema = """
         CREATE TABLE positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         CREATE TABLE words (id INTEGER PRIMARY KEY, word TEXT UNIQUE);
@@ -41,7 +43,7 @@ package final class HistoryStore: Sendable {
         CREATE TABLE facts (name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;
         """
 
-    /// A damaged file is put aside, and the history begins anew.
+    /// Opens the store. A damaged file is renamed to `<path>.damaged`, and the history restarts empty.
     package init(_ path: String, _ limits: Limits) throws(DatabaseFailure) {
         self.limits = limits
         let database: Database
@@ -58,15 +60,15 @@ package final class HistoryStore: Sendable {
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {
         let database = try Database(path)
         try database.execute("PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
-        // 64 MiB: whenever its log is emptied the disk is waited for, also by others who write there.
+        // Checkpoint only every 64 MiB. Each checkpoint waits for the disk, and also stalls other writers to that disk.
         try database.execute("PRAGMA wal_autocheckpoint = 16384")
         try database.prepare(schema, version: version, purpose: "figures of the past")
         return database
     }
 
-    // MARK: What was read
+    // MARK: Writing
 
-    /// Where reading goes on, by partition.
+    /// Returns the next offset to read in each partition.
     package func positions() throws(DatabaseFailure) -> [Chapter.Place: Int64] {
         try state.withLock { state throws(DatabaseFailure) in
             var positions: [Chapter.Place: Int64] = [:]
@@ -92,9 +94,10 @@ package final class HistoryStore: Sendable {
         }
     }
 
-    // MARK: What is let go of
+    // MARK: Retention
 
-    /// Forgets what is older or more than the limits allow: changes go, the oldest first, and figures by day stay. True if something went.
+    /// Deletes changes, oldest first, until the store is within its age and size limits. Daily aggregates are kept.
+    /// Returns true if any change was deleted.
     package func prune(today: Int64, startOf: (_ day: Int64) -> Int64) throws(DatabaseFailure) -> Bool {
         try state.withLock { state throws(DatabaseFailure) in
             let database = state.database
@@ -120,7 +123,7 @@ extension Database {
         return (pages - (try number("PRAGMA freelist_count") ?? 0)) * (try number("PRAGMA page_size") ?? 0)
     }
 
-    /// True if there was something.
+    /// Deletes the changes before `time`. Returns true if there were any.
     fileprivate func forget(before instant: Int64) throws(DatabaseFailure) -> Bool {
         guard let oldest = try number("SELECT at FROM changes ORDER BY at LIMIT 1"), oldest < instant else {
             return false
@@ -131,7 +134,7 @@ extension Database {
 }
 
 extension HistoryStore.State {
-    /// The number by which a name stands in tables; 0 for none.
+    /// Returns the id that represents a name in the tables, and assigns one if necessary. Returns 0 for nil.
     mutating func number(of word: String?) throws(DatabaseFailure) -> Int64 {
         guard let word else { return 0 }
         if let known = words[word] { return known }

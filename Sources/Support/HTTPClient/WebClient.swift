@@ -1,4 +1,5 @@
-// One question by HTTP at a time, with libcurl: it is asked, and looked at again until the answer is there. No thread, and no wait without an end.
+// An HTTP client on libcurl that runs one request at a time. The caller starts a request and polls until the response
+// arrives. The client needs no thread of its own, and every wait has a timeout.
 import CCurl
 import Model
 
@@ -6,38 +7,38 @@ package final class WebClient {
     package struct Options: Sendable {
         package var username: String?
         package var password: String?
-        /// Authorities of which one signed the server's certificate; nil: the system's.
+        /// The file of CA certificates that verify the server. nil uses the system's certificates.
         package var certificates: String?
-        /// A socket in the file system, by which the server on this machine is reached.
+        /// The path of a Unix socket through which to reach a server on this machine.
         package var socket: String?
-        /// Of an answer.
+        /// The maximum size of a response body.
         package var mostBytes: Int
-        /// Of a question, from its beginning to the last byte of the answer, ms.
+        /// The timeout for a request, from its start to the last byte of the response.
         package var mostMilliseconds = 10_000
 
         package init(mostBytes: Int) { self.mostBytes = mostBytes }
     }
 
     package enum Outcome {
-        /// The question goes on.
+        /// The request is still in flight.
         case pending
         case answer(status: Int, body: ByteBuffer)
-        /// There is no answer, and why.
+        /// The request failed without a response, for the given reason.
         case failure(String)
     }
 
-    /// Until a connection is there, ms.
+    /// The timeout for establishing a connection.
     private static let mostConnectMilliseconds = 5_000
 
     private let questions: UnsafeMutableRawPointer
     private let question: UnsafeMutableRawPointer
     private let problem: UnsafeMutablePointer<CChar>
     private let answer: Answer
-    /// What is sent with the question; libcurl does not copy it.
+    /// The body of the current request. It is kept here because libcurl does not copy it.
     private var sent = ByteBuffer()
     package private(set) var isAsking = false
 
-    /// What has come of an answer.
+    /// The part of a response that has been received so far.
     private final class Answer {
         let mostBytes: Int
         var body = ByteBuffer()
@@ -56,10 +57,11 @@ package final class WebClient {
         problem.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
         rfmd_curl_set_pointer(question, CURLOPT_ERRORBUFFER, problem)
         rfmd_curl_set_text(question, CURLOPT_PROTOCOLS_STR, "http,https")
-        // Brokers are reached without a proxy too, and what a shell's environment says is not meant for a service.
+        // Use no proxy. Broker connections use none either, and proxy variables in a shell's environment are not meant
+        // for a service.
         rfmd_curl_set_text(question, CURLOPT_PROXY, "")
         rfmd_curl_set_long(question, CURLOPT_NOSIGNAL, 1)
-        // Else the end of a question waits for the name server.
+        // Without this option, ending a request would wait for a pending DNS lookup.
         rfmd_curl_set_long(question, CURLOPT_QUICK_EXIT, 1)
         rfmd_curl_set_long(question, CURLOPT_TIMEOUT_MS, options.mostMilliseconds)
         rfmd_curl_set_long(question, CURLOPT_CONNECTTIMEOUT_MS, WebClient.mostConnectMilliseconds)
@@ -74,7 +76,7 @@ package final class WebClient {
             guard let receiver, let bytes else { return 0 }
             let answer = Unmanaged<Answer>.fromOpaque(receiver).takeUnretainedValue()
             answer.isTooLong = answer.body.count + one * count > answer.mostBytes
-            // Less than was offered ends the question.
+            // Returning fewer bytes than were offered makes libcurl abort the request.
             if answer.isTooLong { return 0 }
             answer.body.append(contentsOf: UnsafeRawBufferPointer(start: bytes, count: one * count))
             return one * count
@@ -89,7 +91,7 @@ package final class WebClient {
         problem.deallocate()
     }
 
-    /// With `body` it is a POST.
+    /// Starts a request. It is a POST if there is a `body`, and a GET otherwise.
     package func ask(_ url: String, post body: [UInt8]? = nil) {
         precondition(!isAsking, "one question at a time")
         (answer.body, answer.isTooLong) = (ByteBuffer(), false)
@@ -108,7 +110,7 @@ package final class WebClient {
         isAsking = true
     }
 
-    /// Waits for the answer, at most so many ms.
+    /// Waits at most `milliseconds` for the response.
     package func wait(_ milliseconds: Int64, clock: () -> Int64) -> Outcome {
         let end = clock() + milliseconds
         while true {
@@ -139,20 +141,20 @@ package final class WebClient {
 }
 
 extension WebClient {
-    /// There is no answer, and why.
+    /// The reason why a request got no response.
     package struct Failure: Error {
         package var text: String
 
         package init(text: String) { self.text = text }
     }
 
-    /// One question, for a program that has nothing else to do meanwhile.
+    /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime.
     package static func answer(
         to url: String, post body: [UInt8]? = nil, _ options: Options, clock: () -> Int64
     ) throws(Failure) -> (status: Int, body: [UInt8]) {
         let client = WebClient(options)
         client.ask(url, post: body)
-        // The question ends by itself a moment earlier.
+        // The request's own timeout expires a second before this wait does.
         switch client.wait(Int64(options.mostMilliseconds) + 1_000, clock: clock) {
         case .answer(let status, let body): return (status, body.array)
         case .failure(let text): throw Failure(text: text)

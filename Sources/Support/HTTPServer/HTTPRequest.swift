@@ -1,18 +1,18 @@
-// What somebody asked over HTTP.
+// An HTTP request that the server has received.
 import CMicroHTTPD
 import Glibc
 
 package struct HTTPRequest: Sendable {
     /// GET, HEAD or POST.
     package var method = "GET"
-    /// Without what follows a question mark.
+    /// The path, without the query string.
     package var path: String
-    /// What follows it: of a name without a value, "".
+    /// The query parameters. A parameter without a value maps to "".
     package var parameters: [String: String]
-    /// By name in lower case; those alone that somebody heeds.
+    /// The headers, keyed by lower-case name. Only those in `usedHeaders` are included.
     package var headers: [String: String] = [:]
     package var body: [UInt8] = []
-    /// Whoever asked has gone away. Only until the question is answered.
+    /// Returns whether the client has disconnected. It may only be called until the response has been sent.
     package var isGone: @Sendable () -> Bool = { false }
 
     package init(_ path: String, _ parameters: [String: String] = [:], post body: [UInt8]? = nil) {
@@ -20,7 +20,8 @@ package struct HTTPRequest: Sendable {
         if let body { (method, self.body) = ("POST", body) }
     }
 
-    /// POLLRDHUP, which Linux has and Glibc's module does not show: the other side sends nothing more.
+    /// POLLRDHUP, which means that the peer has stopped sending. Linux supports it, but the Glibc module does not
+    /// export it.
     private static let hungUp: Int16 = 0x2000
     private static let heeded = ["cookie", "host", "origin", "accept-language", "x-forwarded-proto"]
 

@@ -1,18 +1,18 @@
-// An answer over HTTP: whole, or in parts that are made while they are sent.
+// An HTTP response, whose body is either complete or streamed in parts that are produced on demand.
 import CMicroHTTPD
 
 package struct HTTPResponse: Sendable {
     package enum Body: Sendable {
         case whole([UInt8])
-        /// Gives the next part, again and again, until one is the last. Called by one thread.
+        /// A streamed body. One thread calls the function repeatedly, until it returns `end` or `aborted`.
         case parts(@Sendable () -> Part)
     }
 
     package enum Part: Sendable {
-        /// Not empty.
+        /// The next bytes of the body. The array must not be empty.
         case bytes([UInt8])
         case end
-        /// Something is missing: whoever asked sees that the answer is not whole.
+        /// Aborts the response, so that the client can see that it is incomplete.
         case broken
     }
 
@@ -34,7 +34,7 @@ package struct HTTPResponse: Sendable {
         self.init(status, .whole(Array(text.utf8)), type: type, headers: headers)
     }
 
-    /// What is left of the parts.
+    /// The state of a streamed body, including the unsent rest of the current part.
     private final class Parts {
         let next: @Sendable () -> Part
         var rest: ArraySlice<UInt8> = []
@@ -51,7 +51,8 @@ package struct HTTPResponse: Sendable {
         return MHD_queue_response(connection, status, response)
     }
 
-    // MHD_CONTENT_READER_END_OF_STREAM and MHD_CONTENT_READER_END_WITH_ERROR, which are casts in C.
+    // MHD_CONTENT_READER_END_OF_STREAM and MHD_CONTENT_READER_END_WITH_ERROR. Swift cannot import these macros, because
+    // they contain casts.
     private static let endOfStream = -1
     private static let brokenStream = -2
 

@@ -1,12 +1,13 @@
-// Answers questions over HTTP, on threads of its own.
+// An HTTP server on libmicrohttpd, which handles requests on its own threads.
 import CMicroHTTPD
 import Glibc
 
 package final class HTTPServer: Sendable {
     package struct Options: Sendable {
-        /// Each connection has a thread, so that an answer may take its time. Otherwise one thread answers all.
+        /// Whether each connection gets its own thread, which allows slow responses. Otherwise one thread handles all
+        /// requests.
         package var answersMayLast = false
-        /// GET and HEAD are always answered.
+        /// Whether POST is accepted. GET and HEAD always are.
         package var acceptsPosts = false
 
         package init(answersMayLast: Bool = false, acceptsPosts: Bool = false) {
@@ -14,7 +15,7 @@ package final class HTTPServer: Sendable {
         }
     }
 
-    /// What a callback needs; it lives as long as the library's threads.
+    /// The state that the C callbacks need. It lives as long as libmicrohttpd's threads.
     private final class Context: Sendable {
         let options: Options
         let answer: @Sendable (HTTPRequest) -> HTTPResponse
@@ -24,7 +25,7 @@ package final class HTTPServer: Sendable {
         }
     }
 
-    /// What has come of a question's body.
+    /// The part of a request body that has been received so far.
     private final class Body {
         var bytes: [UInt8] = []
         var isTooLong = false
@@ -34,10 +35,11 @@ package final class HTTPServer: Sendable {
 
     private let context: Context
     private nonisolated(unsafe) let daemon: OpaquePointer
-    /// Where it can be asked.
+    /// The server's URL, or the path of its Unix socket.
     package let address: String
 
-    /// `answer` is called on the server's threads. Throws the system's reason if the address cannot be had.
+    /// Starts a server on a TCP address. `handler` is called on the server's threads. Throws the system's error message
+    /// if the address cannot be bound.
     package init(
         at listen: ListenAddress, _ options: Options = Options(),
         answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse
@@ -50,7 +52,7 @@ package final class HTTPServer: Sendable {
         address = "http://\(listen.text(port: rfmd_http_port(daemon)))"
     }
 
-    /// Answers whoever may open the file `path`, a socket that is made for this user and his group alone.
+    /// Starts a server on a Unix socket at `path`. Only the process's user and group can open the socket.
     package init(
         socket path: String, _ options: Options = Options(), answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse
     ) throws(HTTPFailure) {
@@ -67,7 +69,7 @@ package final class HTTPServer: Sendable {
 
     deinit { MHD_stop_daemon(daemon) }
 
-    /// nil with errno where the address cannot be had.
+    /// Starts libmicrohttpd. Returns nil and sets errno if the address cannot be bound.
     private static func start(_ address: UnsafePointer<sockaddr>?, socket: Int32, _ context: Context) -> OpaquePointer?
     {
         errno = 0
@@ -89,7 +91,7 @@ package final class HTTPServer: Sendable {
             return HTTPResponse(405, "only \(allowed) are answered\n", headers: [("Allow", allowed)]).send(
                 to: connection)
         }
-        // The first call comes with the headers, before a body has arrived.
+        // The first call for a request happens when its headers have arrived, before any of the body.
         guard let known = seen.pointee else {
             seen.pointee = Unmanaged.passRetained(Body()).toOpaque()
             return .YES

@@ -1,12 +1,13 @@
-// An address and port to listen at, as people write it: 127.0.0.1:9469, [::1]:9469, localhost:9469.
+// Parses a listen address with a port, such as 127.0.0.1:9469, [::1]:9469 or localhost:9469.
 import Glibc
 
 package struct ListenAddress: Sendable, Equatable {
-    /// Four or sixteen bytes.
+    /// The IP address, which has 4 bytes for IPv4 and 16 for IPv6.
     package let address: [UInt8]
     package let port: UInt16
 
-    /// nil if it is none. Names are not looked up, but for `localhost`.
+    /// Returns nil if `text` is not an address with a port. The only host name accepted is `localhost`, and there is no
+    /// DNS lookup.
     package init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else {
             return nil
@@ -20,12 +21,12 @@ package struct ListenAddress: Sendable, Equatable {
         (address, self.port) = (bytes, port)
     }
 
-    /// Only this machine is heard there.
+    /// Whether this is a loopback address, which only this machine can reach.
     package var isLoopback: Bool {
         address.count == 4 ? address[0] == 127 : address.dropLast().allSatisfy { $0 == 0 } && address.last == 1
     }
 
-    /// As a URL has it.
+    /// Returns the address and `port` in the form used in a URL.
     package func text(port: UInt16) -> String {
         var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
         let family = address.count == 16 ? AF_INET6 : AF_INET

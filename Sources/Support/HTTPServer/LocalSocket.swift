@@ -1,8 +1,9 @@
-// A socket with a name in the file system, for those on this machine who may open it.
+// Unix domain sockets, which give access to the local users whom the file permissions allow.
 import Glibc
 
 package enum LocalSocket {
-    /// A listening socket. Whoever listened there before is gone if nobody answers; else the name is refused.
+    /// Returns a socket that listens at `path`. Throws if another process accepts connections there. Otherwise an
+    /// existing socket file is stale, and is replaced.
     static func listen(at path: String) throws(HTTPFailure) -> Int32 {
         if isAnswered(path) { throw HTTPFailure(text: "another process listens at \(path)") }
         unlink(path)
@@ -18,13 +19,13 @@ package enum LocalSocket {
         return socket
     }
 
-    /// Somebody listens there.
+    /// Returns whether a process accepts connections at `path`.
     package static func isAnswered(_ path: String) -> Bool { whyNoAnswer(path) == 0 }
 
-    /// Somebody may, but this user is not to know.
+    /// Returns whether this user lacks permission to connect to `path`. A process may or may not be listening there.
     package static func isForbidden(_ path: String) -> Bool { whyNoAnswer(path) == EACCES }
 
-    /// errno.
+    /// Tries to connect to `path`, and returns errno, or 0 on success.
     private static func whyNoAnswer(_ path: String) -> Int32 {
         let socket = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard socket >= 0 else { return errno }
@@ -32,7 +33,8 @@ package enum LocalSocket {
         return withAddress(path) { connect(socket, $0, $1) } == 0 ? 0 : errno
     }
 
-    /// -1 with errno if the path is too long for a socket's name.
+    /// Calls `body` with the socket address of `path`. Returns -1 and sets errno if the path is too long for a socket
+    /// address.
     private static func withAddress(_ path: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32) -> Int32 {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)

@@ -1,4 +1,4 @@
-// What a configuration means for the intake, and for shards that read what it makes.
+// The parts of a configuration that concern the intake and the shards that read its output.
 import Codec
 import Intake
 import Rules
@@ -6,19 +6,22 @@ import Settings
 import Worker
 
 extension Configuration {
-    /// What shards read: inputs that need no intake, and what that makes of the others.
+    /// Returns the mappings of the topics that shards read. These are the direct inputs, plus the intake's events topic
+    /// if any input uses the intake.
     static func mappings(_ settings: Settings, _ sources: [SourceMapping]) -> [Mapping] {
         let direct = settings.inputs.filter { $0.intake == nil }.map(mapping)
         return sources.isEmpty ? direct : direct + [.native(topic: eventsTopic(settings))]
     }
 
-    /// Orders and refunds may come in topics of their own: those of one shop know one another's customers.
+    /// Groups the sources into shops. Orders and refunds may arrive in separate topics, so the sources of one shop
+    /// share the index of which customer placed which order.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
         let asking = Set(sources.filter(\.asksForOwners).map(\.shop))
         let finding = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
         var unnamed: Set<String> = []
-        // Of several that only keep an order's first customer each is a shop of its own: they may count from the same numbers.
+        // Several inputs may share a format that uses the index only to keep an order's first customer. Each of them
+        // becomes a separate shop, because their order ids may overlap.
         var alone: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake, (intake.own.shop ?? intake.format?.shop) == nil,
@@ -46,7 +49,7 @@ extension Configuration {
         }
     }
 
-    /// Names of rfmd's own topics.
+    /// The names of the topics that rfmd writes.
     var outputs: OutputTopics {
         OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: version.ladders.map(\.name))
     }
@@ -55,12 +58,13 @@ extension Configuration {
         settings.outputs.topics["events"]?.value ?? "rfm.events"
     }
 
-    /// Topics that shards read without the intake.
+    /// The topics that shards read directly, without the intake.
     var directInputs: [String] { settings.inputs.filter { $0.intake == nil }.map(\.topic.value) }
 
-    /// Topics that are read by shards or by the intake: a letter goes back to where its record first stood.
+    /// The topics that shards or the intake read. A dead letter is replayed to whichever of them its record came from.
     var topicsRead: Set<String> { Set(version.mappings.map(\.topic) + sources.map(\.topic)) }
 
-    /// Partitions of the topic of the intake's events, where no input that is read directly says it.
+    /// The partition count of the intake's events topic. It applies only if no directly read input determines the
+    /// count.
     var eventPartitions: Int32? { settings.partitions.map { Int32($0) } }
 }

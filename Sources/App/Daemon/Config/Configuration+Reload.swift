@@ -1,4 +1,4 @@
-// What of a configuration is read at a start alone.
+// Finds the configuration changes that a reload cannot apply, because their keys are read only at startup.
 import Codec
 import Intake
 import Rules
@@ -6,8 +6,8 @@ import Settings
 import Worker
 
 extension Configuration {
-    /// Keys with another value than in `running` that cannot change while it runs. What decides about customers can, and how inputs are read; what
-    /// is below `cockpit` is read by another process.
+    /// Returns the keys whose values differ from `running` and that cannot change without a restart. Rules and input
+    /// mappings can be reloaded. The `cockpit` section is not compared, because another process reads it.
     func keysThatWantARestart(after running: Configuration) -> [String] {
         var keys: [String] = []
         func compare<Value: Equatable>(_ key: String, _ value: (Configuration) -> Value) {
@@ -41,7 +41,8 @@ extension Configuration {
         return keys
     }
 
-    /// As it was written: what it means without a word depends on the clock, which may change.
+    /// `emit_from` as written. The resolved value is not compared, because its default depends on `time.clock`, which a
+    /// reload may change.
     private var writtenEmitFrom: String? {
         switch settings.emitFrom {
         case nil: nil

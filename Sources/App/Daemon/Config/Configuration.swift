@@ -1,4 +1,5 @@
-// Settings turned into what the parts need; what only they can check is found here, with its place in the file.
+// Converts settings into the types that the components use. It also runs the checks that need those components, and
+// reports each problem with its file location.
 import Codec
 import Engine
 import Glibc
@@ -11,19 +12,20 @@ import Rules
 import Settings
 import Worker
 
-/// A configuration that can be run.
+/// A validated configuration that is ready to run.
 package struct Configuration {
-    /// The part of an instance in names: as configured, else the host's name.
+    /// The instance name, which is part of this process's names in Kafka. It defaults to the host name.
     var instance: String
     var settings: Settings
     package private(set) var version: Version
     var rules: Ruleset
-    /// Inputs whose records become native events first; those of `version` are read directly.
+    /// The inputs that the intake converts to native events. Shards read the inputs in `version` directly.
     package let sources: [SourceMapping]
-    /// ms; .min for "earliest", nil for "first-start".
+    /// The time from which events are emitted, in milliseconds. It is `.min` for "earliest" and nil for "first-start".
     var emitFrom: Int64?
 
-    /// `isForKafka` is false for who asks no broker and keeps no snapshots: what that needs is not looked at then.
+    /// Loads and validates the file at `path`. Commands that use neither brokers nor snapshots pass false for
+    /// `isForKafka`, which skips the secrets and the checks for those.
     static func load(
         _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all
     ) throws(SettingsProblems) -> Configuration {
@@ -50,7 +52,7 @@ package struct Configuration {
         return configuration
     }
 
-    /// nil if anything is wrong, here or before.
+    /// Returns nil if there is any problem, whether it is found here or was reported earlier.
     private init?(_ settings: Settings, _ problems: Problems, isForKafka: Bool) {
         let check = Check(problems: problems)
         let zone = check.zone(settings.time.zone)
@@ -111,7 +113,8 @@ package struct Configuration {
         instance = settings.instance?.value ?? Configuration.hostName()
     }
 
-    /// The questions of the cockpit are put to the rules as customers are.
+    /// Compiles the cockpit's configured queries against the rules, as for any other customer query. Returns true if
+    /// there are no problems.
     private static func areAccepted(_ cockpit: CockpitSettings, by rules: Ruleset, _ problems: Problems) -> Bool {
         func check(_ text: Located<String>?, _ source: (String) -> Query.Source) {
             guard let text else { return }
@@ -128,7 +131,8 @@ package struct Configuration {
         return problems.list.isEmpty
     }
 
-    /// What can be run, and weakens a guarantee or may fail for somebody else.
+    /// The settings that are valid but questionable, for example because they weaken a guarantee or may fail for
+    /// another user.
     var doubts: [(place: FileLocation, key: String, message: String)] {
         let weak = ClientOptions.doubts(settings.kafka.properties.map { ($0.name, $0.value.value) }).compactMap {
             name, message in
@@ -151,7 +155,7 @@ package struct Configuration {
         return weak + openPassword + unread + idle + hiddenRungs + SurroundingsCheck.doubts(settings.snapshots.folder)
     }
 
-    /// Where schemas of records come from; nil if no registry is named.
+    /// The options of the schema registry, or nil if none is configured.
     var registry: RegistryOptions? {
         settings.schemaRegistry.map {
             RegistryOptions(
@@ -210,11 +214,11 @@ package struct Configuration {
         }
         if let at = input.kindAt {
             mapping.kindAt = source(at, mapping.plainKind)
-            // The kind is read elsewhere now, so Segment's `type` must not have records skipped. Debezium's `op` still says whether a row was
-            // deleted.
+            // The kind now comes from another path, so Segment's `type` must no longer cause records to be skipped.
+            // Debezium's `op` still indicates whether a row was deleted.
             if mapping.kindsAreLoose { (mapping.skippedAt, mapping.skippedValues) = ([], []) }
         }
-        // Names that are given for a kind replace the format's own for that kind alone.
+        // The names configured for a kind replace the format's names for that kind only.
         let named = input.kinds.keys.compactMap { Mapping.Kind(name: $0) }
         mapping.kinds = mapping.kinds.filter { !named.contains($0.value) }
         for (name, values) in input.kinds {
@@ -228,7 +232,7 @@ package struct Configuration {
         return mapping
     }
 
-    /// `constant` makes of a constant's text what records are read as.
+    /// Converts a field source. `constant` normalises a constant in the same way as values read from records.
     private static func source(
         _ source: InputSettings.FieldSource, _ constant: (String) -> String = { $0 }
     ) -> Mapping.Source {
@@ -239,7 +243,7 @@ package struct Configuration {
     }
 }
 
-/// Finds what the settings alone cannot know to be wrong.
+/// Finds the problems that the Settings target cannot detect by itself.
 private struct Check {
     let problems: Problems
 
@@ -289,7 +293,7 @@ private struct Check {
         Currencies.exponent(name.uppercased()) == nil ? "" : ": write \(name.uppercased())"
     }
 
-    /// What would make every record be skipped or rejected, and what could be read in two ways.
+    /// Reports input settings that are ambiguous, or that would cause every record to be skipped or rejected.
     func input(_ input: InputSettings, _ key: String, _ money: MoneyRules) {
         let mapping = Configuration.mapping(input)
         var kinds: [String: String] = [:]
@@ -339,7 +343,8 @@ private struct Check {
         let ladders =
             (settings.preset?.value == "none" ? [] : Presets.fourTierLadders.map(\.name))
             + settings.ladders.map(\.name.value)
-        // Without an intake these are anybody's names for a ladder, and do no harm where there is none.
+        // Without an intake, these keys are free to be used as ladder names. They are harmless if no such ladder
+        // exists.
         let ofIntake = ["events", "intake"]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders)
@@ -355,7 +360,7 @@ private struct Check {
             add(ladder.name.place, ladder.name.key, "the name '\(ladder.name.value)' is taken")
         }
         var seen: [String: String] = [:]
-        // Topics that are not configured have default names, which another topic must not have either.
+        // Topics that are not configured get default names, and other topics must not collide with those either.
         let defaults = outputs.allOutputs(ladders: ladders, hasIntake: hasIntake)
         for (key, topic) in defaults where settings.outputs.topics[key] == nil { seen[topic] = "the topic of \(key)" }
         for input in settings.inputs {
@@ -372,7 +377,7 @@ private struct Check {
         }
     }
 
-    /// Names that stand twice, and more of them than there may be.
+    /// Reports duplicate names, and too many ladders, warnings or rungs.
     func names(_ settings: Settings, _ ladderCount: Int, _ warningCount: Int) {
         func twice(_ names: [Located<String>], _ what: String) {
             for (index, name) in names.enumerated() where names[..<index].contains(where: { $0.value == name.value }) {
@@ -406,7 +411,8 @@ private struct Check {
             case .shape: preconditionFailure("rules are compiled without a look at their shape")
             case .rung(let ladder, let rung, let problem):
                 let source = ladders[ladder]
-                // Two ladders of one name were reported already; the rules that were compiled are those of the last one.
+                // Duplicate ladder names have already been reported. The compiled rules are those of the last
+                // duplicate.
                 let when = settings.ladders.last { $0.name.value == source.name }?.rungs[rung].when
                 add(
                     when, source.rungs[rung].rule ?? "", problem,

@@ -1,4 +1,5 @@
-// What a configuration needs in Kafka, by its own names: the topics that rfmd makes, and the rights that its user must have.
+// Describes what a configuration requires in Kafka, using its actual names: the topics that rfmd creates, and the ACLs
+// that its user needs.
 import Codec
 import KafkaTransport
 import Model
@@ -32,7 +33,7 @@ struct KafkaNeeds {
     // MARK: Topics
 
     private var topicLines: [String] {
-        // What only a broker can tell is not shown.
+        // Settings that depend on the broker are not shown.
         let wanted = topics.specifications(partitions: 0, largestInput: 0, [:])
         let own = configuration.eventPartitions ?? TopicPreparation.usualPartitions
         let like = configuration.directInputs.first.map { "as \($0)" } ?? String(own)
@@ -46,7 +47,7 @@ struct KafkaNeeds {
         return TextTable.lines([["topic", "partitions", "settings"]] + rows)
     }
 
-    // MARK: Rights
+    // MARK: ACLs
 
     private var commands: [String] {
         let kafka = configuration.settings.kafka
@@ -56,7 +57,8 @@ struct KafkaNeeds {
         let outputs = topics.outputs
         let own = topics.specifications(partitions: 0, largestInput: 0, [:]).map(\.name)
         let ofIntake = topics.hasIntake ? [outputs.events, outputs.intake] : []
-        // A function, for quotes would be no quotes in what a variable holds.
+        // This defines a shell function and not a variable, because the shell does not interpret quotes in a variable's
+        // value.
         let program = "kafka-acls.sh --bootstrap-server \(server) --add --allow-principal \(principal)"
         var commands = KafkaNeeds.broken(["acls() {", program, "\"$@\"; }"])
         func add(_ operations: [String], _ resource: String, _ names: [String], _ more: String = "") {
@@ -73,7 +75,7 @@ struct KafkaNeeds {
         return commands
     }
 
-    /// A command over several lines, if one is too short for it.
+    /// Wraps a shell command over several lines if it does not fit on one.
     private static func broken(_ words: [String]) -> [String] {
         var lines: [String] = []
         var line = ""
@@ -89,7 +91,7 @@ struct KafkaNeeds {
     }
 }
 
-/// Text from a configuration that is to be one word of a shell's command.
+/// Quotes a configuration string so that a shell reads it as a single word.
 enum ShellText {
     static func word(_ text: String) -> String {
         let isPlain = text.unicodeScalars.allSatisfy { scalar in

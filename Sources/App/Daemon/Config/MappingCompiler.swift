@@ -1,10 +1,11 @@
-// The mapping of a source as it is written, turned into what the intake uses; what is wrong is told with its place.
+// Compiles an input's written mapping into the `SourceMapping` that the intake uses, and reports each problem with its
+// file location.
 import Codec
 import Intake
 import Model
 import Settings
 
-/// Layers are looked at in their order: an input's own, then those of its format.
+/// Merges the layers of a mapping. An input's own settings take precedence over those of its format.
 final class MappingCompiler {
     typealias Written = MappingSettings
 
@@ -12,13 +13,13 @@ final class MappingCompiler {
     private let format: Written?
     private let problems: Problems
     private let key: String
-    /// By name: a table takes a moment to be made.
+    /// Zone tables cached by name, because building one takes a moment.
     private var zones: [String: ZoneTable] = [:]
     private var zone: ZoneTable? { (own.zone ?? format?.zone).flatMap(zone) }
-    /// Of a time whose numbers, too, are what clocks showed in the zone that the input names.
+    /// The `zone` value that refers to the input's zone. Numeric times are then also read as local times in that zone.
     private static let zoneOfInput = "input"
 
-    /// nil if anything is wrong.
+    /// Compiles the mapping of one input. Returns nil if it has any problem.
     static func mapping(
         _ input: InputSettings, _ intake: IntakeSettings, _ key: String, _ money: MoneyRules, calendar: ZoneTable,
         _ problems: Problems
@@ -48,7 +49,7 @@ final class MappingCompiler {
         (own, format, self.key, self.problems) = (intake.own, intake.format, key, problems)
     }
 
-    /// What is wrong with a field of several events is told once.
+    /// Reports a problem unless it has already been reported, which happens if several events share a field.
     private func add(_ place: FileLocation, _ key: String, _ message: String) {
         let isTold = problems.list.contains { $0.place == place && $0.key == key && $0.message == message }
         if !isTold { problems.add(place, key, message) }
@@ -83,7 +84,7 @@ final class MappingCompiler {
         return event
     }
 
-    /// The short form: `kind`, with the names of each.
+    /// Builds the events of the short form, in which `kind` lists the names for each kind.
     private func named(_ written: Written, at places: [Located<String>], isOwn: Bool) -> [SourceMapping.Event] {
         if let constant = own.constantKind ?? written.constantKind { return constantKind(constant, isOwn: isOwn) }
         let kinds = Written.eventKinds.filter { written.kinds[$0]?.isEmpty == false }
@@ -95,14 +96,14 @@ final class MappingCompiler {
         }
         let paths = paths(places)
         return kinds.compactMap { name in
-            // Names of one's own take the place of the format's.
+            // The input's own names for a kind replace the format's names.
             guard let kind = SourceMapping.Kind(rawValue: name), isOwn || own.kinds[name] == nil else { return nil }
             let condition = SourceMapping.Condition(places: paths, patterns: patterns(written.kinds[name] ?? []))
             return make(kind, [[condition]], layers(of: name), written.place, "\(key).kind.\(name)")
         }
     }
 
-    /// All records are of one kind.
+    /// Builds the event of an input whose records are all of one kind.
     private func constantKind(_ name: Located<String>, isOwn: Bool) -> [SourceMapping.Event] {
         guard isOwn == (own.constantKind != nil) else { return [] }
         guard let kind = SourceMapping.Kind(rawValue: name.value) else {
@@ -113,7 +114,8 @@ final class MappingCompiler {
         return [make(kind, [], layers(of: name.value), name.place, name.key)]
     }
 
-    /// The fields of a kind that is named in the short form: what the format says of such events holds for it too.
+    /// Returns the field layers for a kind in the short form. They include the fields of the format's event of that
+    /// kind.
     private func layers(of kind: String) -> [[String: [Written.Source]]] {
         let ready = format?.events.first { $0.kind == kind }?.fields ?? [:]
         return [own.fields, ready, format?.fields ?? [:]]
@@ -148,7 +150,8 @@ final class MappingCompiler {
 
     // MARK: Fields
 
-    /// Of two times and of two amounts the second is likely to be as the first.
+    /// Handles a source without a unit, which probably has the unit of its related field. `updated_at` inherits the
+    /// unit of `occurred_at`. `returned` must state its unit if `amount` is in minor units.
     private func inUnit(_ written: Written.Source, _ field: Field, _ layer: [String: [Written.Source]])
         -> Written.Source
     {
@@ -184,7 +187,8 @@ final class MappingCompiler {
         reading.digits = written.digits
         reading.isLowercased = written.isLowercased
         reading.idSign = written.after?.utf8.first
-        // An address is the same person's in every shop.
+        // A lower-cased customer id is an email address, which identifies the same person in every shop, so it does not
+        // get the shop's prefix.
         let isOfShop = field == .orderID || field == .customerID && !written.isLowercased
         reading.prefix = (written.prefix ?? (isOfShop ? own.prefix ?? format?.prefix : nil))?.value ?? ""
         if !written.statuses.isEmpty {
@@ -228,7 +232,7 @@ final class MappingCompiler {
 
     // MARK: Money
 
-    /// Every amount would be rejected, or taken for another.
+    /// Reports currency settings under which every amount would be rejected or read in the wrong currency.
     private func checkMoney(_ mapping: SourceMapping) {
         for source in own.fields["currency"] ?? [] {
             guard case .constant(let code) = source.origin else { continue }

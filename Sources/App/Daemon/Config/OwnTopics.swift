@@ -1,4 +1,4 @@
-// The topics that rfmd makes for itself, and with which settings.
+// The topics that rfmd creates for itself, and their settings.
 import KafkaTransport
 import Model
 import Worker
@@ -6,10 +6,11 @@ import Worker
 struct OwnTopics {
     let outputs: OutputTopics
     let ladders: [String]
-    /// Some inputs go through the intake.
+    /// Whether any input goes through the intake.
     let hasIntake: Bool
 
-    /// Whatever the brokers' defaults are, topics are made as `TopicPreparation.ownTopic` wants them.
+    /// Returns the topics to create. The settings that `TopicPreparation.ownTopic` checks are explicit, so they do not
+    /// depend on the brokers' defaults.
     func specifications(
         partitions: Int32, largestInput: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {
@@ -31,8 +32,8 @@ struct OwnTopics {
     }
 
     private func ofTheIntake(_ partitions: Int32, _ brokers: [String: String]) -> [TopicSpecification] {
-        // Events have the times of the records that they were made of, which may be years old. Brokers before 3.6 have one bound for both sides,
-        // and it is open by default.
+        // Events keep the timestamps of their source records, which may be years old, so the timestamp bounds are
+        // lifted. Brokers before 3.6 have a single bound for both directions, which is unlimited by default.
         let bounds = ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"].filter {
             brokers["log.\($0)"] != nil
         }
@@ -43,7 +44,7 @@ struct OwnTopics {
                     ("message.timestamp.type", "CreateTime"), ("cleanup.policy", "delete"), ("retention.ms", "-1"),
                     ("retention.bytes", "-1"),
                 ] + bounds.map { ($0, String(Int64.max)) }),
-            // A few records a second take the place of those before: so it is tidied up soon.
+            // A few records per second supersede earlier ones, so these settings make compaction run soon.
             TopicSpecification(
                 name: outputs.intake, partitions: 1,
                 configuration: [

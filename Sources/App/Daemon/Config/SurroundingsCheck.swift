@@ -1,4 +1,5 @@
-// What a configuration asks of the machine and of librdkafka: looked at before anything is made, and without writing.
+// Checks a configuration against this machine and librdkafka. The checks run before anything is created, and write
+// nothing.
 import Glibc
 import KafkaTransport
 import Registry
@@ -7,7 +8,7 @@ import Settings
 struct SurroundingsCheck {
     let problems: Problems
 
-    /// Properties whose values are files, or folders, that librdkafka reads.
+    /// The properties whose values are files or folders that librdkafka reads.
     private static let files = [
         "ssl.ca.location", "ssl.certificate.location", "ssl.key.location", "ssl.keystore.location", "ssl.crl.location",
         "ssl.engine.location", "sasl.kerberos.keytab",
@@ -17,7 +18,7 @@ struct SurroundingsCheck {
         let properties = settings.properties.map { ($0.name, $0.value.value) }
         var wrong = ClientOptions.problems(properties)
         for (name, value) in properties where SurroundingsCheck.files.contains(name) && value != "probe" {
-            // Several certificate folders may be given (`;`).
+            // The value may list several certificate folders, separated by `;`.
             for path in value.split(separator: ";") where access(String(path), R_OK) != 0 {
                 wrong.append((name, "cannot read '\(path)': \(String(cString: strerror(errno)))"))
             }
@@ -26,8 +27,8 @@ struct SurroundingsCheck {
             guard let property = settings.properties.first(where: { $0.name == name }) else { continue }
             problems.add(property.value.place, "kafka.properties.\(name)", message)
         }
-        // Properties that are right one by one may contradict each other: so a client is made of them. Not if a secret could not be read, for then it
-        // fails for that alone.
+        // Properties that are each valid may still conflict, so this creates a trial client. It is skipped if a secret
+        // was not read, because the client would fail for that reason alone.
         guard wrong.isEmpty, problems.list.isEmpty, settings.unread.isEmpty,
             let message = ClientOptions.trial(properties)
         else { return }
@@ -50,7 +51,8 @@ struct SurroundingsCheck {
         problems.add(folder.place, "snapshots.folder", "'\(folder.value)' is no folder")
     }
 
-    /// Warnings and not errors: `rfmd validate` may be run by another user than the daemon, who may not write to the folder.
+    /// Warns if the snapshot folder is not writable. This is not an error, because `rfmd validate` may run as a
+    /// different user from the daemon.
     static func doubts(_ folder: Located<String>) -> [(place: FileLocation, key: String, message: String)] {
         var path = folder.value
         while path != "/" && access(path, F_OK) != 0 {

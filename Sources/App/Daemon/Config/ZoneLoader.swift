@@ -1,13 +1,14 @@
-// A named time zone from the system's zone files, as a table of offsets.
+// Loads a named time zone from the system's zone files into a table of UTC offsets.
 import Glibc
 import Model
 import Synchronization
 
 enum ZoneLoader {
-    /// One zone at a time: each is that of the whole process for a moment.
+    /// Serialises loading, because each load briefly changes the time zone of the whole process.
     private static let zone = Mutex(())
 
-    /// nil if the system has no such zone. The daemon calls it before it starts any thread: it sets TZ for a moment.
+    /// Returns the zone's table, or nil if the system has no such zone. This briefly sets TZ, so the daemon calls it
+    /// before it starts any thread.
     static func load(_ name: String) -> ZoneTable? {
         if name == "UTC" { return .utc }
         return zone.withLock { _ in read(name) }
@@ -23,7 +24,7 @@ enum ZoneLoader {
             if let before { setenv("TZ", before, 1) } else { unsetenv("TZ") }
             tzset()
         }
-        // Offsets are asked for day by day; where two days differ the instant is found by halving, to the second.
+        // Sample the offset once a day. Where two days differ, a binary search finds the transition to the second.
         var transitions: [Int64] = []
         var offsets = [offset(at: Limits.earliestTime / 1_000)]
         var second = Limits.earliestTime / 1_000
@@ -55,7 +56,7 @@ enum ZoneLoader {
         return fread(&magic, 1, 4, file) == 4 && magic == Array("TZif".utf8)
     }
 
-    /// ms.
+    /// Returns the UTC offset at a Unix time, in milliseconds.
     private static func offset(at second: Int64) -> Int64 {
         var time = time_t(second)
         var parts = tm()

@@ -1,11 +1,11 @@
-// Reads the language of docs/mapping.md, in an input or in the file of a format.
+// Reads the mapping language (docs/mapping.md) from an input or from a format file.
 import Model
 
 struct MappingReader {
     private var section: Section
     private let problems: Problems
 
-    /// Reads the keys of the language that `section` has; who calls it reads the others, and finishes it.
+    /// Reads the mapping keys in `section`. The caller must read any other keys and then call `finish`.
     static func read(_ section: inout Section) -> MappingSettings {
         var reader = MappingReader(section: section, problems: section.problems)
         let mapping = reader.mapping()
@@ -79,13 +79,13 @@ struct MappingReader {
 
     // MARK: Conditions
 
-    /// A mapping whose lines all hold, or a list of such mappings of which one does.
+    /// Reads a mapping of conditions that must all hold, or a list of such mappings of which at least one must hold.
     private func alternatives(_ node: YAMLNode, _ path: String) -> [[MappingSettings.Condition]] {
         let alternatives =
             if case .sequence(let items) = node.content {
                 items.enumerated().map { conditions($1, "\(path)[\($0)]") }
             } else { [conditions(node, path)] }
-        // One without a condition would hold for every record.
+        // An alternative without conditions is dropped, because it would match every record.
         return alternatives.filter { !$0.isEmpty }
     }
 
@@ -117,7 +117,7 @@ struct MappingReader {
 
     // MARK: Fields
 
-    /// Accepted and not read yet: rules do not ask for them.
+    /// Fields that are accepted but not read yet, because no rule can use them.
     private static let laterFields = ["channel", "region", "store", "category", "coupon", "action", "product"]
 
     private func read(_ section: inout Section) -> [String: [MappingSettings.Source]] {
@@ -175,7 +175,7 @@ struct MappingReader {
         return source
     }
 
-    /// Each field knows its own options, so that one which does nothing there is a mistake.
+    /// Reads only the options that apply to `field`, so that an option without effect is reported as an unknown key.
     private func readOptions(_ section: inout Section, _ field: String, _ source: inout MappingSettings.Source) {
         switch field {
         case "occurred_at", "updated_at":
@@ -210,14 +210,15 @@ struct MappingReader {
             .value
     }
 
-    // MARK: Places
+    // MARK: Record paths
 
     private func places(_ node: YAMLNode, _ path: String, _ section: Section) -> [Located<String>] {
         guard case .sequence(let items) = node.content else { return place(node, path, section).map { [$0] } ?? [] }
         return items.enumerated().compactMap { place($1, "\(path)[\($0)]", section) }
     }
 
-    /// Names of members may begin with a dollar sign; what no variable is called stays as it is.
+    /// Reads a record path. JSON member names may start with a dollar sign, so a `$name` that is not an environment
+    /// variable is left as it is.
     private func place(_ node: YAMLNode, _ path: String, _ section: Section) -> Located<String>? {
         section.text(of: node, key: path, keepsUnknown: true)
     }

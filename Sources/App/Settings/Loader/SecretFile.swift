@@ -1,13 +1,14 @@
-// Secrets of the configuration: from files that only their owner may read, or from systemd's credentials.
+// Reads the configuration's secrets from files that only their owner can read, or from systemd credentials.
 import Glibc
 import Model
 
-/// Which secrets are read. The others have no value.
+/// Selects the secrets that are read. A secret that is not read has no value.
 package enum SecretReading: Sendable {
     case all
-    /// Files, and of systemd's credentials those that are there: only the service itself has them, and `rfmd validate` is run by people.
+    /// Reads secret files, and reads systemd credentials only if the process has any. Only the service gets
+    /// credentials, whereas `rfmd validate` is run by a user.
     case reachable
-    /// For verbs that ask no broker.
+    /// Reads no secrets. This is for commands that do not connect to a broker.
     case none
 }
 
@@ -16,9 +17,10 @@ enum SecretFile {
         var message: String
     }
 
-    /// The text of a secret file without the end of its last line. `others` are the bits of its mode that must not be set.
+    /// Returns the contents of a secret file without the final line ending. `forbiddenBits` are the permission bits
+    /// that must not be set.
     static func read(_ path: String, others: mode_t = 0o077) throws(Failure) -> String {
-        // O_NONBLOCK, for opening a pipe would wait until somebody writes to it.
+        // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
             throw Failure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
@@ -71,7 +73,8 @@ enum SecretFile {
                     "there is no credential '\(name)': start rfmd by systemd with LoadCredential=\(name):…, or name the folder of a file "
                     + "'\(name)' in CREDENTIALS_DIRECTORY")
         }
-        // Since version 254 systemd lets the service's user in by an ACL, which shows as a group that may read.
+        // Since version 254, systemd gives the service's user access through an ACL, which shows up as group read
+        // permission.
         return try read("\(folder)/\(name)", others: 0o037)
     }
 }

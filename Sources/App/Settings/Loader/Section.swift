@@ -1,9 +1,9 @@
-// Reads one mapping of the file: every key that is asked for is known, every other one is a mistake.
+// Reads one YAML mapping of the configuration. Any key that the loader does not look up is reported as unknown.
 import Model
 
-/// Collects what is wrong, so that all of it is told at once.
+/// Collects configuration problems, so that they can all be reported at once.
 package final class Problems {
-    /// The configuration's name.
+    /// The name of the configuration file.
     let file: String
     private var files: [(name: String, source: SourceText)]
     package private(set) var list: [SettingsProblem] = []
@@ -13,7 +13,7 @@ package final class Problems {
         files = [(file, source)]
     }
 
-    /// The number that places in a further file have.
+    /// Registers another file and returns the index that its locations use as `FileLocation.file`.
     func open(_ name: String, _ source: SourceText) -> Int {
         files.append((name, source))
         return files.count - 1
@@ -21,13 +21,13 @@ package final class Problems {
 
     package func add(_ place: FileLocation, _ key: String, _ message: String) {
         let (name, source) = files[place.file]
-        // Of a file that breaks off libyaml names the line below the last one, where there is nothing to show.
+        // For a truncated file, libyaml reports the line after the last one, which has no text to show.
         let place = source.inside(place)
         list.append(
             SettingsProblem(file: name, place: place, key: key, message: message, snippet: source.snippet(place)))
     }
 
-    /// Of the file as a whole.
+    /// Adds a problem that concerns the whole file.
     func add(_ message: String) {
         list.append(SettingsProblem(file: file, place: nil, key: "", message: message))
     }
@@ -41,7 +41,7 @@ struct Section {
     private var order: [String] = []
     private var known: Set<String> = []
 
-    /// An empty section if the node is no mapping (which is told).
+    /// Creates a section from a mapping. For any other kind of node, it reports a problem and creates an empty section.
     init(_ node: YAMLNode?, path: String, problems: Problems) {
         self.path = path
         self.problems = problems
@@ -67,10 +67,11 @@ struct Section {
 
     func full(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
-    /// Names as written, in order: for sections whose keys are free.
+    /// The keys in file order, for sections in which the user chooses the keys.
     var names: [String] { order }
 
-    /// The same where each needs a value. One without is a mistake: `{ USD: 1,08 }` is 1 for USD, and the key `08`.
+    /// The keys that have a value, in file order. A key without a value is reported as a problem. This catches `{ USD:
+    /// 1,08 }`, which YAML reads as `USD: 1` followed by the key `08`.
     var namesWithValue: [String] {
         order.filter { name in
             guard case .scalar("", isPlain: true)? = pairs[name]?.value.content else { return true }
@@ -87,12 +88,12 @@ struct Section {
     mutating func node(_ key: String) -> YAMLNode? {
         known.insert(key)
         guard let node = pairs[key]?.value else { return nil }
-        // `key:` with nothing after it means the default.
+        // A key with nothing after its colon selects the default.
         if case .scalar("", isPlain: true) = node.content { return nil }
         return node
     }
 
-    /// Tells every key that nobody asked for. `planned` are keys of a later version.
+    /// Reports every key that was never looked up. `planned` lists the keys that are reserved for a later release.
     func finish(planned: [String] = []) {
         for name in order where !known.contains(name) {
             if planned.contains(name) {
@@ -119,13 +120,15 @@ struct Section {
         return items
     }
 
-    /// `keepsUnknown`: a dollar sign before what no variable is called is no mistake.
+    /// Returns the string in a scalar node, with environment variables expanded. With `keepsUnknown`, a `$name` that is
+    /// not a variable is left as it is instead of being reported.
     func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Located<String>? {
         guard case .scalar(let raw, _) = node.content else {
             problems.add(node.place, key, "expected a text, found \(node.kind)")
             return nil
         }
-        // Who shares the file of a format does not know the variables here.
+        // Format files are not expanded. They are meant to be shared, and their author cannot know this machine's
+        // variables.
         if node.place.file != 0 { return Located(raw, place: node.place, places: node.places, key: key) }
         do {
             let text = try Environment.expand(raw, keepsUnknown: keepsUnknown)
@@ -147,7 +150,7 @@ struct Section {
         return text
     }
 
-    /// As `nonEmpty`, and told at `place` if the key is not there.
+    /// Works like `nonEmpty`, but reports a problem at `location` if the key is missing.
     mutating func required(_ key: String, at place: FileLocation, _ message: String = "is required") -> Located<String>?
     {
         if node(key) != nil { return nonEmpty(key) }
@@ -183,7 +186,7 @@ struct Section {
         return nil
     }
 
-    /// Bytes.
+    /// Reads a size and returns it in bytes.
     mutating func size(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let text = text(key) else { return nil }
         guard let value = ByteSize.parse(text.value) else {
@@ -199,14 +202,14 @@ struct Section {
         return value
     }
 
-    /// As `text`, and told if `problem` finds something wrong with it.
+    /// Works like `nonEmpty`, but also reports the message that `problem` returns for the value, if there is one.
     mutating func checked(_ key: String, _ problem: (String) -> String?) -> Located<String>? {
         guard let text = nonEmpty(key) else { return nil }
         if let problem = problem(text.value) { problems.add(text.place, full(key), problem) }
         return text
     }
 
-    /// ms.
+    /// Reads a duration and returns it in milliseconds.
     mutating func duration(_ key: String, in range: ClosedRange<Int64>) -> Int64? {
         text(key).flatMap { duration($0, key: full(key), in: range) }
     }
@@ -229,7 +232,8 @@ struct Section {
 package enum ByteSize {
     private static let units: [(name: String, shift: Int)] = [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)]
 
-    /// Bytes of `512MiB`. A number alone is none: it would be taken for another unit.
+    /// Parses a size such as `512MiB` into bytes. A bare number is rejected, because the user may have meant another
+    /// unit.
     static func parse(_ text: String) -> Int? {
         let digits = text.prefix { $0.isASCII && $0.isNumber }
         guard !digits.isEmpty, let count = Int(digits),
@@ -250,7 +254,7 @@ enum Duration {
         ("w", 604_800_000), ("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1),
     ]
 
-    /// ms of `90d`, `10m`, `500ms`.
+    /// Parses a duration such as `90d`, `10m` or `500ms` into milliseconds.
     static func parse(_ text: String) -> Int64? {
         let digits = text.prefix { $0.isASCII && $0.isNumber }
         guard !digits.isEmpty, let count = Int64(digits),

@@ -1,12 +1,13 @@
-// Which inputs go through the intake, and the files of their formats.
+// Decides which inputs go through the intake, and loads their format files.
 import Glibc
 import Model
 
 extension SettingsLoader {
-    /// Keys that only the intake has.
+    /// The input keys that only the intake supports.
     private static let keys = ["each", "events", "test", "backfill", "zone", "names", "shop", "prefix"]
 
-    /// nil for an input that is read directly: one that asks for nothing else.
+    /// Reads the intake settings of an input. Returns nil if the input uses no intake feature, so that shards read it
+    /// directly.
     static func intake(_ section: inout Section, _ node: YAMLNode) -> IntakeSettings? {
         enum Choice: String, CaseIterable {
             case yes = "true"
@@ -16,7 +17,8 @@ extension SettingsLoader {
         let choice = section.choice("intake", Choice.self)
         let name = format(section)
         guard let reason = choice == .yes ? "intake" : reason(node, section, name) else {
-            // None of them is there, and all are known.
+            // None of these keys is present. Looking them up marks them as known, so that error messages can suggest
+            // them.
             for key in keys { _ = section.node(key) }
             return nil
         }
@@ -39,7 +41,7 @@ extension SettingsLoader {
             own: own, format: ready, formatName: formatName.value, isWhole: section.problems.list.count == before)
     }
 
-    /// Of an input that is read directly.
+    /// Reads the format of an input that shards read directly.
     static func directFormat(_ section: inout Section) -> InputSettings.Format {
         guard let name = section.text("format") else { return .native }
         if let format = InputSettings.Format(rawValue: name.value) { return format }
@@ -62,7 +64,7 @@ extension SettingsLoader {
         return name
     }
 
-    /// The first key that a direct input does not have, or not so.
+    /// Returns the first key that a directly read input does not support, either at all or with this value.
     private static func reason(_ node: YAMLNode, _ section: Section, _ format: String?) -> String? {
         if let format, InputSettings.Format(rawValue: format) == nil,
             format.contains("/") || ReadyFormats.file(format) != nil
@@ -78,7 +80,9 @@ extension SettingsLoader {
         return nil
     }
 
-    /// Names of a kind are a list for both, and a place is a text or a mapping of these keys.
+    /// Returns whether an entry of `kind` or `fields` needs the intake. Both types of input accept a list of names for
+    /// a kind. Only the intake accepts `skip`, a list of paths, a path that is not a JSON pointer, and the units and
+    /// options listed below.
     private static func isRich(_ key: YAMLNode, _ value: YAMLNode, inKind: Bool) -> Bool {
         guard case .scalar(let name, _) = key.content else { return false }
         if inKind && name != "at" { return name == "skip" }
@@ -101,14 +105,15 @@ extension SettingsLoader {
         }
     }
 
-    /// One that is no JSON pointer.
+    /// Returns whether `text` is a record path that is not a JSON pointer, such as `key` or `header/…`.
     private static func isPlace(_ text: String) -> Bool {
         text == "key" || text == "timestamp" || ["record/", "header/", "key/"].contains { text.hasPrefix($0) }
     }
 
-    // MARK: Files
+    // MARK: Format files
 
-    /// What the format of an input says; nil for none, and if it cannot be read, which is told.
+    /// Loads the mapping of an input's format. Returns nil for the format `mapped`, which has no file. If the format
+    /// cannot be read, it reports a problem and returns nil.
     private static func file(_ format: Located<String>, _ section: Section) -> MappingSettings? {
         let problems = section.problems
         if format.value == InputSettings.Format.mapped.rawValue { return nil }

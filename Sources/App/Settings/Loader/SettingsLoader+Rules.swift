@@ -1,4 +1,4 @@
-// Inputs, ladders and warnings of the configuration.
+// Reads the `inputs`, `ladders` and `warnings` sections of the configuration.
 import Model
 
 extension SettingsLoader {
@@ -25,7 +25,7 @@ extension SettingsLoader {
         return inputs
     }
 
-    /// What a purchase does to an order that is known.
+    /// How a purchase is treated if its order id is already known.
     enum SameOrder: String, CaseIterable { case ignore, add }
 
     private static func input(_ node: YAMLNode, _ path: String, _ problems: Problems) -> InputSettings {
@@ -63,7 +63,7 @@ extension SettingsLoader {
                     if name == "amount" { input.amountsAreMinor = unit == "minor" } else { input.timeUnit = unit }
                 }
             }
-            // Accepted and not read yet: rules do not ask for them.
+            // These fields are accepted but not read yet, because no rule can use them.
             for name in ["channel", "region", "store", "category", "coupon", "action", "product"] {
                 _ = fieldSource(&fields, name)
             }
@@ -102,7 +102,7 @@ extension SettingsLoader {
         }
     }
 
-    /// A JSON pointer, `{at: pointer, unit: ms}` or `{value: constant}`.
+    /// Reads a field source, which is a JSON pointer, `{at: pointer, unit: ms}` or `{value: constant}`.
     private static func fieldSource(
         _ section: inout Section, _ key: String, units: [String] = [], take: (String) -> Void = { _ in }
     ) -> InputSettings.FieldSource? {
@@ -195,7 +195,7 @@ extension SettingsLoader {
         return WarningSettings(name: name, severity: severity?.rawValue ?? "medium", when: when, cooldown: cooldown)
     }
 
-    /// Names stand in topics, rules and events.
+    /// Restricts the characters and the length of a name, because names appear in topics, rules and events.
     private static func checkName(_ name: Located<String>, _ problems: Problems) {
         let good = name.value.utf8.allSatisfy {
             ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x41 && $0 <= 0x5A) || ($0 >= 0x30 && $0 <= 0x39) || $0 == 0x5F

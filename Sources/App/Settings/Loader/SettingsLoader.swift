@@ -1,10 +1,12 @@
-// Reads the configuration file: all that is wrong is found in one go.
+// Reads the configuration file and reports all of its problems at once.
 import Glibc
 import Model
 
 package enum SettingsLoader {
-    /// `check` adds what only others can tell, so that all that is wrong is told at once. It also gets settings that have
-    /// mistakes: what could not be read has its default.
+    /// Loads the configuration file at `path`.
+    ///
+    /// `check` adds the problems that only other modules can detect, so that all problems are reported together. It is
+    /// also called for settings that already have problems. A value that could not be read then has its default.
     package static func load(
         path: String, secrets: SecretReading = .all, check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
@@ -65,7 +67,8 @@ package enum SettingsLoader {
             < (other.place?.file ?? 0, other.place?.line ?? 0, other.place?.column ?? 0)
     }
 
-    /// Where a text that was repaired differs from its bytes.
+    /// Returns the offset of the first byte at which `text` differs from the `bytes` it was decoded from, or nil if
+    /// they are equal. A difference means that decoding replaced invalid UTF-8.
     static func firstDifference(_ text: String.UTF8View, _ bytes: [UInt8]) -> Int? {
         var offset = 0
         for byte in text {
@@ -130,7 +133,7 @@ package enum SettingsLoader {
         return kafka
     }
 
-    /// A text, or `{file: path}`, or `{credential: name}`.
+    /// Reads a value that may be a secret, which is written as a string, `{file: path}` or `{credential: name}`.
     static func property(
         _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading, _ unread: inout [Located<String>]
     ) -> String? {

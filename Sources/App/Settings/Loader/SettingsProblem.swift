@@ -1,10 +1,11 @@
-// What is wrong with a configuration, where, and what to do.
+// Configuration problems and the file locations that they point to.
 
-/// A place in a file; line and column count from 1.
+/// A location in a file. Lines and columns start at 1.
 package struct FileLocation: Equatable, Sendable {
     package var line: Int
     package var column: Int
-    /// 0: the configuration. Others are the files that it names, as they were read.
+    /// The index of the file. 0 is the configuration, and the files that it refers to follow in the order they were
+    /// read.
     package var file = 0
 
     package init(line: Int, column: Int) {
@@ -13,11 +14,12 @@ package struct FileLocation: Equatable, Sendable {
     }
 }
 
-/// A value and where it stands.
+/// A value together with its location in a file.
 package struct Located<Value: Sendable>: Sendable {
     package var value: Value
     package var place: FileLocation
-    /// Where each Unicode scalar of the text stands, and its end; empty if the text is not in the file as it is.
+    /// The location of each Unicode scalar of the string, followed by that of its end. Empty if the string does not
+    /// appear literally in the file.
     package var places: [FileLocation]
     package var key: String
 
@@ -28,7 +30,7 @@ package struct Located<Value: Sendable>: Sendable {
         self.key = key
     }
 
-    /// The place of byte `offset` of a text.
+    /// Returns the location of the byte at `offset` in `text`.
     package func place(atByte offset: Int, of text: String) -> FileLocation {
         if places.isEmpty { return place }
         let scalars = String(decoding: Array(text.utf8.prefix(offset)), as: UTF8.self).unicodeScalars.count
@@ -38,11 +40,11 @@ package struct Located<Value: Sendable>: Sendable {
 
 package struct SettingsProblem: Error, Equatable, Sendable {
     package var file: String
-    /// nil if it is about the file as a whole.
+    /// The location of the problem, or nil if it concerns the whole file.
     package var place: FileLocation?
     package var key: String
     package var message: String
-    /// The line of the file and a caret below.
+    /// The offending line of the file, with a caret below it.
     package var snippet: String?
 
     package init(file: String, place: FileLocation?, key: String, message: String, snippet: String? = nil) {
@@ -56,7 +58,7 @@ package struct SettingsProblem: Error, Equatable, Sendable {
     private static let longestKey = 200
     private static let longestMessage = 1_000
 
-    /// `file:line:col: error: key: message`, then the snippet.
+    /// The problem as `file:line:col: error: key: message`, followed by the snippet.
     package var description: String {
         let at = place.map { "\($0.line):\($0.column):" } ?? ""
         let key = key.isEmpty ? "" : SourceText.plain(key, most: SettingsProblem.longestKey) + ": "
@@ -66,7 +68,7 @@ package struct SettingsProblem: Error, Equatable, Sendable {
     }
 }
 
-/// All that is wrong, in the order of the file.
+/// All problems of a configuration, in file order.
 package struct SettingsProblems: Error, Sendable {
     package var problems: [SettingsProblem]
 

@@ -1,30 +1,30 @@
-// `cockpit`: the page for people, and who may ask about customers.
+// The `cockpit` section, which configures the web page and who can query customers.
 
 package struct CockpitSettings: Sendable {
     package var listen = Located("127.0.0.1:9470", place: FileLocation(line: 1, column: 1), key: "cockpit.listen")
-    /// By which other names than this machine's own browsers come to it.
+    /// The host names, besides this machine's own, under which browsers reach the cockpit.
     package var names: [Located<String>] = []
-    /// Where commands on this machine ask.
+    /// The Unix socket through which commands on this machine query the cockpit.
     package var socket = Located(
         "/run/rfmd-cockpit/socket", place: FileLocation(line: 1, column: 1), key: "cockpit.socket")
-    /// Leads to a customer in another system.
+    /// A URL template that links to a customer in another system.
     package var customerLink: Located<String>?
-    /// A rule: who may be on the list of those to follow up.
+    /// A rule that selects which customers may appear on the follow-up list.
     package var followUp: Located<String>?
-    /// Where history, ticks and people lie.
+    /// The folder that holds the history, the follow-up marks and the users.
     package var folder = Located(
         "/var/lib/rfmd-cockpit", place: FileLocation(line: 1, column: 1), key: "cockpit.folder")
-    /// How many days of changes are kept, and how much room all of the history may take.
+    /// How many days of changes are kept. `historyBytes` limits the size of the whole history.
     package var historyDays = 200
     package var historyBytes = 2 << 30
-    /// One cockpit of a group takes them.
+    /// Whether this cockpit accepts follow-up marks. Only one cockpit of a group should accept them.
     package var takesTicks = true
     package var lists: [ListSettings] = []
 
     package static let placeholder = "{customer_id}"
 }
 
-/// `cockpit.lists[]`: a question with a name, and where its answer goes when it is delivered.
+/// An entry of `cockpit.lists`, which is a named query and the destinations that its result is delivered to.
 package struct ListSettings: Sendable {
     package var name = ""
     package var condition: Located<String>?
@@ -69,7 +69,7 @@ extension SettingsLoader {
 
     private static func list(_ given: Section) -> ListSettings {
         var (section, list) = (given, ListSettings())
-        // It becomes the name of a file and of a systemd unit.
+        // The name is restricted because it becomes part of a file name and of a systemd unit name.
         let name = section.required("name", at: section.place)
         if let name {
             let isPlain = name.value.utf8.allSatisfy { byte in

@@ -1,4 +1,4 @@
-// `http`: where the daemon tells how it is.
+// The `http` section, which sets the address at which the daemon serves its health and metrics.
 
 extension SettingsLoader {
     static func listen(_ root: inout Section) -> Located<String>? {

@@ -1,15 +1,16 @@
-// What Kafka and its clients take as a name or an address: found when the configuration is read, not by the brokers later.
+// Validates Kafka names and broker addresses when the configuration is read, before a broker or client rejects them.
 
 package enum KafkaNames {
     private static let longest = 249
 
-    /// What is wrong with the name of a topic.
+    /// Returns why `name` is not a valid topic name, or nil if it is valid.
     static func topicProblem(_ name: String) -> String? {
         if name == "." || name == ".." { return "'\(name)' is no name for a topic" }
         return problem(name, longest: longest)
     }
 
-    /// What is wrong with an instance: with the number of a worker and a digest it names a member of the group.
+    /// Returns why `name` is not a valid instance name, or nil if it is valid. The instance name, a worker number and a
+    /// digest together identify a member of the consumer group.
     static func instanceProblem(_ name: String) -> String? { problem(name, longest: 200) }
 
     private static func problem(_ name: String, longest: Int) -> String? {
@@ -26,12 +27,13 @@ package enum KafkaNames {
         }
     }
 
-    /// `name` with what no instance may have replaced.
+    /// Turns a host name into a valid instance name by truncating it and replacing invalid characters with `-`.
     package static func instance(ofHost name: String) -> String {
         String(String.UnicodeScalarView(name.unicodeScalars.prefix(200).map { isPlain($0) ? $0 : "-" }))
     }
 
-    /// Groups may be called anything that can be printed.
+    /// Returns why `name` is not a valid group id, or nil if it is valid. A group id may contain any printable
+    /// character.
     static func groupProblem(_ name: String) -> String? {
         if name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
             return "has a control character"
@@ -39,7 +41,8 @@ package enum KafkaNames {
         return name.utf8.count > longest ? "is longer than \(longest) bytes" : nil
     }
 
-    /// What is wrong with `host:port,host:port`; a port may be left out (9092).
+    /// Returns why `text` is not a valid `host:port,host:port` list, or nil if it is valid. The port is optional and
+    /// defaults to 9092.
     static func bootstrapProblem(_ text: String) -> String? {
         for address in text.split(separator: ",", omittingEmptySubsequences: false) {
             if let problem = addressProblem(address) { return "'\(address)' is no broker's address: \(problem)" }
@@ -50,7 +53,7 @@ package enum KafkaNames {
     private static func addressProblem(_ address: Substring) -> String? {
         var rest = address.drop { $0 == " " }
         while rest.last == " " { rest.removeLast() }
-        // librdkafka accepts an address with its protocol, as PLAINTEXT://host:9092.
+        // librdkafka accepts a protocol before the address, as in PLAINTEXT://host:9092.
         if let colon = rest.firstRange(of: "://") { rest = rest[colon.upperBound...] }
         var host = rest
         var port: Substring?

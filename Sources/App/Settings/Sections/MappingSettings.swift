@@ -1,60 +1,62 @@
-// What an input, or the file of a format, says in the language of docs/mapping.md.
+// The mapping of an input or a format file, as written in the mapping language (docs/mapping.md).
 
 package struct MappingSettings: Sendable {
-    /// Where a field's value comes from.
+    /// The source of a field's value.
     package struct Source: Sendable {
         package enum Origin: Sendable {
-            /// The first place that holds something.
+            /// The value at the first of these paths that has one.
             case at([Located<String>])
             case constant(Located<String>)
             case sum([Located<String>], times: Located<String>?)
             case join([Located<String>])
-            /// Whoever ordered what the event names.
+            /// The customer who placed the order that the event refers to.
             case owner
-            /// Nobody is known, and that is no mistake.
+            /// No customer is known, and that is not an error.
             case nobody
         }
 
         package var origin: Origin
-        /// rfc3339, utc, any, s, ms, us, ns, d; of amounts major, minor.
+        /// For times, one of rfc3339, utc, any, s, ms, us, ns and d. For amounts, major or minor.
         package var unit: String?
         package var zone: Located<String>?
-        /// ms that are taken off a time.
+        /// The number of milliseconds to subtract from a time.
         package var earlier: Int64?
-        /// Digits behind the point of binary decimals.
+        /// The number of decimal places in a binary-encoded decimal.
         package var scale: Int?
-        /// `.` or `,`.
+        /// The decimal separator, `.` or `,`.
         package var decimal: String?
         package var isLowercased = false
-        /// What stands before an id.
+        /// A separator character. The id is the part of the value after its last occurrence.
         package var after: String?
-        /// Of ids.
+        /// A prefix that is added to the id.
         package var prefix: Located<String>?
-        /// By currency.
+        /// The number of decimal places, by currency code.
         package var digits: [String: Int] = [:]
-        /// counts, gone, pending: the values that mean each.
+        /// The record values that map to each of the statuses counts, gone and pending.
         package var statuses: [String: [Value]] = [:]
-        /// A status that none of them names is told by the next source.
+        /// Whether a value that `statuses` does not list falls through to the next source (`else: next`).
         package var leavesOthers = false
 
         package init(_ origin: Origin) { self.origin = origin }
     }
 
-    /// What a value is compared with; nil: nothing stands there.
+    /// A value that a condition compares with. nil matches a missing value.
     package typealias Value = Located<String?>
 
     package struct Condition: Sendable {
         package var places: [Located<String>]
         package var values: [Value]
-        /// In place of values: where something else must stand.
+        /// Used instead of `values`. The condition holds if the values at these paths and at `paths` both exist and
+        /// differ.
         package var unlike: [Located<String>] = []
     }
 
     package struct Event: Sendable {
         package var kind: String
-        /// Of a purchase: a further line of an order that is known, and not a duplicate.
+        /// Whether a purchase with a known order id adds a line to that order instead of being a duplicate.
         package var addsToOrder = false
-        /// All conditions of one of them; empty: always.
+        /// Alternative lists of conditions. The event applies if all conditions of any one list hold, or if there are
+        /// no lists.
         package var when: [[Condition]]
         package var fields: [String: [Source]]
         package var place: FileLocation
@@ -65,15 +67,16 @@ package struct MappingSettings: Sendable {
     package var namesAreLoose: Bool?
     package var zone: Located<String>?
     package var shop: Located<String>?
-    /// Before the numbers of orders and customers, wherever they are found.
+    /// A prefix that is added to order and customer ids, whichever path they are read from.
     package var prefix: Located<String>?
-    /// All conditions of one of them.
+    /// Alternative lists of conditions. A record is a test record if all conditions of any one list hold.
     package var tests: [[Condition]]?
     package var backfills: [[Condition]]?
     package var events: [Event] = []
-    /// The short form of events: the place that tells the kinds apart, and the names of each.
+    /// The paths of the value that identifies a record's kind. Together with `kinds`, this is the short form of
+    /// `events`.
     package var kindAt: [Located<String>] = []
-    /// All records are of this kind.
+    /// If set, all records are of this kind.
     package var constantKind: Located<String>?
     package var kinds: [String: [Value]] = [:]
     package var fields: [String: [Source]] = [:]
@@ -85,13 +88,13 @@ package struct MappingSettings: Sendable {
     ]
 }
 
-/// An input whose records become native events first.
+/// The settings of an input whose records the intake converts to native events.
 package struct IntakeSettings: Sendable {
-    /// What the input says itself; it comes before the format's.
+    /// The mapping written in the input itself, which takes precedence over the format's mapping.
     package var own: MappingSettings
     package var format: MappingSettings?
-    /// The name or the path of the format.
+    /// The name of a built-in format, or the path of a format file.
     package var formatName: String
-    /// Nothing was wrong so far: else what is missing may only be misspelt.
+    /// Whether the input was read without problems. If not, a key that seems to be missing may only be misspelt.
     package var isWhole: Bool
 }

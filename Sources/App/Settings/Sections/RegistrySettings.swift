@@ -1,11 +1,11 @@
-// `schema_registry`: where the schemas of Avro records are, and as whom they are asked for.
+// The `schema_registry` section, which holds the URL and the credentials of the registry that serves Avro schemas.
 
 package struct RegistrySettings: Sendable {
     package var url: Located<String>
     package var username: Located<String>?
     package var password: Located<String>?
     package var certificates: Located<String>?
-    /// Credentials that were out of reach.
+    /// The systemd credentials that were not read, because this process has no access to them.
     package var unread: [Located<String>] = []
 }
 

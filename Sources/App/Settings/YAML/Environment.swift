@@ -1,4 +1,4 @@
-// $V and ${V} in texts of the configuration, after the YAML was read, so that a value cannot add keys.
+// Expands $V and ${V} in configuration strings. This happens after YAML parsing, so a variable cannot inject keys.
 import Glibc
 
 enum Environment {
@@ -6,8 +6,8 @@ enum Environment {
         var message: String
     }
 
-    /// Expands `$V ${V} ${V:-default} ${V-default} ${V:?error} ${V?error} $$`; a variable that is not set is an error,
-    /// unless `keepsUnknown`: then `$V` stays as it is.
+    /// Expands `$V`, `${V}`, `${V:-default}`, `${V-default}`, `${V:?error}`, `${V?error}` and `$$`. An unset variable
+    /// is an error. With `keepsUnknown`, an unset `$V` is left as it is.
     static func expand(_ text: String, keepsUnknown: Bool = false) throws(Failure) -> String {
         guard text.contains("$") else { return text }
         var result = ""

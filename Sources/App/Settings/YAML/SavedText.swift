@@ -1,10 +1,11 @@
-// A file as its writer meant it: editors and web pages leave marks and blanks in it that nobody sees.
+// Removes the invisible characters that editors and web pages leave in a file, such as byte order marks.
 import Model
 
 enum SavedText {
     static let notUTF8 = "not valid UTF-8: save the file in this encoding"
 
-    /// UTF-8 without a byte order mark, also of UTF-16. Non-breaking spaces are blanks, but for those in quotes, which are text.
+    /// Returns the file as UTF-8 without a byte order mark, converting it from UTF-16 if necessary. Non-breaking spaces
+    /// become ordinary spaces, except inside quoted strings.
     static func plain(_ file: [UInt8]) -> [UInt8] {
         let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
         let text = UTF16Text.utf8(of: file) ?? (file.starts(with: mark) ? Array(file.dropFirst(mark.count)) : file)
@@ -15,7 +16,7 @@ enum SavedText {
         var result: [UInt8] = []
         result.reserveCapacity(text.count)
         var quote: UInt8?
-        // A quote opens a text only where a value may begin.
+        // A quote opens a string only where a value can start.
         var (mayBegin, isComment) = (true, false)
         var at = 0
         while at < text.count {
@@ -23,7 +24,8 @@ enum SavedText {
             let next = at + 1 < text.count ? text[at + 1] : 0
             var taken = 1
             if let open = quote {
-                // An escaped character; a quote that stands for itself.
+                // Skip an escape sequence, which is a backslash escape in double quotes or a doubled quote in single
+                // quotes.
                 if open == UInt8(ascii: "\"") && byte == UInt8(ascii: "\\")
                     || open == UInt8(ascii: "'") && byte == open && next == open
                 {
@@ -38,7 +40,7 @@ enum SavedText {
             } else if byte == 0x0A {
                 (mayBegin, isComment) = (true, false)
             } else if isComment || byte == 0x20 {
-                // Neither begins nor ends anything.
+                // Spaces and the text of comments do not change the state.
             } else if mayBegin && (byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "'")) {
                 (quote, mayBegin) = (byte, false)
             } else if byte == UInt8(ascii: "#") && (result.last.map { $0 == 0x20 || $0 == 0x0A } ?? true) {

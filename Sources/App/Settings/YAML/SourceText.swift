@@ -1,8 +1,8 @@
-// The text of the file as people see it: lines, places in them, and the snippet that shows a place.
+// Splits a configuration file into lines, and renders the snippets that error messages show.
 import Model
 
 struct SourceText {
-    /// Without their ends; a line ends where YAML says that it does.
+    /// The lines without their line endings. Line breaks are those that YAML defines.
     let lines: [[Unicode.Scalar]]
 
     init(_ text: String) {
@@ -10,7 +10,7 @@ struct SourceText {
         var last: Unicode.Scalar?
         for scalar in text.unicodeScalars {
             if scalar == "\n" && last == "\r" {
-                // The line ended with the carriage return.
+                // This is CRLF, and the carriage return has already ended the line.
             } else if SourceText.endsLine(scalar) {
                 lines.append([])
             } else {
@@ -25,14 +25,14 @@ struct SourceText {
         ["\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].contains(scalar)
     }
 
-    /// `place`, or the end of the text if that comes before.
+    /// Returns `location`, or the end of the text if `location` is beyond it.
     func inside(_ place: FileLocation) -> FileLocation {
         var end = FileLocation(line: lines.count, column: (lines.last?.count ?? 0) + 1)
         end.file = place.file
         return (place.line, place.column) > (end.line, end.column) ? end : place
     }
 
-    /// Where byte `offset` of a file stands.
+    /// Returns the line and column of the byte at `offset` in a file.
     static func place(ofByte offset: Int, in bytes: [UInt8]) -> FileLocation {
         let before = SourceText(String(decoding: bytes[..<min(offset, bytes.count)], as: UTF8.self))
         return FileLocation(line: before.lines.count, column: (before.lines.last?.count ?? 0) + 1)
@@ -40,12 +40,13 @@ struct SourceText {
 
     // MARK: Snippets
 
-    /// Columns of a snippet before and behind its caret.
+    /// The maximum number of columns that a snippet shows before and after its caret.
     private static let before = 80
     private static let behind = 60
 
-    /// The line of `place` as far as a terminal shows it well, and a caret below; nil for a place outside, and for a line that may
-    /// hold a secret: what is printed ends in a log.
+    /// Returns the line at `location`, shortened to fit a terminal, with a caret below it. Returns nil if the line is
+    /// empty or outside the file. Also returns nil if the line may contain a secret, because error messages end up in
+    /// logs.
     func snippet(_ place: FileLocation) -> String? {
         guard place.line >= 1, place.line <= lines.count, !isSecret(place.line - 1) else { return nil }
         let line = lines[place.line - 1]
@@ -62,7 +63,7 @@ struct SourceText {
         return "    \(shown)\(to < line.count ? "…" : "")\n    \(below)^"
     }
 
-    /// False for what steers a terminal, and for what no terminal can show.
+    /// Returns false for characters that control a terminal or that a terminal cannot display.
     private static func isPlain(_ scalar: Unicode.Scalar) -> Bool {
         if scalar == "\t" { return true }
         if scalar.steersTerminal { return false }
@@ -72,7 +73,7 @@ struct SourceText {
         }
     }
 
-    /// As wide as `scalar` is on a terminal.
+    /// Returns whitespace that is as wide as `scalar` is on a terminal.
     private static func blank(_ scalar: Unicode.Scalar) -> String {
         if scalar == "\t" { return "\t" }
         switch scalar.properties.generalCategory {
@@ -87,7 +88,8 @@ struct SourceText {
         }
     }
 
-    /// `text` on one line, without what steers a terminal, and not longer than somebody reads.
+    /// Returns `text` on one line, with terminal control characters replaced, and truncated to `maxLength` Unicode
+    /// scalars.
     static func plain(_ text: String, most: Int) -> String {
         var result = ""
         for scalar in text.unicodeScalars.prefix(most) {
@@ -98,21 +100,22 @@ struct SourceText {
 
     // MARK: Secrets
 
-    /// In keys, whole or in part; also those of librdkafka that hold a secret.
+    /// Substrings that mark a key as secret. The list also covers the librdkafka properties that hold secrets.
     private static let secretWords = [
         "password", "passwd", "passphrase", "passcode", "pwd", "secret", "token", "credential", "sasl.", "ssl.key",
         "jaas",
         "api_key", "api-key", "apikey", "private",
     ]
 
-    /// A line that names a secret, and every line that is further in below it.
+    /// Returns whether the line at `index` may contain a secret, because it mentions one or is nested under a line that
+    /// does.
     private func isSecret(_ index: Int) -> Bool {
         var inner = Int.max
         for line in lines[...index].reversed() {
             guard let indent = line.firstIndex(where: { $0 != " " && $0 != "\t" }), indent < inner else { continue }
             let text = String(String.UnicodeScalarView(line)).lowercased()
             if SourceText.secretWords.contains(where: text.contains) { return true }
-            // An address with a password.
+            // Matches a URL that contains a password.
             if text.contains(/:\/\/[^\/\s]*@/) { return true }
             inner = indent
             if indent == 0 { return false }

@@ -1,4 +1,4 @@
-// YAML as a tree whose nodes know where they stand, read with libyaml's event parser.
+// Parses YAML with libyaml's event parser into a tree whose nodes carry their file locations.
 import CYAML
 import Model
 
@@ -11,10 +11,11 @@ package struct YAMLNode: Sendable {
 
     package var content: Content
     package var place: FileLocation
-    /// Of a scalar: where each Unicode scalar of its text stands, and its end; empty if the file writes it in another way (escapes).
+    /// For a scalar node, the location of each Unicode scalar of its text, followed by that of its end. Empty if the
+    /// file spells the text differently, for example with escapes.
     package var places: [FileLocation] = []
 
-    /// The same, in another file than the configuration.
+    /// Returns a copy whose locations refer to the file with index `number` instead of the configuration file.
     func inFile(_ number: Int) -> YAMLNode {
         var node = self
         node.place.file = number
@@ -37,10 +38,11 @@ package struct YAMLNode: Sendable {
     }
 }
 
-/// Reads one document. Caps keep a hostile file from growing without bound.
+/// Reads a single YAML document. Limits on the node count and the depth keep a hostile file from using unbounded
+/// memory.
 struct YAMLReader {
     struct Failure: Error {
-        /// nil if it is about the file as a whole.
+        /// The location of the error, or nil if it concerns the whole file.
         var place: FileLocation?
         var message: String
     }
@@ -50,7 +52,7 @@ struct YAMLReader {
     private let bytes: [UInt8]
     private let source: SourceText
 
-    /// `bytes` are valid UTF-8, and `source` is what they mean.
+    /// Parses `bytes`, which must be valid UTF-8. `source` is the same text, decoded.
     static func read(_ bytes: [UInt8], _ source: SourceText) throws(Failure) -> YAMLNode? {
         var reader = YAMLReader(bytes, source)
         return try reader.document()
@@ -64,7 +66,7 @@ struct YAMLReader {
     private mutating func document() throws(Failure) -> YAMLNode? {
         guard yaml_parser_initialize(&parser) == 1 else { throw Failure(place: nil, message: "out of memory") }
         defer { yaml_parser_delete(&parser) }
-        // The parser reads the copy only until `document` returns.
+        // The parser uses the copy only until `document` returns.
         let copy = UnsafeMutablePointer<UInt8>.allocate(capacity: bytes.count + 1)
         defer { copy.deallocate() }
         copy.update(from: bytes, count: bytes.count)
@@ -95,7 +97,7 @@ struct YAMLReader {
         var event = yaml_event_t()
         guard yaml_parser_parse(&parser, &event) == 1 else {
             let problem = parser.problem.map { String(cString: $0) } ?? "cannot be read"
-            // If the bytes are no text, libyaml has no line and column, only an offset.
+            // For an encoding error, libyaml reports only a byte offset, without a line or column.
             let place =
                 parser.error == YAML_READER_ERROR
                 ? SourceText.place(ofByte: parser.problem_offset, in: bytes) : YAMLReader.place(parser.problem_mark)
@@ -125,7 +127,7 @@ struct YAMLReader {
         return node
     }
 
-    /// nil for the end of a collection.
+    /// Reads the node that starts with `event`. Returns nil if the event ends a collection.
     private mutating func node(_ event: yaml_event_t, depth: Int) throws(Failure) -> YAMLNode? {
         let place = YAMLReader.place(event.start_mark)
         nodes += 1
@@ -162,7 +164,7 @@ struct YAMLReader {
         switch scalar.style {
         case YAML_DOUBLE_QUOTED_SCALAR_STYLE, YAML_SINGLE_QUOTED_SCALAR_STYLE: begin.column += 1
         case YAML_LITERAL_SCALAR_STYLE, YAML_FOLDED_SCALAR_STYLE:
-            // The text begins below its `|` or `>`.
+            // The text of a block scalar starts on the line after its `|` or `>`.
             begin = FileLocation(line: place.line + 1, column: 1)
             isBlock = true
         default: break
@@ -173,7 +175,8 @@ struct YAMLReader {
             place: places.isEmpty || isBlock ? place : begin, places: places)
     }
 
-    /// Follows a text through the file, which may fold and indent it: only blanks and line ends may differ. Empty if more does.
+    /// Locates each Unicode scalar of `text` in the file. The file may fold and indent the text, so spaces and line
+    /// endings may differ. Returns an empty array if anything else differs.
     private func places(of text: String, from begin: FileLocation) -> [FileLocation] {
         var cursor = begin
         var places: [FileLocation] = []
@@ -194,7 +197,8 @@ struct YAMLReader {
 
     private static func isBlank(_ scalar: Unicode.Scalar) -> Bool { scalar == " " || scalar == "\t" || scalar == "\n" }
 
-    /// A line feed for the end of any line but the last; nil behind that.
+    /// Returns the Unicode scalar at `location`. The end of a line reads as a line feed, and the end of the file as
+    /// nil.
     private func at(_ place: FileLocation) -> Unicode.Scalar? {
         guard place.line <= source.lines.count else { return nil }
         let line = source.lines[place.line - 1]
