@@ -13,7 +13,7 @@ struct DemoEvent {
         func text(_ name: StaticString) -> String? { DemoEvent.text(name, in: value) }
         let customer = text("customer_id") ?? "?"
         let day = text("decided_at")?.prefix(10) ?? "?"
-        let why = text("event_id") == nil ? "nothing happened, and it was due" : "by an event"
+        let why = text("event_id") == nil ? "caused by a timer" : "caused by an event"
         func change(_ what: String) -> String? {
             guard let from = text("from"), let to = text("to") else { return nil }
             return "\(day)  \(customer): \(what) \(from) -> \(to)  (\(why))"
@@ -26,7 +26,7 @@ struct DemoEvent {
                 .raised, "\(day)  \(customer): warning \(text("warning") ?? "?"), \(text("severity") ?? "?")  (\(why))"
             )
         case "rfm.churn.warning.resolved.v1":
-            (kind, line) = (.resolved, "\(day)  \(customer): warning \(text("warning") ?? "?") is over  (\(why))")
+            (kind, line) = (.resolved, "\(day)  \(customer): warning \(text("warning") ?? "?") resolved  (\(why))")
         default: (kind, line) = (.other, nil)
         }
     }

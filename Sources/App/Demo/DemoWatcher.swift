@@ -27,7 +27,7 @@ package final class DemoWatcher {
             ], of: cluster)
         rd_kafka_poll_set_consumer(handle.pointer)
         guard let list = rd_kafka_topic_partition_list_new(Int32(topics.count) * partitions) else {
-            throw DemoFailure("librdkafka has no memory")
+            throw DemoFailure("librdkafka is out of memory")
         }
         defer { rd_kafka_topic_partition_list_destroy(list) }
         for topic in topics {

@@ -26,7 +26,7 @@ package final class MockCluster {
         guard let cluster = rd_kafka_mock_cluster_new(host.pointer, 1),
             let text = rd_kafka_mock_cluster_bootstraps(cluster)
         else {
-            throw DemoFailure("the embedded broker cannot start: it listens on a port of 127.0.0.1")
+            throw DemoFailure("the embedded broker cannot start: it needs to listen on a port of 127.0.0.1")
         }
         self.cluster = cluster
         bootstrap = String(cString: text)
@@ -62,7 +62,7 @@ final class Handle {
         _ type: rd_kafka_type_t, _ settings: [(String, String)], of cluster: MockCluster? = nil,
         onDelivery: Delivery? = nil
     ) throws(DemoFailure) {
-        guard let conf = rd_kafka_conf_new() else { throw DemoFailure("librdkafka has no memory") }
+        guard let conf = rd_kafka_conf_new() else { throw DemoFailure("librdkafka is out of memory") }
         var text = [CChar](repeating: 0, count: 512)
         let address = cluster.map { [("bootstrap.servers", $0.bootstrap)] } ?? []
         for (name, value) in settings + address + [("log_level", "3")]

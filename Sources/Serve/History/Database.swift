@@ -142,7 +142,7 @@ package final class Database {
         let found = try number("PRAGMA user_version") ?? 0
         if found > version {
             throw DatabaseFailure(
-                text: "the \(purpose) were written by a newer rfmd: start that one, or move the file away")
+                text: "the \(purpose) were written by a newer rfmd: run that version, or move the file away")
         }
         if found == version { return }
         try transaction { () throws(DatabaseFailure) in

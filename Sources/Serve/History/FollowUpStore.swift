@@ -32,7 +32,7 @@ package final class FollowUpStore: Sendable {
         let database = try Database(path)
         // Each mark is synced to disk before the user gets a confirmation.
         try database.execute("PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL")
-        try database.prepare(FollowUpStore.schema, version: 1, purpose: "ticks of the follow-up list")
+        try database.prepare(FollowUpStore.schema, version: 1, purpose: "follow-up marks")
         var ticks: [[UInt8]: [FollowUpMark]] = [:]
         try database.run("SELECT customer, reason, episode, by, at FROM ticks ORDER BY at") { row in
             let by = row.text(3)

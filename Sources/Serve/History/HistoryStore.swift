@@ -62,7 +62,7 @@ package final class HistoryStore: Sendable {
         try database.execute("PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
         // Checkpoint only every 64 MiB. Each checkpoint waits for the disk, and also stalls other writers to that disk.
         try database.execute("PRAGMA wal_autocheckpoint = 16384")
-        try database.prepare(schema, version: version, purpose: "figures of the past")
+        try database.prepare(schema, version: version, purpose: "history tables")
         return database
     }
 

@@ -93,7 +93,7 @@ package final class WebClient {
 
     /// Starts a request. It is a POST if there is a `body`, and a GET otherwise.
     package func ask(_ url: String, post body: [UInt8]? = nil) {
-        precondition(!isAsking, "one question at a time")
+        precondition(!isAsking, "only one request can be in flight at a time")
         (answer.body, answer.isTooLong) = (ByteBuffer(), false)
         problem[0] = 0
         rfmd_curl_set_text(question, CURLOPT_URL, url)
@@ -135,7 +135,7 @@ package final class WebClient {
 
     private func outcome(_ code: CURLcode) -> Outcome {
         if code == CURLE_OK { return .answer(status: rfmd_curl_status(question), body: answer.body) }
-        if answer.isTooLong { return .failure("the answer is longer than \(answer.mostBytes) bytes") }
+        if answer.isTooLong { return .failure("the response is longer than \(answer.mostBytes) bytes") }
         return .failure(String(cString: problem[0] == 0 ? curl_easy_strerror(code) : UnsafePointer(problem)))
     }
 }
@@ -158,7 +158,7 @@ extension WebClient {
         switch client.wait(Int64(options.mostMilliseconds) + 1_000, clock: clock) {
         case .answer(let status, let body): return (status, body.array)
         case .failure(let text): throw Failure(text: text)
-        case .pending: throw Failure(text: "no answer in time")
+        case .pending: throw Failure(text: "the request timed out")
         }
     }
 }

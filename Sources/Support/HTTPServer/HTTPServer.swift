@@ -88,7 +88,7 @@ package final class HTTPServer: Sendable {
         let verb = String(cString: method)
         guard ["GET", "HEAD"].contains(verb) || verb == "POST" && context.options.acceptsPosts else {
             let allowed = context.options.acceptsPosts ? "GET, HEAD, POST" : "GET, HEAD"
-            return HTTPResponse(405, "only \(allowed) are answered\n", headers: [("Allow", allowed)]).send(
+            return HTTPResponse(405, "only \(allowed) are allowed\n", headers: [("Allow", allowed)]).send(
                 to: connection)
         }
         // The first call for a request happens when its headers have arrived, before any of the body.

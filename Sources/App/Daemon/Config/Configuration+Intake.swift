@@ -38,8 +38,8 @@ extension Configuration {
             if unnamed.insert(shop).inserted { continue }
             problems.add(
                 input.topic.place, "inputs[\(index)].shop",
-                "is required where several inputs have the format '\(shop)': the same name for topics of one shop, another for another shop, "
-                    + "whose orders may have the same numbers")
+                "is required when several inputs have the format '\(shop)': use one name for all topics of a shop and a different name for each shop, "
+                    + "because shops may use the same order ids")
         }
         return sources.map {
             var source = $0

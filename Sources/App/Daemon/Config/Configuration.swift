@@ -33,7 +33,7 @@ package struct Configuration {
         _ = try SettingsLoader.load(path: path, secrets: isForKafka ? secrets : .none) {
             configuration = Configuration($0, $1, isForKafka: isForKafka)
         }
-        guard let configuration else { preconditionFailure("no configuration, and nothing that is wrong with it") }
+        guard let configuration else { preconditionFailure("loading produced neither a configuration nor a problem") }
         return configuration
     }
 
@@ -48,7 +48,7 @@ package struct Configuration {
         _ = try SettingsLoader.load(text: text, file: file, secrets: isForKafka ? .all : .none) {
             configuration = Configuration($0, $1, isForKafka: isForKafka)
         }
-        guard let configuration else { preconditionFailure("no configuration, and nothing that is wrong with it") }
+        guard let configuration else { preconditionFailure("loading produced neither a configuration nor a problem") }
         return configuration
     }
 
@@ -66,12 +66,12 @@ package struct Configuration {
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
             problems.add(
                 listen.place, listen.key,
-                "'\(listen.value)' is no address and port such as 127.0.0.1:9469 or \"[::1]:9469\"")
+                "'\(listen.value)' is not an address and port such as 127.0.0.1:9469 or \"[::1]:9469\"")
         }
         if ListenAddress(settings.cockpit.listen.value) == nil {
             problems.add(
                 settings.cockpit.listen.place, "cockpit.listen",
-                "'\(settings.cockpit.listen.value)' is no address and port such as 127.0.0.1:9470")
+                "'\(settings.cockpit.listen.value)' is not an address and port such as 127.0.0.1:9470")
         }
         var sources: [SourceMapping] = []
         for (index, input) in settings.inputs.enumerated() {
@@ -143,13 +143,13 @@ package struct Configuration {
         var idle: [(place: FileLocation, key: String, message: String)] = []
         if let preset = settings.preset, version.ladders.isEmpty && version.warnings.isEmpty {
             idle = [
-                (preset.place, "preset", "there is no ladder and no warning: nothing about a customer will be told")
+                (preset.place, "preset", "there is no ladder and no warning: rfmd will emit no events about customers")
             ]
         }
         let unread = (settings.kafka.unread + (settings.schemaRegistry?.unread ?? [])).map {
             (
                 place: $0.place, key: $0.key,
-                message: "the credential '\($0.value)' is not looked at: only the service has it"
+                message: "the credential '\($0.value)' was not checked: only the service can read it"
             )
         }
         return weak + openPassword + unread + idle + hiddenRungs + SurroundingsCheck.doubts(settings.snapshots.folder)
@@ -166,7 +166,12 @@ package struct Configuration {
 
     private var openPassword: [(place: FileLocation, key: String, message: String)] {
         guard let url = settings.schemaRegistry?.url, let registry, registry.isOpen else { return [] }
-        return [(url.place, url.key, "the password is sent as it is, for anybody on the way to read: use https")]
+        return [
+            (
+                url.place, url.key,
+                "the password is sent unencrypted, so anyone on the network path can read it: use https"
+            )
+        ]
     }
 
     private var hiddenRungs: [(place: FileLocation, key: String, message: String)] {
@@ -176,7 +181,7 @@ package struct Configuration {
                 let (rung, above) = (written.rungs[hidden.rung], written.rungs[hidden.by])
                 return (
                     rung.when?.place ?? rung.place, "ladders.\(written.name.value).\(rung.name)",
-                    "nobody gets here: the first rung whose rule holds counts, and that of '\(above.name)' holds whenever this one does"
+                    "this rung is unreachable: the first rung whose rule holds wins, and the rule of '\(above.name)' holds whenever this one does"
                 )
             }
         }
@@ -253,7 +258,7 @@ private struct Check {
         if let zone = ZoneLoader.load(name.value) { return zone }
         add(
             name.place, "time.zone",
-            "the system knows no zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
+            "unknown time zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
         return .utc
     }
 
@@ -263,18 +268,21 @@ private struct Check {
         if exponent == nil {
             add(
                 currency.place, "money.currency",
-                "'\(currency.value)' is no currency of ISO 4217, such as EUR or CNY\(Check.capitals(currency.value))")
+                "'\(currency.value)' is not an ISO 4217 currency code, such as EUR or CNY\(Check.capitals(currency.value))"
+            )
         }
         var money = MoneyRules(currency: currency.value, exponent: exponent ?? 2)
         for (name, text) in settings.rates {
             guard let foreign = Currencies.exponent(name.value) else {
-                add(name.place, name.key, "'\(name.value)' is no currency of ISO 4217\(Check.capitals(name.value))")
+                add(
+                    name.place, name.key,
+                    "'\(name.value)' is not an ISO 4217 currency code\(Check.capitals(name.value))")
                 continue
             }
             if name.value == currency.value {
                 add(
                     name.place, name.key,
-                    "\(name.value) is the base currency (money.currency) and has no rate: rates are of other currencies"
+                    "\(name.value) is the base currency (money.currency) and cannot have a rate: list only other currencies"
                 )
                 continue
             }
@@ -309,13 +317,13 @@ private struct Check {
         if case .constant(let kind)? = input.kindAt, mapping.kinds[mapping.plainKind(kind.value)] == nil {
             add(
                 kind.place, "\(key).kind.at",
-                "'\(kind.value)' is the kind of all records and names none: every record would be skipped; there are "
+                "'\(kind.value)' is set as the kind of all records but is not a known kind, so every record would be skipped; known kinds: "
                     + mapping.kinds.keys.sorted().joined(separator: ", "))
         }
         if mapping.readsOrders && mapping.fields[.status] == nil {
             add(
                 input.topic.place, "\(key).fields.status",
-                "is required where orders come in: a JSON pointer such as /status, or { value: counts } if all of them count"
+                "is required for an input with orders: a JSON pointer such as /status, or { value: counts } if all of them count"
             )
         }
         if case .constant(let status)? = input.fields["status"], !["counts", "gone"].contains(status.value) {
@@ -353,7 +361,7 @@ private struct Check {
         for (key, topic) in settings.outputs.topics where !keys.contains(key) && !ofIntake.contains(key) {
             add(
                 topic.place, "outputs.topics.\(key)",
-                "there is no such output; there are \(keys.sorted().joined(separator: ", "))")
+                "there is no such output; known outputs: \(keys.sorted().joined(separator: ", "))")
         }
         for ladder in settings.ladders
         where Ruleset.reservedNames.contains(ladder.name.value) || own.contains(ladder.name.value) {
@@ -381,7 +389,7 @@ private struct Check {
     func names(_ settings: Settings, _ ladderCount: Int, _ warningCount: Int) {
         func twice(_ names: [Located<String>], _ what: String) {
             for (index, name) in names.enumerated() where names[..<index].contains(where: { $0.value == name.value }) {
-                add(name.place, name.key, "there already is a \(what) '\(name.value)'")
+                add(name.place, name.key, "there is already a \(what) '\(name.value)'")
             }
         }
         twice(settings.ladders.map(\.name), "ladder")
@@ -389,17 +397,17 @@ private struct Check {
         if ladderCount > Limits.ladders, let last = settings.ladders.last {
             add(
                 last.name.place, last.name.key,
-                "there are \(ladderCount) ladders with those of the preset; at most \(Limits.ladders)")
+                "there are \(ladderCount) ladders, including the preset's; at most \(Limits.ladders) are allowed")
         }
         if warningCount > Limits.warnings, let last = settings.warnings.last {
             add(
                 last.name.place, last.name.key,
-                "there are \(warningCount) warnings with those of the preset; at most \(Limits.warnings)")
+                "there are \(warningCount) warnings, including the preset's; at most \(Limits.warnings) are allowed")
         }
         for ladder in settings.ladders where ladder.rungs.count > Limits.rungsPerLadder {
             add(
                 ladder.name.place, ladder.name.key,
-                "the ladder has \(ladder.rungs.count) rungs; at most \(Limits.rungsPerLadder)")
+                "the ladder has \(ladder.rungs.count) rungs; at most \(Limits.rungsPerLadder) are allowed")
         }
     }
 
@@ -408,7 +416,7 @@ private struct Check {
             ladders: ladders, warnings: warnings, currencyExponent: money.exponent, halfLives: settings.halfLives)
         for problem in found {
             switch problem {
-            case .shape: preconditionFailure("rules are compiled without a look at their shape")
+            case .shape: preconditionFailure("Ruleset.problems does not check the shape of ladders")
             case .rung(let ladder, let rung, let problem):
                 let source = ladders[ladder]
                 // Duplicate ladder names have already been reported. The compiled rules are those of the last

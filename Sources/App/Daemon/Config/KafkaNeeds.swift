@@ -21,10 +21,10 @@ struct KafkaNeeds {
     var text: String {
         """
 
-        Topics that rfmd makes at its start, where they are missing:
+        Topics that rfmd creates at startup if they are missing:
 
         \(topicLines.map { "  \($0)\n" }.joined())
-        Rights that its user needs, where the brokers have ACLs (docs/operating.md has those for rfmd dlq):
+        ACLs that its user needs if the brokers use ACLs (docs/operating.md lists those for rfmd dlq):
 
         \(commands.map { "  \($0)\n" }.joined())
         """

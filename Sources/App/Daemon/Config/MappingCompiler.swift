@@ -30,7 +30,8 @@ final class MappingCompiler {
         if events.isEmpty && problems.list.count == before {
             problems.add(
                 intake.own.place, "\(key).events",
-                "is required for this format: what a record is, such as [{ type: order, fields: { … } }]")
+                "is required for this format: the events that a record contains, such as [{ type: order, fields: { … } }]"
+            )
         }
         let ready = intake.formatName == InputSettings.Format.mapped.rawValue ? nil : intake.formatName
         let shop = (intake.own.shop ?? intake.format?.shop)?.value ?? ready ?? input.topic.value
@@ -62,7 +63,7 @@ final class MappingCompiler {
         }
         add(
             name.place, name.key,
-            "the system knows no zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
+            "unknown time zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
         return nil
     }
 
@@ -91,7 +92,8 @@ final class MappingCompiler {
         if kinds.isEmpty { return [] }
         if places.isEmpty {
             add(
-                written.place, "\(key).kind.at", "is required: the place that tells the kinds apart, such as /event")
+                written.place, "\(key).kind.at",
+                "is required: the path of the value that identifies a record's kind, such as /event")
             return []
         }
         let paths = paths(places)
@@ -108,7 +110,7 @@ final class MappingCompiler {
         guard isOwn == (own.constantKind != nil) else { return [] }
         guard let kind = SourceMapping.Kind(rawValue: name.value) else {
             add(
-                name.place, name.key, "'\(name.value)' is none of \(Written.eventKinds.joined(separator: ", "))")
+                name.place, name.key, "'\(name.value)' is not one of \(Written.eventKinds.joined(separator: ", "))")
             return []
         }
         return [make(kind, [], layers(of: name.value), name.place, name.key)]
@@ -143,7 +145,7 @@ final class MappingCompiler {
         for field in required where !layers.contains(where: { $0[field.name]?.isEmpty == false }) {
             add(
                 place, key,
-                "an event of type \(kind.rawValue) needs the field '\(field.name)': name its place in 'fields'")
+                "an event of type \(kind.rawValue) needs the field '\(field.name)': set its path under 'fields'")
         }
         return event
     }
@@ -169,7 +171,7 @@ final class MappingCompiler {
     }
 
     private func addUnclear(_ returned: Located<String>) {
-        add(returned.place, returned.key, "the amount is in 'unit: minor': say 'unit: minor' or 'unit: major' here too")
+        add(returned.place, returned.key, "the amount is in 'unit: minor': set 'unit: minor' or 'unit: major' here too")
     }
 
     private func source(_ written: Written.Source, _ field: Field) -> SourceMapping.Source? {
@@ -204,7 +206,9 @@ final class MappingCompiler {
         case .sum(let places, let times):
             let paths = paths(places)
             if times != nil, let place = zip(places, paths).first(where: { !$1.endsInName })?.0 {
-                add(place.place, place.key, "with 'times' it ends in a name: /products/*/price")
+                add(
+                    place.place, place.key,
+                    "with 'times', the path must end in a member name, such as /products/*/price")
             }
             return paths.isEmpty ? nil : .sum(paths, times: times.map { Name($0.value.utf8) }, reading)
         case .join(let places): return .join(paths(places))
@@ -247,7 +251,7 @@ final class MappingCompiler {
         if isOpen && !mapping.money.rates.isEmpty {
             add(
                 own.place, "\(key).fields.currency",
-                "is required with money.rates: a place such as /currency, or { value: \(mapping.money.currency) } if all amounts are in it"
+                "is required with money.rates: a path such as /currency, or { value: \(mapping.money.currency) } if all amounts are in it"
             )
         }
     }

@@ -48,7 +48,7 @@ struct SurroundingsCheck {
     func folder(_ folder: Located<String>) {
         var status = stat()
         guard stat(folder.value, &status) == 0, status.st_mode & S_IFMT != S_IFDIR else { return }
-        problems.add(folder.place, "snapshots.folder", "'\(folder.value)' is no folder")
+        problems.add(folder.place, "snapshots.folder", "'\(folder.value)' is not a folder")
     }
 
     /// Warns if the snapshot folder is not writable. This is not an error, because `rfmd validate` may run as a
@@ -66,7 +66,7 @@ struct SurroundingsCheck {
         return [
             (
                 folder.place, "snapshots.folder",
-                "'\(path)' cannot be written by this user (\(String(cString: strerror(errno)))): who runs rfmd must be able to"
+                "'\(path)' cannot be written by this user (\(String(cString: strerror(errno)))): the user that runs rfmd needs write access"
             )
         ]
     }

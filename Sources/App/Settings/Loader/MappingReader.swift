@@ -45,7 +45,7 @@ struct MappingReader {
                 if let at = inner.node("at") { mapping.kindAt = places(at, inner.full("at"), inner) }
                 inner.finish()
                 if mapping.constantKind == nil && mapping.kindAt.isEmpty {
-                    problems.add(node.place, path, "expected a place, {at: place} or {value: constant}")
+                    problems.add(node.place, path, "expected a path, {at: path} or {value: constant}")
                 }
             } else {
                 mapping.kindAt = places(node, path, kind)
@@ -63,12 +63,13 @@ struct MappingReader {
             let hint = Spelling.hint(kind.value, among: MappingSettings.eventKinds)
             problems.add(
                 kind.place, kind.key,
-                "'\(kind.value)' is none of \(MappingSettings.eventKinds.joined(separator: ", "))\(hint)")
+                "'\(kind.value)' is not one of \(MappingSettings.eventKinds.joined(separator: ", "))\(hint)")
         }
         let when = section.node("when").map { alternatives($0, section.full("when")) } ?? []
         let addsToOrder = section.choice("same_order", SettingsLoader.SameOrder.self) == .add
         if section.node("same_order") != nil && kind.value != "purchase" {
-            problems.add(section.placeOfKey("same_order"), section.full("same_order"), "is for events of type purchase")
+            problems.add(
+                section.placeOfKey("same_order"), section.full("same_order"), "applies only to events of type purchase")
         }
         var fields: [String: [MappingSettings.Source]] = [:]
         if var inner = section.section("fields") { fields = read(&inner) }
@@ -144,7 +145,7 @@ struct MappingReader {
     }
 
     private static let expected =
-        "expected a place such as /order/id, a list of places, or one of {at: …}, {value: …}, {sum: …}, {join: […]}, {of: order}"
+        "expected a path such as /order/id, a list of paths, or one of {at: …}, {value: …}, {sum: …}, {join: […]}, {of: order}"
 
     private func source(_ node: YAMLNode, _ path: String, _ field: String) -> MappingSettings.Source? {
         var section = Section(node, path: path, problems: problems)
@@ -158,7 +159,8 @@ struct MappingReader {
         if let node = section.node("join") { origins.append(.join(places(node, section.full("join"), section))) }
         if let of = section.nonEmpty("of") {
             if field != "customer_id" {
-                problems.add(of.place, of.key, "only a customer is found by something else: customer_id: { of: order }")
+                problems.add(
+                    of.place, of.key, "'of' is only allowed for the customer, as in customer_id: { of: order }")
             } else if !["order", "nobody"].contains(of.value) {
                 problems.add(of.place, of.key, "'\(of.value)' is neither order nor nobody")
             }
@@ -167,7 +169,7 @@ struct MappingReader {
         guard origins.count == 1, var source = origins.first.map(MappingSettings.Source.init) else {
             section.finish()
             if origins.isEmpty { problems.add(node.place, path, MappingReader.expected) }
-            if origins.count > 1 { problems.add(node.place, path, "only one of at, value, sum, join and of") }
+            if origins.count > 1 { problems.add(node.place, path, "use only one of at, value, sum, join and of") }
             return nil
         }
         readOptions(&section, field, &source)
@@ -195,7 +197,8 @@ struct MappingReader {
             source.isLowercased = section.checked("case") { $0 == "lower" ? nil : "expected lower" } != nil
             source.prefix = section.nonEmpty("prefix")
             source.after =
-                section.checked("after") { $0.utf8.count == 1 ? nil : "expected one sign, such as \"/\"" }?.value
+                section.checked("after") { $0.utf8.count == 1 ? nil : "expected a single character, such as \"/\"" }?
+                .value
         case "status":
             for name in ["counts", "gone", "pending"] where section.node(name) != nil {
                 source.statuses[name] = values(section.items(name), section.full(name), section)
@@ -206,7 +209,7 @@ struct MappingReader {
     }
 
     private func unit(_ section: inout Section, _ units: [String]) -> String? {
-        section.checked("unit") { units.contains($0) ? nil : "'\($0)' is none of \(units.joined(separator: ", "))" }?
+        section.checked("unit") { units.contains($0) ? nil : "'\($0)' is not one of \(units.joined(separator: ", "))" }?
             .value
     }
 

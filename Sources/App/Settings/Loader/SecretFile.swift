@@ -29,7 +29,7 @@ enum SecretFile {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size <= Limits.secretBytes
         else {
-            throw Failure(message: "'\(path)' is no file of at most \(Limits.secretBytes) bytes")
+            throw Failure(message: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
         guard status.st_mode & others == 0 else {
             throw Failure(message: "'\(path)' can be read by others: chmod 600 it")
@@ -39,7 +39,7 @@ enum SecretFile {
         if bytes.last == 0x0D { bytes.removeLast() }
         if bytes.isEmpty { throw Failure(message: "'\(path)' is empty") }
         guard let text = String(validating: bytes, as: UTF8.self), !bytes.contains(0) else {
-            throw Failure(message: "'\(path)' is no text of UTF-8")
+            throw Failure(message: "'\(path)' is not UTF-8 text")
         }
         return text
     }
@@ -57,7 +57,7 @@ enum SecretFile {
             }
         }
         if count > Limits.secretBytes {
-            throw Failure(message: "'\(path)' is no file of at most \(Limits.secretBytes) bytes")
+            throw Failure(message: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
         return Array(bytes[..<count])
     }
@@ -70,8 +70,8 @@ enum SecretFile {
         guard !name.contains("/"), let folder = credentials else {
             throw Failure(
                 message:
-                    "there is no credential '\(name)': start rfmd by systemd with LoadCredential=\(name):…, or name the folder of a file "
-                    + "'\(name)' in CREDENTIALS_DIRECTORY")
+                    "there is no credential '\(name)': run rfmd under systemd with LoadCredential=\(name):…, or set CREDENTIALS_DIRECTORY "
+                    + "to a folder that contains the file '\(name)'")
         }
         // Since version 254, systemd gives the service's user access through an ACL, which shows up as group read
         // permission.

@@ -53,11 +53,11 @@ struct Section {
         }
         for (key, value) in pairs {
             guard case .scalar(let name, _) = key.content else {
-                problems.add(key.place, path, "a key must be a text")
+                problems.add(key.place, path, "a key must be a string")
                 continue
             }
             if self.pairs[name] != nil {
-                problems.add(key.place, full(name), "the key stands twice")
+                problems.add(key.place, full(name), "duplicate key")
             } else {
                 self.pairs[name] = (key.place, value)
                 order.append(name)
@@ -77,7 +77,7 @@ struct Section {
             guard case .scalar("", isPlain: true)? = pairs[name]?.value.content else { return true }
             problems.add(
                 placeOfKey(name), full(name),
-                "has no value. Inside { } a comma ends the one before: write 1.08 for a number, and quotes around a text with a comma"
+                "has no value. Inside { }, a comma ends the previous value: write a number as 1.08, and put quotes around a string that contains a comma"
             )
             return false
         }
@@ -124,7 +124,7 @@ struct Section {
     /// not a variable is left as it is instead of being reported.
     func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Located<String>? {
         guard case .scalar(let raw, _) = node.content else {
-            problems.add(node.place, key, "expected a text, found \(node.kind)")
+            problems.add(node.place, key, "expected a string, found \(node.kind)")
             return nil
         }
         // Format files are not expanded. They are meant to be shared, and their author cannot know this machine's
@@ -164,7 +164,7 @@ struct Section {
         if let choice = Choice(rawValue: text.value) { return choice }
         let all = Choice.allCases.map(\.rawValue)
         let hint = Spelling.hint(text.value, among: all)
-        problems.add(text.place, full(key), "'\(text.value)' is none of \(all.joined(separator: ", "))\(hint)")
+        problems.add(text.place, full(key), "'\(text.value)' is not one of \(all.joined(separator: ", "))\(hint)")
         return nil
     }
 
@@ -196,7 +196,7 @@ struct Section {
         guard range.contains(value) else {
             problems.add(
                 text.place, full(key),
-                "must lie between \(ByteSize.text(range.lowerBound)) and \(ByteSize.text(range.upperBound))")
+                "must be between \(ByteSize.text(range.lowerBound)) and \(ByteSize.text(range.upperBound))")
             return nil
         }
         return value
@@ -222,7 +222,7 @@ struct Section {
         guard range.contains(value) else {
             problems.add(
                 text.place, key,
-                "must lie between \(Duration.text(range.lowerBound)) and \(Duration.text(range.upperBound))")
+                "must be between \(Duration.text(range.lowerBound)) and \(Duration.text(range.upperBound))")
             return nil
         }
         return value

@@ -25,15 +25,15 @@ extension SettingsLoader {
         if choice == .no {
             section.problems.add(
                 section.placeOfKey(reason), section.full(reason),
-                "only the intake reads this: leave 'intake: false' out")
+                "this setting needs the intake: remove 'intake: false'")
         }
         let format = section.nonEmpty("format")
         let own = MappingReader.read(&section)
         for key in ["same_order", "click_dedup"] where section.node(key) != nil {
             section.problems.add(
                 section.placeOfKey(key), section.full(key),
-                "is for inputs that are read directly, and this one is not"
-                    + (key == "same_order" ? ": here a purchase of 'events' may have it" : ""))
+                "applies only to inputs that are read directly, but this input goes through the intake"
+                    + (key == "same_order" ? ": set it on a purchase under 'events' instead" : ""))
         }
         let formatName = format ?? Located(InputSettings.Format.native.rawValue, place: section.place)
         let ready = file(formatName, section)
@@ -55,7 +55,8 @@ extension SettingsLoader {
         let hint = Spelling.hint(format.value, among: names)
         problems.add(
             format.place, format.key,
-            "'\(format.value)' is none of \(names.joined(separator: ", "))\(hint), and no file, such as ./shop.yaml")
+            "'\(format.value)' is not a file path such as ./shop.yaml, and is not one of \(names.joined(separator: ", "))\(hint)"
+        )
     }
 
     private static func format(_ section: Section) -> String? {

@@ -11,7 +11,8 @@ extension SettingsLoader {
         }
         if items.count > Limits.inputs {
             root.problems.add(
-                root.placeOfKey("inputs"), "inputs", "there are \(items.count) inputs; at most \(Limits.inputs)")
+                root.placeOfKey("inputs"), "inputs",
+                "there are \(items.count) inputs; at most \(Limits.inputs) are allowed")
         }
         var inputs: [InputSettings] = []
         for (index, item) in items.enumerated() {
@@ -91,13 +92,13 @@ extension SettingsLoader {
         if (comesIn("purchase") || comesIn("order")) && input.fields["amount"] == nil {
             problems.add(
                 node.place, "\(path).fields.amount",
-                "is required where \(comesIn("purchase") ? "purchases" : "orders") come in: a JSON pointer such as /amount"
+                "is required for an input with \(comesIn("purchase") ? "purchases" : "orders"): a JSON pointer such as /amount"
             )
         }
         if (comesIn("refund") || comesIn("order")) && input.fields["order_id"] == nil {
             problems.add(
                 node.place, "\(path).fields.order_id",
-                "is required where \(comesIn("refund") ? "refunds" : "orders") come in: a JSON pointer such as /order/no"
+                "is required for an input with \(comesIn("refund") ? "refunds" : "orders"): a JSON pointer such as /order/no"
             )
         }
     }
@@ -117,12 +118,12 @@ extension SettingsLoader {
                 take(name.value)
             } else {
                 section.problems.add(
-                    name.place, "\(path).unit", "'\(name.value)' is none of \(units.joined(separator: ", "))")
+                    name.place, "\(path).unit", "'\(name.value)' is not one of \(units.joined(separator: ", "))")
             }
         }
         inner.finish()
         if let at, value != nil {
-            section.problems.add(at.place, path, "either {at: pointer} or {value: constant}, not both")
+            section.problems.add(at.place, path, "use either {at: pointer} or {value: constant}, not both")
         }
         if let at { return pointer(at, section.problems) }
         if let value { return .constant(value) }
@@ -141,7 +142,7 @@ extension SettingsLoader {
         if isValid { return .pointer(text) }
         problems.add(
             text.place, text.key,
-            "'\(text.value)' is no JSON pointer: it begins with '/', and '~' is written '~0' (RFC 6901)")
+            "'\(text.value)' is not a JSON pointer: it must start with '/', and '~' must be written as '~0' (RFC 6901)")
         return nil
     }
 
@@ -166,7 +167,9 @@ extension SettingsLoader {
             checkName(rungName, problems)
             if index == items.count - 1, let when {
                 problems.add(
-                    when.place, when.key, "the last rung has no rule: it is the rest. Add one more rung after it")
+                    when.place, when.key,
+                    "the last rung must not have a rule, because it takes all remaining customers: add one more rung after it"
+                )
             } else if index < items.count - 1, when == nil {
                 problems.add(item.place, "\(path).rungs[\(index)].when", "is required: only the last rung has no rule")
             }
@@ -202,7 +205,7 @@ extension SettingsLoader {
                 || $0 == 0x2D
         }
         if !good || name.value.utf8.count > 64 {
-            problems.add(name.place, name.key, "a name has at most 64 letters (a-z), digits, '_' and '-'")
+            problems.add(name.place, name.key, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'")
         }
     }
 }

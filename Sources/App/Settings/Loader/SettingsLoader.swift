@@ -109,10 +109,10 @@ package enum SettingsLoader {
         guard var section = root.section("kafka") else {
             root.problems.add(
                 FileLocation(line: 1, column: 1), "kafka.bootstrap",
-                "is required: where the brokers are, such as \"localhost:9092\"")
+                "is required: the addresses of the brokers, such as \"localhost:9092\"")
             return kafka
         }
-        let message = "is required: where the brokers are, such as \"localhost:9092\""
+        let message = "is required: the addresses of the brokers, such as \"localhost:9092\""
         if let bootstrap = section.required("bootstrap", at: section.place, message) {
             kafka.bootstrap = bootstrap.value
             if let problem = KafkaNames.bootstrapProblem(bootstrap.value) {
@@ -143,7 +143,7 @@ package enum SettingsLoader {
         let credential = section.nonEmpty("credential")
         section.finish()
         if file != nil && credential != nil {
-            parent.problems.add(node.place, section.path, "either {file: path} or {credential: name}, not both")
+            parent.problems.add(node.place, section.path, "use either {file: path} or {credential: name}, not both")
             return nil
         }
         if secrets == .none && (file ?? credential) != nil { return nil }
@@ -154,7 +154,7 @@ package enum SettingsLoader {
         do throws(SecretFile.Failure) {
             if let file { return try SecretFile.read(file.value) }
             if let credential { return try SecretFile.credential(credential.value) }
-            parent.problems.add(node.place, section.path, "expected a text, {file: path} or {credential: name}")
+            parent.problems.add(node.place, section.path, "expected a string, {file: path} or {credential: name}")
         } catch {
             parent.problems.add(node.place, section.path, error.message)
         }
@@ -194,7 +194,7 @@ package enum SettingsLoader {
             preset.place, "preset",
             planned
                 ? "this version does not support '\(preset.value)' yet: use four-tier or none"
-                : "'\(preset.value)' is none of four-tier, none")
+                : "'\(preset.value)' is not one of four-tier, none")
         return nil
     }
 

@@ -46,7 +46,7 @@ extension SettingsLoader {
             return isWeb
                 && link.split(separator: CockpitSettings.placeholder, omittingEmptySubsequences: false).count == 2
                 ? nil
-                : "expected an address with \(CockpitSettings.placeholder) once, such as https://crm.example/people/\(CockpitSettings.placeholder)"
+                : "expected a URL that contains \(CockpitSettings.placeholder) once, such as https://crm.example/people/\(CockpitSettings.placeholder)"
         }
         cockpit.followUp = section.nonEmpty("follow_up")
         cockpit.folder = section.nonEmpty("folder") ?? cockpit.folder
@@ -61,7 +61,7 @@ extension SettingsLoader {
         }
         for (place, list) in cockpit.lists.enumerated()
         where cockpit.lists[..<place].contains(where: { $0.name == list.name }) && !list.name.isEmpty {
-            section.problems.add(section.place, "cockpit.lists[\(place)].name", "'\(list.name)' stands twice")
+            section.problems.add(section.place, "cockpit.lists[\(place)].name", "duplicate list name '\(list.name)'")
         }
         section.finish()
         return cockpit
@@ -78,7 +78,7 @@ extension SettingsLoader {
             }
             if !isPlain {
                 section.problems.add(
-                    name.place, section.full("name"), "has letters, digits, - and _ alone, such as call-today")
+                    name.place, section.full("name"), "may contain only letters, digits, - and _, such as call-today")
             }
             list.name = name.value
         }
@@ -86,7 +86,7 @@ extension SettingsLoader {
         list.order = section.nonEmpty("sort")
         list.limit = section.integer("limit", in: 1...100_000_000)
         list.folder = section.checked("folder") {
-            $0.hasPrefix("/") ? nil : "expected a whole path, such as /srv/lists"
+            $0.hasPrefix("/") ? nil : "expected an absolute path, such as /srv/lists"
         }
         list.mail = section.items("mail").compactMap { section.text(of: $0, key: section.full("mail")) }
         for address in list.mail {
@@ -96,7 +96,8 @@ extension SettingsLoader {
                 && !address.value.utf8.contains { $0 <= 0x20 || $0 == 0x7F || Array("<>,;:\"".utf8).contains($0) }
             if !isAddress {
                 section.problems.add(
-                    address.place, section.full("mail"), "'\(address.value)' is no address such as anna@shop.example")
+                    address.place, section.full("mail"),
+                    "'\(address.value)' is not an email address such as anna@shop.example")
             }
         }
         section.finish()

@@ -5,7 +5,7 @@ package enum KafkaNames {
 
     /// Returns why `name` is not a valid topic name, or nil if it is valid.
     static func topicProblem(_ name: String) -> String? {
-        if name == "." || name == ".." { return "'\(name)' is no name for a topic" }
+        if name == "." || name == ".." { return "'\(name)' is not a valid topic name" }
         return problem(name, longest: longest)
     }
 
@@ -15,7 +15,7 @@ package enum KafkaNames {
 
     private static func problem(_ name: String, longest: Int) -> String? {
         if !name.unicodeScalars.allSatisfy(isPlain) {
-            return "'\(name)' has other characters than a-z, A-Z, 0-9, '.', '_' and '-'"
+            return "'\(name)' contains characters other than a-z, A-Z, 0-9, '.', '_' and '-'"
         }
         return name.utf8.count > longest ? "is longer than \(longest) characters" : nil
     }
@@ -45,7 +45,7 @@ package enum KafkaNames {
     /// defaults to 9092.
     static func bootstrapProblem(_ text: String) -> String? {
         for address in text.split(separator: ",", omittingEmptySubsequences: false) {
-            if let problem = addressProblem(address) { return "'\(address)' is no broker's address: \(problem)" }
+            if let problem = addressProblem(address) { return "'\(address)' is not a valid broker address: \(problem)" }
         }
         return nil
     }
@@ -67,16 +67,16 @@ package enum KafkaNames {
             }
         } else if let colon = rest.lastIndex(of: ":") {
             (host, port) = (rest[..<colon], rest[rest.index(after: colon)...])
-            if host.contains(":") { return "an IPv6 address stands in brackets, [::1]:9092" }
+            if host.contains(":") { return "an IPv6 address must be in brackets, such as [::1]:9092" }
         }
         if host.isEmpty { return "expected host:port" }
         for scalar in host.unicodeScalars where !isPlain(scalar) && scalar != ":" && scalar != "%" {
-            return "a host's name has no '\(scalar)'"
+            return "a host name cannot contain '\(scalar)'"
         }
         guard let port else { return nil }
         guard port.allSatisfy({ $0.isASCII && $0.isNumber }), let number = Int(port), (1...65_535).contains(number)
         else {
-            return "a port is a number from 1 to 65535"
+            return "the port must be a number from 1 to 65535"
         }
         return nil
     }

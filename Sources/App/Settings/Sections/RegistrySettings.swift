@@ -13,7 +13,7 @@ extension SettingsLoader {
     static func schemaRegistry(_ root: inout Section, _ secrets: SecretReading) -> RegistrySettings? {
         guard var section = root.section("schema_registry") else { return nil }
         let url = section.required(
-            "url", at: section.place, "is required: where the registry is, such as https://registry.example:8081")
+            "url", at: section.place, "is required: the URL of the registry, such as https://registry.example:8081")
         var registry = RegistrySettings(url: url ?? Located("", place: section.place))
         func secret(_ key: String) -> Located<String>? {
             guard let node = section.node(key),
@@ -26,7 +26,7 @@ extension SettingsLoader {
         registry.certificates = section.nonEmpty("ca_file")
         for (key, other) in [("username", "password"), ("password", "username")]
         where section.node(key) != nil && section.node(other) == nil {
-            section.problems.add(section.placeOfKey(key), section.full(key), "needs \(other) beside it")
+            section.problems.add(section.placeOfKey(key), section.full(key), "requires \(other) to be set too")
         }
         section.finish()
         return url == nil ? nil : registry

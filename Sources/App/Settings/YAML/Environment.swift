@@ -20,7 +20,7 @@ enum Environment {
                 rest = rest.dropFirst()
             } else if rest.first == "{" {
                 guard let end = rest.firstIndex(of: "}") else {
-                    throw Failure(message: "'${' has no '}'; a dollar sign is written '$$'")
+                    throw Failure(message: "'${' has no closing '}'; write '$$' for a literal dollar sign")
                 }
                 result += try braced(rest[rest.index(after: rest.startIndex)..<end])
                 rest = rest[rest.index(after: end)...]
@@ -31,7 +31,8 @@ enum Environment {
                     continue
                 }
                 guard !name.isEmpty else {
-                    throw Failure(message: "'$' names no variable; a dollar sign is written '$$'")
+                    throw Failure(
+                        message: "'$' is not followed by a variable name; write '$$' for a literal dollar sign")
                 }
                 guard let value = variable(name) else {
                     throw Failure(message: "the environment variable '\(name)' is not set")
@@ -51,7 +52,7 @@ enum Environment {
 
     private static func braced(_ inner: Substring) throws(Failure) -> String {
         let name = inner.prefix(while: isName)
-        guard !name.isEmpty else { throw Failure(message: "'${\(inner)}' names no variable") }
+        guard !name.isEmpty else { throw Failure(message: "'${\(inner)}' has no variable name") }
         var rest = inner.dropFirst(name.count)
         let value = variable(name)
         let wantsText = rest.first == ":"

@@ -2,7 +2,7 @@
 import Model
 
 enum SavedText {
-    static let notUTF8 = "not valid UTF-8: save the file in this encoding"
+    static let notUTF8 = "not valid UTF-8: save the file as UTF-8"
 
     /// Returns the file as UTF-8 without a byte order mark, converting it from UTF-16 if necessary. Non-breaking spaces
     /// become ordinary spaces, except inside quoted strings.

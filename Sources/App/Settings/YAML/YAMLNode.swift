@@ -31,7 +31,7 @@ package struct YAMLNode: Sendable {
 
     var kind: String {
         switch content {
-        case .scalar: "a text"
+        case .scalar: "a single value"
         case .sequence: "a list"
         case .mapping: "a mapping"
         }
@@ -105,7 +105,7 @@ struct YAMLReader {
                 place.line <= source.lines.count
                 && source.lines[place.line - 1].dropFirst(place.column - 1).first == "\t"
             throw Failure(
-                place: place, message: "not valid YAML: \(problem)\(isTab ? ": a tab, where blanks indent" : "")")
+                place: place, message: "not valid YAML: \(problem)\(isTab ? ": indent with spaces, not tabs" : "")")
         }
         return event
     }
@@ -114,7 +114,7 @@ struct YAMLReader {
         var event = try next()
         defer { yaml_event_delete(&event) }
         if event.type != type {
-            throw Failure(place: YAMLReader.place(event.start_mark), message: "not one YAML document")
+            throw Failure(place: YAMLReader.place(event.start_mark), message: "expected a single YAML document")
         }
     }
 
