@@ -1,9 +1,9 @@
-// Records of every format, and one fixture for each way in which a record can be unusable.
+// Tests record decoding, with one fixture for each way in which a record can be invalid.
 import Codec
 import Model
 import Testing
 
-/// A decoded record with texts of its own.
+/// A decoded record, rendered as a string for comparison.
 struct Read: Equatable, CustomStringConvertible {
     var text: String
     var description: String { text }
@@ -52,7 +52,7 @@ let euro = MoneyRules(
         "JPY": .init(rate: Decimal(coefficient: 65, scale: 4), exponent: 0),
     ])
 
-/// A native purchase with one field replaced, added or (nil) taken away.
+/// Returns a native purchase with one field replaced or added, or removed if `value` is nil.
 func purchase(_ field: String = "", _ value: String? = nil) -> String {
     var fields = [
         ("type", "\"purchase\""), ("event_id", "\"e1\""), ("customer_id", "\"c7\""), ("order_id", "\"o1\""),
@@ -63,7 +63,8 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
 }
 
 @Suite struct DecoderTests {
-    /// Each order has an event of its own, and a refund must say whose it is.
+    /// A placeholder id counts as missing. A purchase then falls back to its event id, but a refund must name its
+    /// order.
     @Test(arguments: ["\"undefined\"", "0", "\"(not set)\"", "\"00000000-0000-0000-0000-000000000000\""])
     func whatProgramsWriteWithoutANumberIsNone(number: String) {
         #expect(read(purchase("order_id", number)) == Read("purchase c7 e1 e1 1795428000123 12345"))
@@ -73,7 +74,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("customer_id", number)) == Read("missing_field customer_id"))
     }
 
-    /// What a wrong field should have been, in the words that a dead letter and a replay tell people.
+    /// Checks the description of the expected value that users see in a dead letter and in the output of a replay.
     @Test(arguments: [
         ("occurred_at", "\"2026-11-23T10:00:00\"", "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""),
         ("amount", "\"12,50\"", "a decimal such as \"12.50\""), ("amount", "[1]", "a decimal such as \"12.50\""),
@@ -130,9 +131,9 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("\"0\"", 0), ("100", 10000), ("1000000000000", 100_000_000_000_000), ("0.1e1", 100),
         ("-0", 0), ("\"-0.00\"", 0),
         ("0e99999999999", 0), ("1.50e1", 1500), ("100e-2", 100), ("\"1.230e1\"", 1230),
-        // Zeros at the end change no amount.
+        // Trailing zeros do not change the amount.
         ("\"1.230\"", 123), ("1.500000", 150), ("0.000", 0), ("100e-3", 10), ("0e-3", 0),
-        // Sums of binary floating point.
+        // These come from adding binary floating-point numbers.
         ("29.970000000000002", 2997), ("59.699999999999996", 5970), ("0.30000000000000004", 30),
     ])
     func readsAmountsFromTheirDigits(json: String, minorUnits: Int64) {
@@ -161,7 +162,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("occurred_at", json), mapping) == Read("purchase c7 e1 o1 \(instant) 12345"))
     }
 
-    /// Seconds that are taken for milliseconds are days after 1970 began, and so are milliseconds that are taken for microseconds.
+    /// Seconds read as milliseconds, or milliseconds read as microseconds, give a time in the first days of 1970.
     @Test(arguments: [
         (TimeUnit.milliseconds, "1795428000"), (.microseconds, "1795428000123"), (.microseconds, "1795428000"),
         (.seconds, "0"),
@@ -172,7 +173,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("occurred_at", json), mapping) == Read("wrong_field occurred_at"))
     }
 
-    /// WooCommerce's `date_created_gmt`.
+    /// WooCommerce writes `date_created_gmt` without a zone.
     @Test(arguments: [
         ("2026-11-23T10:00:00", 1_795_428_000_000), ("2026-11-23 10:00:00.123", 1_795_428_000_123),
         ("2026-11-23T18:00:00+08:00", 1_795_428_000_000), ("2026-11-23T10:00:00.123Z", 1_795_428_000_123),
@@ -183,7 +184,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("occurred_at", "\"\(text)\""), mapping) == Read("purchase c7 e1 o1 \(instant) 12345"))
     }
 
-    /// Stripe's way: whole numbers of cents, and of yen.
+    /// Stripe writes amounts as whole numbers of cents or yen.
     @Test(arguments: [
         ("EUR", "1250", "1250"), ("EUR", "0", "0"), ("USD", "1000", "925"), ("JPY", "1000", "650"),
         ("EUR", "12.5", nil), ("EUR", "1250.0", "1250"), ("JPY", "1.5", nil),
@@ -196,7 +197,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(json, mapping) == Read(expected))
     }
 
-    /// Whoever writes `Purchase` is to find out why nothing comes of it.
+    /// A user who writes `Purchase` needs a way to find out why those records have no effect.
     @Test func remembersTheKindsThatItSkips() {
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
         for kind in ["Purchase", "view", "Purchase", String(repeating: "x", count: 100)] + (0..<20).map({ "k\($0)" }) {
@@ -213,7 +214,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(kinds == ["Purchase", "view", String(repeating: "x", count: 64), "k0", "k1", "k2", "k3", "k4"])
     }
 
-    /// Half to even: 0.5 minor units go to the even side.
+    /// Half a minor unit is rounded to the even neighbour.
     @Test(arguments: [
         ("eur", "10.00", 1000), ("usd", "10.00", 925), ("USD", "10.00", 925), ("USD", "0.02", 2), ("USD", "0.20", 18),
         ("USD", "0.60", 56), ("JPY", "1000", 650),
@@ -224,14 +225,14 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(json) == Read("purchase c7 e1 o1 1795428000123 \(minorUnits)"))
     }
 
-    /// Digits count after the point of the currency that the record names.
+    /// The number of decimal places allowed is that of the record's currency.
     @Test(arguments: [("JPY", "5.5"), ("USD", "5.001")])
     func refusesMoreDigitsThanAForeignCurrencyHas(currency: String, amount: String) {
         let json = purchase("currency", "\"\(currency)\"").replacing("123.45", with: amount)
         #expect(read(json) == Read("too_many_digits amount"))
     }
 
-    /// The currency of a refund is read as that of a purchase; without an amount there is nothing to convert.
+    /// A refund's currency is read like a purchase's. Without an amount there is nothing to convert.
     @Test(arguments: [
         (#""amount":"10.00","currency":"USD""#, "refund c7 r1 o1 1795428000000 925"),
         (#""amount":"10.00","currency":"CHF""#, "unknown_currency currency"),
@@ -243,7 +244,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(refund) == Read(expected))
     }
 
-    /// Any behaviour counts as a click: what `action` and other optional fields hold is not looked at.
+    /// Any behaviour counts as a click. The decoder ignores `action` and the other optional fields.
     @Test(arguments: ["\"view\"", "\"wishlist\"", "7", "{}"])
     func countsAnyAction(action: String) {
         let click =
@@ -269,7 +270,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     ])
     func refusesWhatIsNoObject(json: String, reason: String) {
         #expect(read(json) == Read(reason))
-        // Also where the mistake stands behind everything that is read.
+        // The error must also be found when it comes after all the fields that the decoder reads.
         if json.hasPrefix("{\"a\":") {
             #expect(read(purchase().dropLast() + "," + json.dropFirst()) == Read(reason), "\(json)")
         }
@@ -330,7 +331,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("event_id", text(1_024))).text.hasPrefix("purchase"))
         #expect(read(purchase("event_id", text(1_025))) == Read("event_id_length event_id"))
         #expect(read(purchase("order_id", text(1_025))) == Read("event_id_length order_id"))
-        // Bytes count, not letters.
+        // The limit is in bytes, not characters.
         #expect(
             read(purchase("customer_id", "\"" + String(repeating: "客", count: 86) + "\""))
                 == Read("customer_id_length customer_id"))
@@ -347,7 +348,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("occurred_at", json), mapping) == Read(expected))
     }
 
-    /// More digits than are counted, behind the point or before it.
+    /// These amounts have more digits than the decoder keeps, before or after the decimal point.
     @Test(arguments: [
         ("1.0000000000000000001", "too_many_digits"), ("123456789012345678901e-30", "too_many_digits"),
         ("123456789012345678901", "amount_out_of_range"), ("1234567890123456789.01", "amount_out_of_range"),
@@ -362,7 +363,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(refund) == Read("missing_field order_id"))
     }
 
-    /// An order as it stands, with one field replaced, added or (nil) taken away.
+    /// Returns an order update with one field replaced or added, or removed if `value` is nil.
     private static func order(_ field: String = "", _ value: String? = nil) -> String {
         var fields = [
             ("type", "\"order\""), ("event_id", "\"e1\""), ("customer_id", "\"c7\""), ("order_id", "\"o1\""),
@@ -396,7 +397,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(DecoderTests.order(field, json)) == Read(expected))
     }
 
-    /// What went back is told in the currency of the amount, and kept in it.
+    /// The refunded amount is given in the same currency as the order's amount, and is kept in that currency.
     @Test func whatWentBackIsInTheOrdersCurrency() {
         let json = DecoderTests.order("currency", "\"USD\",\"returned\":\"10.00\"")
         #expect(read(json) == Read("order c7 e1 o1 1795428000000 11419 counts - 1000"))
@@ -415,7 +416,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read("{\"after\":{},\"after\":\(purchase())}", mapping) == DecoderTests.good)
     }
 
-    /// Keys are compared as they are written, and unescaped only where that finds none.
+    /// Keys are compared as written. They are unescaped only if that finds no match.
     @Test(arguments: [
         (#""event_\u0069d""#, #""\u0065vent_id""#), (#""ev\u0065nt_id""#, #""event_id""#),
         (#""event_id""#, #""event\u005fid""#),
@@ -433,7 +434,8 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase().dropLast() + ",\"event_id\\x\":1}") == Read("not_json"))
     }
 
-    /// A key is told by its ends, and one of more than 16 bytes by all of it: any single byte of it matters, and its length.
+    /// A key is matched by its first and last bytes, or in full if it is longer than 16 bytes. Every byte and the
+    /// length must affect the match.
     @Test(arguments: 1...20)
     func everyByteOfAKeyMatters(length: Int) {
         let key = String(decoding: (0..<length).map { UInt8(ascii: "f") + UInt8($0) }, as: UTF8.self)

@@ -1,4 +1,4 @@
-// How events tell the values of an effect's conditions: each unit, at its edges, as JSON.
+// Tests how events encode the values of an effect's conditions as JSON, for each unit and its extreme values.
 import Codec
 import Model
 import Rules
@@ -18,7 +18,7 @@ import Testing
             ladders: [first, second], warnings: [], zone: .utc, currencyExponent: exponent, halfLives: [1, 2])
     }
 
-    /// `distance` of a change to `rung`, as the encoder writes it for these conditions.
+    /// Returns the `distance` JSON that the encoder writes for a change to `rung` with these conditions.
     private static func distance(
         _ rules: Ruleset, ladder: Int, rung: Int, next: [EffectCondition], previous: [EffectCondition]
     ) throws -> String {
@@ -87,7 +87,7 @@ import Testing
                 """)
     }
 
-    /// Of a rule without comparisons there is nothing to say, but a rung there is.
+    /// A rule without comparisons has no conditions, but its rung is still reported.
     @Test func textsAndRulesWithoutComparisons() throws {
         let rules = try DistanceTests.rules(exponent: 2)
         let day = EffectCondition(holds: false, value: 1, threshold: 2)

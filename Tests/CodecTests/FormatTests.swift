@@ -1,4 +1,4 @@
-// The ready mappings and a mapping of a shop's own.
+// Tests the built-in mappings and a custom mapping.
 import Codec
 import Model
 import Testing
@@ -15,7 +15,7 @@ import Testing
         #expect(read(structured.replacing("com.shop.purchase", with: "com.shop.login"), mapping) == Read("skipped"))
     }
 
-    /// Binary: headers are the attributes, and the value is the data. What the data says itself comes first.
+    /// In binary mode, the headers are the attributes and the value is the data. Fields in the data take precedence.
     @Test func readsCloudEventsInBinaryMode() {
         let mapping = Mapping.cloudEvents(topic: "t")
         let data = #"{"event_id":"e1","customer_id":"c7","amount":5,"occurred_at":"2026-11-23T10:00:00Z"}"#
@@ -23,7 +23,7 @@ import Testing
         #expect(read(data, mapping, headers: headers) == Read("purchase c7 e1 e1 1795428000000 500"))
         headers["ce_time"] = "2026-11-23T10:00:00.001Z"
         #expect(read(#"{"amount":5}"#, mapping, headers: headers) == Read("purchase 客 ce1 ce1 1795428000001 500"))
-        // Names that are attributes in structured mode are the data's own here.
+        // Names that are attributes in structured mode are ordinary data fields here.
         let other = #"{"amount":5,"id":"x","subject":"y","time":"z","type":"click"}"#
         #expect(read(other, mapping, headers: headers) == Read("purchase 客 ce1 ce1 1795428000001 500"))
         var inSeconds = mapping
@@ -38,7 +38,7 @@ import Testing
         #expect(read(purchase(), headers: ["ce_type": "click", "ce_id": "x"]).text.hasPrefix("purchase c7 e1"))
     }
 
-    /// The Kafka binding: an event without data is a message without a value.
+    /// In the CloudEvents Kafka binding, an event without data is a message without a value.
     @Test func readsAnEventWithoutData() {
         let mapping = Mapping.cloudEvents(topic: "t")
         var headers = ["ce_type": "click", "ce_id": "k1", "ce_subject": "c7", "ce_time": "2026-11-23T10:00:00Z"]
@@ -54,7 +54,7 @@ import Testing
         #expect(read(nil as [UInt8]?, headers: ["ce_type": "click"]) == Read("skipped"))
     }
 
-    /// Nothing of the record before is left in an event without data.
+    /// An event without data must not inherit fields from the previous record.
     @Test func anEventWithoutDataHasNothingOfTheOneBefore() {
         let decoder = RecordDecoder(.cloudEvents(topic: "t"), money: euro)
         var attributes = CloudEventAttributes()
@@ -68,7 +68,7 @@ import Testing
         #expect(rejection.reason == .missingField && rejection.field == "customer_id")
     }
 
-    /// Types may end in the revision of their data, and names of one's own may have points.
+    /// A type may end in a schema version such as `.v2`, and custom kind names may contain dots.
     @Test(arguments: [
         ("purchase", "purchase"), ("com.shop.purchase", "purchase"), ("com.shop.purchase.v2", "purchase"),
         ("purchase.v10", "purchase"), ("com.shop.order.placed", "purchase"), ("order.placed.v1", "purchase"),
@@ -104,7 +104,7 @@ import Testing
         #expect(read(event.replacing("purchase", with: "click"), mapping) == Read("click c9 ce1 ce1 1795428000000 -"))
     }
 
-    /// A header is bytes; what is taken from it must be text.
+    /// A header can hold any bytes, but an attribute that is read from it must be valid UTF-8.
     @Test func refusesAnAttributeThatIsNoText() {
         var attributes = CloudEventAttributes()
         attributes.take("ce_type", Array("purchase".utf8))
@@ -180,7 +180,7 @@ import Testing
         #expect(read(sale, mapping) == Read("click m1 77 77 1795428000123 -"))
     }
 
-    /// What comes from outside is read to its end or refused, whatever it is.
+    /// The decoder reads external input to its end, so every truncated record is rejected.
     @Test func refusesEveryBeginningOfARecord() {
         let mappings: [Mapping] = [
             .native(topic: "t"), .cloudEvents(topic: "t"), .segment(topic: "t"), .debezium(topic: "t"),

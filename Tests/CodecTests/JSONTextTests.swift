@@ -1,10 +1,10 @@
-// Texts as JSON: eight bytes are looked at together, so every byte is tried at every place.
+// Tests JSON string escaping. The encoder examines eight bytes at a time, so every byte is tried at every position.
 import Codec
 import Model
 import Testing
 
 @Suite struct JSONTextTests {
-    /// Byte by byte, as RFC 8259 has it.
+    /// Escapes one character at a time, following RFC 8259.
     private static func expected(_ text: String) -> String {
         text.unicodeScalars.map { scalar in
             switch scalar {
@@ -41,7 +41,8 @@ import Testing
         #expect(JSONTextTests.written("") == "\"\"")
     }
 
-    /// The lowest bytes that are plain stand beside those that are not: a borrow must not pass from one to the next.
+    /// Puts the lowest bytes that need no escape next to bytes that do. A borrow must not carry from one byte to the
+    /// next.
     @Test func neighboursDoNotMatter() {
         for one in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {
             for other in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {

@@ -1,4 +1,4 @@
-// Records that are read ahead come out as they do one by one, whatever stands beside them.
+// Tests that records decode the same with read-ahead as one by one, whatever their neighbours contain.
 import Codec
 import Model
 import TestSupport
@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct ReadAheadTests {
     private static let whole = purchase()
-    /// What a broken record leaves open, and what begins in the middle of it.
+    /// Includes broken records that leave a token open, and fragments that start in the middle of one.
     private static let odd: [[UInt8]] = [
         Array(whole.utf8), Array(purchase("order_id", #""o\u0031\n""#).utf8),
         Array(purchase("customer_id", "\"\"").utf8),
@@ -55,7 +55,7 @@ import Testing
         #expect(alone[0] == "purchase c7 e1 o1 1795428000123 12345")
         for first in ReadAheadTests.texts.indices {
             for second in ReadAheadTests.texts.indices {
-                // A whole one behind it, so that something is there that could be spoiled.
+                // A valid record comes last, so that the others have something to corrupt.
                 let run = [first, second, 0]
                 #expect(
                     ReadAheadTests.decoded(run.map { ReadAheadTests.texts[$0] }, ahead: true) == run.map { alone[$0] },

@@ -1,4 +1,4 @@
-// Journal records and versions: written and read back, and damaged in every way without a crash.
+// Tests that journal records and rules versions round-trip, and that no kind of corruption causes a crash.
 import Codec
 import Model
 import Rules
@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @Suite struct WireTests {
-    /// CloudEvents' `source` is a URI reference, and a group may be called anything that can be printed.
+    /// The CloudEvents `source` is a URI reference, but a group name may contain any printable character.
     @Test(arguments: [
         ("rfmd-eu_1.~", "/rfmd/Xk2/rfmd-eu_1.~"), ("Läden 1", "/rfmd/Xk2/L%C3%A4den%201"),
         ("a/b%?#\"", "/rfmd/Xk2/a%2Fb%25%3F%23%22"),
@@ -59,13 +59,13 @@ import Testing
         for _ in 0..<200 {
             var damaged = bytes
             damaged[random.int(0...bytes.count - 1)] ^= 1 << UInt8(random.int(0...7))
-            // Either it is no record, or the chain tells.
+            // Either the record does not parse, or the digest chain detects the corruption.
             let read = damaged.withUnsafeBytes { JournalRecord($0) }
             #expect(read.map { !$0.follows(previous) } ?? true, "seed \(seed)")
         }
     }
 
-    /// A record has one form: topics in the order of their names, each once.
+    /// A record has one canonical encoding: its topics are sorted by name and appear once each.
     @Test(arguments: [("b", "a"), ("a", "a")])
     func otherFormsOfAJournalRecordAreNone(first: String, second: String) throws {
         var record = JournalRecord(
@@ -73,7 +73,8 @@ import Testing
             slices: [],
             positions: [:], version: .zero, clock: nil, effects: .zero)
         var bytes = record.seal(after: .zero)
-        // Behind format, id, group, two instants and the number of topics: length, name and offset of each.
+        // Skip the format, id, group, two timestamps and topic count. Each topic then has a length, a name and an
+        // offset.
         let place = 1 + 16 + 4 + 8 + 8 + 4
         try #require(bytes[place + 4] == 0x61 && bytes[place + 17] == 0x62)
         (bytes[place + 4], bytes[place + 17]) = (Array(first.utf8)[0], Array(second.utf8)[0])
@@ -108,7 +109,7 @@ import Testing
         _ = try back.ruleset()
     }
 
-    /// A version without limits of its own is named as it was before there were any.
+    /// A rules version without configured limits keeps the digest that it had before limits were introduced.
     @Test(
         arguments: [
             (StateLimits(), 1), (StateLimits(customers: 5), 2), (StateLimits(bytes: 1 << 30), 2),
@@ -121,14 +122,14 @@ import Testing
         #expect(bytes[0] == format)
         let back = try #require(bytes.withUnsafeBytes { Version(encoded: $0) })
         #expect(back == version && back.digest == version.digest)
-        // One version has one form: format 2 with the limits of format 1 is none.
+        // A version has one canonical encoding, so format 2 with the built-in limits of format 1 is invalid.
         var longer = WireTests.version().encoded
         longer[0] = 2
         longer.insert(contentsOf: [0, 0xE1, 0xF5, 0x05] + [UInt8](repeating: 0, count: 12), at: 5)
         #expect(longer.withUnsafeBytes { Version(encoded: $0) } == nil)
     }
 
-    /// Everything that can change an effect or a rejection is part of the name.
+    /// Everything that can change an effect or a rejection is part of the digest.
     @Test func everyPartOfAVersionNamesIt() {
         let changes: [(String, (inout Version) -> Void)] = [
             ("engine", { $0.engineNumber += 1 }), ("rule", { $0.ladders[0].rungs[0].rule = "true" }),
@@ -158,7 +159,8 @@ import Testing
         }
     }
 
-    /// A mapping that reads no orders as they stand is named as it was before there were any, whatever places they would have.
+    /// A mapping that reads no order updates keeps the digest that it had before they were introduced, whatever JSON
+    /// paths it has for their fields.
     @Test func mappingsWithoutOrdersKeepTheirBytes() throws {
         func version(_ change: (inout Mapping) -> Void) -> Version {
             var mapping = Mapping.native(topic: "t")

@@ -1,4 +1,4 @@
-// Whoever asks about customers changes no byte of the engine that he asks, nor anything that it decides later.
+// Tests that querying customers changes neither the engine's state nor any decision that it makes later.
 import Engine
 import Model
 import Rules
@@ -8,7 +8,7 @@ import Testing
 @Suite struct AskingTests {
     private static let day = CivilTime.millisecondsPerDay
 
-    /// Two versions that come into force in turn; no window is longer than what the other keeps.
+    /// Returns two rules versions to alternate between. Neither has a window longer than the other one retains.
     private static func versions(_ random: inout RandomSource) throws -> [Ruleset] {
         let weekly = LadderSource(
             name: "weekly",
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    /// All that the cockpit asks, at the clock or later.
+    /// Runs every kind of query that the cockpit runs, at the engine's clock or later.
     private static func ask(_ engine: Engine, _ versions: [Ruleset], _ random: inout RandomSource) throws {
         let instant = (engine.clock ?? 0) + random.pick([0, 0, 1, day, 100 * day])
         _ = (engine.hasDue(at: instant), engine.isSettled)
@@ -60,7 +60,8 @@ import Testing
         let ids = (0..<8).map { "customer \($0)" } + ["客户", "a customer whose id has more than sixteen bytes"]
         let engines = (0...1).map { _ in Engine(rules: versions[0], key: UInt64(seed)) }
         var (clock, version, sent): (Int64, Int, [Event]) = (1_772_000_000_000, 0, [])
-        // Both write snapshots in parts of this size while they go on; nil: none is begun.
+        // The chunk size of the snapshot that both engines write while they keep running, or nil if none is in
+        // progress.
         var partBytes: Int?
         func askNow() throws { try AskingTests.ask(engines[0], versions, &asking) }
         for step in 0..<120 {
@@ -70,7 +71,7 @@ import Testing
             if random.one(in: 12) && engines[1].isSettled {
                 version = 1 - version
                 for engine in engines { engine.install(versions[version], limits: engine.limits) }
-                // Nobody is decided by the new one yet.
+                // No customer has been evaluated under the new version yet.
                 try askNow()
                 for engine in engines { engine.finishSlice(advancingTo: nil) }
             } else if random.one(in: 4) {
@@ -106,7 +107,7 @@ import Testing
         #expect(engines[0].customerCount > 5)
     }
 
-    /// A raise that history muted is resolved without a word.
+    /// A warning that was raised by backfill is resolved without an event.
     @Test func eventsThatNobodyWouldGetAreNotCounted() throws {
         func rules(_ warnings: [WarningSource]) throws -> Ruleset {
             try Ruleset(

@@ -1,17 +1,17 @@
-// Calls of the engine as tests write them: texts for bytes, effects as comparable values.
+// Helpers for calling the engine from tests. They use strings instead of bytes and turn effects into comparable values.
 import Engine
 import Model
 import Rules
 
-/// An effect whose texts are its own.
+/// An effect that owns its strings.
 struct Change: Equatable, CustomStringConvertible {
     var customer: String
-    /// `tier null -> potential`, `raised slipping low`, `resolved slipping low`.
+    /// For example `tier null -> potential`, `raised slipping low` or `resolved slipping low`.
     var what: String
     var cause: String
     var decidedAt: Int64
     var raisedAt: Int64
-    /// `recency 3, orders 2, spend 500` with one number per window.
+    /// For example `recency 3, orders 2, spend 500`, with one number per window.
     var values: String
 
     var description: String {
@@ -48,7 +48,7 @@ extension Change {
 }
 
 extension Engine {
-    /// The effects since the last call, which are taken away.
+    /// Removes and returns the effects since the last call.
     func takeChanges() throws -> [Change] {
         var reader = ByteReader(effects.bytes)
         var changes: [Change] = []
@@ -58,7 +58,7 @@ extension Engine {
         return changes
     }
 
-    /// A copy made by a snapshot of `limit` bytes a part, whose parts are restored last first.
+    /// Returns a copy made by taking a snapshot in chunks of `limit` bytes and restoring the chunks in reverse order.
     func restored(rules: Ruleset, oldRules: Ruleset? = nil, limits: StateLimits? = nil, limit: Int = 200) throws
         -> Engine
     {
@@ -81,7 +81,7 @@ extension Engine {
     }
 }
 
-/// One event with texts that live as long as it does.
+/// An input event that owns its strings.
 struct Event {
     var kind: EngineInput.Kind
     var customer: String
@@ -94,7 +94,7 @@ struct Event {
     var mute = Mute.none
     var isHistory = false
     var isToldAgain = false
-    /// Of orders.
+    /// Used only by events of kind `order`.
     var standing = OrderState(isGone: false)
 
     @discardableResult

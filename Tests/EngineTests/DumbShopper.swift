@@ -1,18 +1,20 @@
-// The second implementation: one customer as the list of what was applied, worked through from the start for every question.
+// The reference implementation of the engine. It keeps one customer as a list of applied events, and recomputes
+// everything from the start of that list each time.
 import Engine
 import Foundation
 import Model
 
-/// Rules are closures, time is walked from candidate to candidate, nothing is kept but the list and what was announced.
+/// A deliberately naive model of one customer. Rules are closures, and time advances from one candidate timestamp to
+/// the next. It stores only the event list and the decisions that it has emitted.
 struct DumbShopper {
     struct Rules {
-        /// Days.
+        /// The window lengths in days.
         var windows: [Int]
         var ladders: [(name: String, decide: (Seen) -> String)]
         var warnings: [(name: String, severity: String, cooldown: Int64, holds: (Seen) -> Bool)]
     }
 
-    /// What rules may ask about, at one instant.
+    /// The values that rules can read at one point in time.
     struct Seen {
         var orders: [Int64]
         var spend: [Int64]
@@ -20,24 +22,24 @@ struct DumbShopper {
         var ordersTotal: Int
         var idle: Int64
         var sinceOrder: Int64?
-        /// Numerator and denominator.
+        /// The gap as a numerator and a denominator.
         var typicalGap: (Int64, Int64)?
         var trend: Double?
-        /// Rungs decided so far, by ladder.
+        /// The rungs decided so far, in ladder order.
         var rungs: [String]
     }
 
     private struct Order {
         var id: String
         var time: Int64
-        /// When it was read last.
+        /// The time at which the order was last read.
         var read: Int64
         var lines: [String]
         var sum: Int64
         var refunded: Int64 = 0
         var isNamed = false
         var isWiped = false
-        /// The latest that was told of it as it stood, and the latest that said what had gone back.
+        /// The latest order update, and below it the latest update that carried a `returned` amount.
         var latest: (updatedAt: Int64, amount: Int64, isGone: Bool)?
         var told: (until: Int64, returned: Int64)?
 
@@ -50,14 +52,14 @@ struct DumbShopper {
         var event: String
         var time: Int64
         var amount: Int64?
-        /// It was taken off the order as that is.
+        /// Whether the refund is deducted from the current order. It is not if the order was reopened since.
         var isOff = false
     }
 
     private struct Book {
-        /// Those that are known.
+        /// The orders that are still retained individually.
         var orders: [Order] = []
-        /// Those that were forgotten.
+        /// The orders that were rolled up.
         var closed: [Order] = []
         var waiting: [(order: String, event: String, time: Int64, read: Int64, amount: Int64?)] = []
         var refunds: [Refund] = []
@@ -86,9 +88,10 @@ struct DumbShopper {
 
     private var longest: Int64 { Int64(max(90, rules.windows.max() ?? 0)) }
 
-    // MARK: The book
+    // MARK: Order ledger
 
-    /// 400 days after it was placed and read last, or three days after the longest window if that is later; days are those of UTC.
+    /// Returns whether an order is rolled up. That happens 400 days after it was placed or last read, whichever is
+    /// later, or three days after the longest window if that is longer. Days are UTC days.
     private func isForgotten(_ time: Int64, _ read: Int64, at instant: Int64) -> Bool {
         func day(_ instant: Int64) -> Int64 { CivilTime.floorDivide(instant, DumbShopper.day) }
         return day(instant) - day(max(time, read)) >= max(400, longest + 3)
@@ -157,7 +160,7 @@ struct DumbShopper {
         return .accepted
     }
 
-    /// Worked out anew from what was told and all refunds, if it is an order that is told as it stands.
+    /// Recomputes an order from its updates and all its refunds. Does nothing if the order has never had an update.
     private func restate(_ order: inout Order, _ refunds: [Refund]) {
         guard let latest = order.latest else { return }
         let own = refunds.filter { $0.order == order.id && $0.isOff }
@@ -169,7 +172,7 @@ struct DumbShopper {
         order.isNamed = latest.isGone || returned > 0 || !own.isEmpty
     }
 
-    /// What refunds take that waited for an order.
+    /// Removes the refunds that were pending for an order and returns their amounts.
     private func endWaiting(for order: String, in book: inout Book) -> [Int64?] {
         let waited = book.waiting.filter { $0.order == order }
         book.waiting.removeAll { $0.order == order }
@@ -179,7 +182,8 @@ struct DumbShopper {
         return waited.map(\.amount)
     }
 
-    /// One among those that were forgotten is one of them, unless it is told to be history. What an import told again may be a day off.
+    /// Returns whether the event falls within the date range of the rolled-up orders, which makes it a duplicate unless
+    /// it is marked as backfill. A reimported order may be off by a day.
     private func isAgain(_ event: Event, _ book: Book) -> Bool {
         let slack = event.isToldAgain ? DumbShopper.day : 0
         return !event.isHistory && book.closed.contains { $0.time <= event.occurredAt + slack }
@@ -204,7 +208,7 @@ struct DumbShopper {
             event.adds
             ? book.orders[known].isWiped : event.id != event.order && event.occurredAt > book.orders[known].time
         if !book.orders[known].counts, isNew, let back, event.occurredAt > back {
-            // All of it went back, and it was paid again.
+            // The order was fully refunded and then paid again.
             order.lines = book.orders[known].lines + order.lines
             book.orders[known] = order
             for place in book.refunds.indices where book.refunds[place].order == event.order {
@@ -230,7 +234,7 @@ struct DumbShopper {
     private func seen(_ book: Book, at instant: Int64) -> Seen {
         let all = (book.orders + book.closed).filter(\.counts)
         let today = zone.day(of: instant)
-        // Orders of the book that is closed have left every window.
+        // Rolled-up orders have left every window.
         let inside = rules.windows.map { window in
             book.orders.filter { $0.counts && today - zone.day(of: $0.time) < Int64(window) }
         }
@@ -278,7 +282,7 @@ struct DumbShopper {
         }
     }
 
-    /// Every instant at or before `to` at which anything could change, on the book as it is.
+    /// Returns every time up to and including `to` at which a decision could change without a new event.
     private func candidates(_ book: Book, to: Int64) -> [Int64] {
         var instants = zone.transitions
         var midnight = CivilTime.floorDivide(decidedUpTo, DumbShopper.day) * DumbShopper.day
@@ -298,7 +302,8 @@ struct DumbShopper {
         return Set(instants).filter { $0 > decidedUpTo && $0 <= to }.sorted()
     }
 
-    /// The first ms in (decidedUpTo, to] at which activity_trend is below one half, by halving.
+    /// Returns the first millisecond in (decidedUpTo, to] at which activity_trend is below one half, found by
+    /// bisection.
     private func trendCrossing(_ book: Book, to: Int64) -> Int64? {
         func isBelow(_ instant: Int64) -> Bool { (seen(book, at: instant).trend ?? 1) < 0.5 }
         guard decidedUpTo > .min, isBelow(to), !isBelow(decidedUpTo) else { return nil }
@@ -310,11 +315,11 @@ struct DumbShopper {
         return high
     }
 
-    /// Everything due at or before `instant`.
+    /// Makes every decision that is due at or before the given time.
     mutating func advance(to instant: Int64) {
         if history.isEmpty { return }
         let book = book()
-        // A raise on the way makes a new candidate: the end of its cooldown.
+        // Raising a warning adds a new candidate, the end of its cooldown, so the candidates are recomputed each time.
         while let next = candidates(book, to: instant).first {
             decide(book, at: next, cause: "deadline")
             decidedUpTo = next

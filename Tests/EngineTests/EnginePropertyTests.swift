@@ -1,4 +1,5 @@
-// Random shoppers through the engine and through the second implementation: the same answers, the same changes, at the same ms.
+// Runs random events through the engine and the reference implementation. Both must produce the same outcomes and the
+// same changes at the same milliseconds.
 import Engine
 import Model
 import Rules
@@ -76,7 +77,7 @@ import Testing
         var copy = Engine(rules: rules, key: UInt64(seed))
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
         var sent: [Event] = []
-        // Of the copy alone: an announcement changes nothing, whoever comes.
+        // Only the copy gets prefetch announcements. They must change nothing, whichever customer comes next.
         var announcing = RandomSource(seed: UInt64(seed) + 1_000)
         for step in 0..<60 {
             for _ in 0..<announcing.int(0...40) {
@@ -118,7 +119,8 @@ import Testing
         }
     }
 
-    /// The crossing of a decaying feature may differ by a millisecond, and what follows from it.
+    /// Compares changes with a tolerance of one millisecond, because the time at which a decaying feature crosses its
+    /// threshold, and any time derived from it, may differ by that much.
     private static func areSame(_ found: [Change], _ expected: [Change]) -> Bool {
         guard found.count == expected.count else { return false }
         return zip(found, expected).allSatisfy { a, b in
@@ -127,7 +129,7 @@ import Testing
         }
     }
 
-    /// Often late, sometimes ahead, sometimes sent again.
+    /// Returns a random event. It is often late, sometimes in the future and sometimes a duplicate.
     static func event(
         _ step: Int, _ ids: [String], _ clock: Int64, _ sent: [Event], _ random: inout RandomSource
     ) -> Event {

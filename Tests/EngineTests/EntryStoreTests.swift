@@ -1,4 +1,5 @@
-// A customer's entries are what was put in, packed or not, few or many, and whoever they share the store with.
+// Tests that the store returns a customer's entries unchanged, whether they are packed or not, few or many, and
+// regardless of the other customers in the store.
 import Model
 import TestSupport
 import Testing
@@ -68,7 +69,7 @@ import Testing
         }
     }
 
-    /// Any entry at all either comes back as it was or is not packed.
+    /// An arbitrary entry either survives packing unchanged or is not packed.
     @Test(arguments: 0..<4) func packingLosesNothing(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
         var count = 0
@@ -90,7 +91,7 @@ import Testing
             value: random.one(in: 20) ? random.int64(.min ... .max) : random.int64(0...1 << 22))
     }
 
-    /// A snapshot's form of a customer's entries depends on nothing but them, and they come back from it.
+    /// Checks that the snapshot encoding of a customer's entries depends only on the entries, and that it round-trips.
     private static func expectOneForm(
         _ row: UnsafeMutablePointer<CustomerRow>, in store: EntryStore, _ entries: [Entry]
     ) {
@@ -112,7 +113,8 @@ import Testing
         }
     }
 
-    /// Customers who share a store, each against a list of his own: entries come, change, go, and he is read meanwhile.
+    /// Several customers share a store, and each is compared with a plain list. Entries are added, changed and removed,
+    /// with reads in between.
     @Test(arguments: 0..<6) func everyoneHasHisOwn(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
         var store = EntryStore()
@@ -159,7 +161,7 @@ import Testing
             #expect(known.isSuperset(of: contents) && (!lists[customer].isEmpty || known.isEmpty))
         }
         #expect(packed > 1_000 && many > 100)
-        // What all give back is whole again.
+        // Once all customers have released their blocks, the blocks must coalesce again.
         for customer in 0..<customers {
             let row = rows + customer
             let kept = store.open(row)

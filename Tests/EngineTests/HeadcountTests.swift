@@ -1,4 +1,4 @@
-// What the engine carries on of its customers is what whoever goes through all of them counts.
+// Tests that the engine's running customer counts match a full scan of the customers.
 import Engine
 import Model
 import Rules

@@ -1,4 +1,4 @@
-// Orders are known for 400 days, in few bits, and what is only remembered stands in nobody's way.
+// Tests that orders are retained compactly for 400 days, and that retained orders never cause a new one to be refused.
 import Model
 import Rules
 import TestSupport
@@ -22,12 +22,13 @@ import Testing
         Event(kind: .purchase, customer: customer, id: id, occurredAt: time, amount: 100)
     }
 
-    /// A customer with as many orders as one may have forgets the oldest that no window needs, and none is refused.
+    /// At the per-customer entry limit, the engine rolls up the oldest orders that no window needs instead of refusing
+    /// new ones.
     @Test func rememberingRefusesNothing() throws {
         let engine = try RememberingTests.engine()
         let start: Int64 = 1_770_000_000_000
         for number in 0..<3 * Limits.entriesPerCustomer {
-            // Some 5,400 of them are inside 90 days.
+            // About 5,400 of these orders fall within 90 days.
             let order = purchase("o\(number)", at: start + Int64(number) * day / 60)
             #expect(order.apply(to: engine) == .accepted)
         }
@@ -39,7 +40,8 @@ import Testing
         #expect(purchase(last, at: now).apply(to: engine) == .duplicate)
     }
 
-    /// An export has them again after they were forgotten, and perhaps their day alone. Older ones are new.
+    /// An export can contain orders that were already rolled up, perhaps with only their date. Orders older than the
+    /// rolled-up range are new.
     @Test func ordersThatAnImportTellsAgainCountOnce() throws {
         let engine = try RememberingTests.engine()
         let start: Int64 = 1_770_000_000_000
@@ -58,7 +60,7 @@ import Testing
         CustomerReader(engine).withCustomer(0) { #expect($0.ordersTotal == 5) }
     }
 
-    /// A sum and a delay share 64 bits, and neither changes the other.
+    /// The sum and the delay share 64 bits, and setting one must not change the other.
     @Test func ordersKeepTheirSumAndTheirDelay() {
         for sum in [0, 1, -1, 123_456, -99_999, Limits.orderMinorUnits, -Limits.orderMinorUnits] {
             for delay in [0, 1, 511, 512, 4_711, Entry.mostDelay] {
@@ -72,10 +74,11 @@ import Testing
         }
     }
 
-    /// A budget that was enough for 90 days is enough, whoever has orders of before.
+    /// A budget that is large enough for 90 days stays large enough when customers also have older orders.
     @Test func aBudgetForTheWindowsIsEnough() throws {
         let customers = 3_000
-        // One order each inside the window: 169 bytes, and some for the order that leaves it and the one that comes.
+        // A customer with one order in the window takes 169 bytes. The rest is room for the order that leaves the
+        // window and the one that arrives.
         let engine = try RememberingTests.engine(bytes: customers * 220 + StateSize.mostAdded)
         let start: Int64 = 1_770_000_000_000
         for round in 0..<12 {

@@ -1,4 +1,4 @@
-// Restoring: memory grows with what arrives, whatever a file says of itself, and is given back.
+// Tests restoring from a snapshot. Memory grows with the data that arrives, whatever the header claims, and is freed.
 import Foundation
 import Model
 import Rules
@@ -24,7 +24,7 @@ import Testing
         return engine
     }
 
-    /// Header and chunks of about `limit` bytes.
+    /// Returns the snapshot's header and its chunks, each of about `limit` bytes.
     private static func snapshot(_ engine: Engine, limit: Int = .max) -> (header: [UInt8], chunks: [[UInt8]]) {
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
@@ -39,7 +39,8 @@ import Testing
         return (header.array, chunks)
     }
 
-    /// The number of customers lies behind clock, cursor and version number; a customer begins with his ordinal.
+    /// Overwrites a number in place. In the header, the customer count follows the clock, the cursor and the version
+    /// number. A customer's record starts with their ordinal.
     private static func replace<Number: FixedWidthInteger>(_ bytes: inout [UInt8], at offset: Int, with number: Number)
     {
         withUnsafeBytes(of: number.littleEndian) { bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
@@ -57,7 +58,7 @@ import Testing
         #expect(throws: Engine.DamagedState.self) { try engine.finishRestore() }
     }
 
-    /// Customers come in any order: those who are far ahead of the others wait for them.
+    /// Customers may arrive in any order. Those whose ordinals are far ahead are deferred until the others catch up.
     @Test func customersComeInAnyOrder() throws {
         let engine = RestoreTests.engine(customers: 270_000)
         let (header, chunks) = RestoreTests.snapshot(engine, limit: 1 << 20)
@@ -67,7 +68,7 @@ import Testing
         for chunk in chunks.reversed() { try chunk.withUnsafeBytes { try restored.restoreCustomers($0) } }
         try restored.finishRestore()
         #expect(restored.stateDigest() == engine.stateDigest())
-        // One who comes twice is told also if he waited.
+        // A duplicate customer is detected even if the first copy was deferred.
         let twice = Engine(rules: RestoreTests.rules, key: 7)
         try header.withUnsafeBytes { try twice.restoreHeader($0, oldRules: nil) }
         let last = try #require(chunks.last)
@@ -77,7 +78,8 @@ import Testing
         }
     }
 
-    /// The index is made by another thread while customers are placed: it is the same, and tells of two with one id.
+    /// Another thread builds the index while customers are restored. The result is the same, and duplicate ids are
+    /// detected.
     @Test(arguments: [false, true]) func anotherThreadIndexes(hasTwins: Bool) throws {
         let engine = RestoreTests.engine(customers: 150_000)
         for number in 0..<2_000 {
@@ -122,7 +124,8 @@ import Testing
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
-    /// A file may announce any number of customers: an index for all of them waits until many are there.
+    /// A header can claim any number of customers, so the full index is not allocated until enough of them have
+    /// arrived.
     @Test func noIndexIsBegunForFewOfMany() throws {
         var (header, chunks) = RestoreTests.snapshot(RestoreTests.engine(customers: 30_000))
         RestoreTests.replace(&header, at: 21, with: UInt64(500_000))
@@ -137,7 +140,8 @@ import Testing
         #expect(other.takeIndexing() != nil)
     }
 
-    /// One state has one form: entries that could be packed do not come whole, packed ones not from an earlier epoch, and what is not there is 0.
+    /// Each state has exactly one encoding. Packable entries must be packed, packed entries must not use an earlier
+    /// epoch, and unused fields must be 0.
     @Test func anotherFormOfTheSameIsRefused() throws {
         let engine = Engine(rules: RestoreTests.rules, key: 7)
         let time: Int64 = 1_770_000_000_000
@@ -161,7 +165,7 @@ import Testing
         expectRefused("a part that there is not") { $0[partsAt] |= 16 }
         expectRefused("an earlier epoch") {
             $0[epochAt] -= 1
-            // 2^34 ms later from there: the same instant.
+            // Add 2^34 ms to the offset from the epoch, so that the timestamp stays the same.
             $0[restAt + 4] += 4
         }
         expectRefused("a day that there is not") { $0[restAt + 4] |= 0x30 }
@@ -197,7 +201,7 @@ import Testing
         expectRefused("a first event after the last one") { $0[16] += 1 }
     }
 
-    /// Headers with right checksums that no engine wrote, and that would end the process later.
+    /// These headers would pass the checksum, but no engine writes them, and they would crash the process later.
     @Test func aHeaderThatLiesIsRefused() throws {
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         func restore(_ header: [UInt8]) throws {
@@ -214,7 +218,7 @@ import Testing
         #expect(throws: Engine.DamagedState.self, "the next version has no number") { try restore(manyVersions) }
     }
 
-    /// An engine that is given up in the middle of a restore or of a snapshot gives everything back.
+    /// An engine that is discarded in the middle of a restore or a snapshot frees all its memory.
     @Test func whatIsGivenUpIsFreed() throws {
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         let buffer = ByteBuffer()
@@ -226,7 +230,7 @@ import Testing
         }
         for _ in 0..<100 { try giveUp() }
         let before = try RestoreTests.residentBytes()
-        // Each would leave some 20 KB.
+        // A leak would cost about 20 KB per iteration.
         for _ in 0..<8_000 { try giveUp() }
         let grown = try RestoreTests.residentBytes() - before
         #expect(grown < 50 << 20, "\(grown) bytes are not freed")

@@ -1,31 +1,31 @@
-// Runs a script: lines of input, and below each of them, indented, what the engine answered.
+// Runs an engine test script. Each input line is followed by the engine's output, indented.
 import Engine
 import Model
 import Rules
 import TestSupport
 
-/// The lines of a script:
+/// The script interpreter. It understands these commands:
 ///
 ///     zone NAME                                   utc, berlin, backOverMidnight or noMidnight (TestZones)
 ///     ladder NAME: RUNG = RULE ; RUNG = RULE ; RUNG
 ///     warning NAME SEVERITY COOLDOWN: RULE
-///     preset                                      the ladders and warnings of four-tier
-///     forget                                      the rules so far
-///     limits CUSTOMERS|- BYTES|-                  of the next shard or version
-///     begin [emit_from=T] [rebuilt=T]             a shard with these rules
-///     version                                     these rules come into force
-///     purchase CUSTOMER EVENT ORDER T AMOUNT      options: add, mute, rebuild, @T (applied then, not at its own time)
+///     preset                                      uses the ladders and warnings of the four-tier preset
+///     forget                                      clears the rules defined so far
+///     limits CUSTOMERS|- BYTES|-                  sets the limits of the next shard or rules version
+///     begin [emit_from=T] [rebuilt=T]             starts a shard with the current rules
+///     version                                     installs the current rules as a new rules version
+///     purchase CUSTOMER EVENT ORDER T AMOUNT      options: add, mute, rebuild, @T (applies the event at that time)
 ///     refund CUSTOMER EVENT ORDER T AMOUNT|all
 ///     click CUSTOMER EVENT T                      options: dedup=DURATION
-///     order CUSTOMER EVENT ORDER T AMOUNT         as it stands; options: gone, updated=T, returned=AMOUNT
-///     many COUNT T AMOUNT                         that many customers buy at T
-///     slice [T]                                   ends a slice, with the clock moved to T
+///     order CUSTOMER EVENT ORDER T AMOUNT         an order update; options: gone, updated=T, returned=AMOUNT
+///     many COUNT T AMOUNT                         COUNT customers each make a purchase at T
+///     slice [T]                                   ends a slice and moves the clock to T
 ///     settle                                      ends slices until nothing is due
-///     restore                                     goes on with a copy from a snapshot
-///     state CUSTOMER
-///     size                                        what the state counts against its budget
-///     count on|off                                shows how many changes there were, not each
-///     distance on|off                             shows with each change of rung the comparisons to the rungs above and below
+///     restore                                     continues with a copy restored from a snapshot
+///     state CUSTOMER                              prints the customer's state
+///     size                                        prints the bytes that count against the state budget
+///     count on|off                                prints the number of changes instead of each change
+///     distance on|off                             prints each rung change's comparisons for the rungs above and below
 final class Script {
     struct Mistake: Error { var line: String }
 
@@ -38,7 +38,7 @@ final class Script {
     private var tellsDistance = false
     private var limits = StateLimits()
 
-    /// The script with its answers written anew.
+    /// Runs the script and returns it with its output lines regenerated.
     static func run(_ text: String) throws -> String {
         let script = Script()
         var result: [String] = []
@@ -127,7 +127,8 @@ final class Script {
         return changes.map(\.description)
     }
 
-    /// Two lines for each change of rung: `next big: spend(90d) >= 100 [8000 10000 no]`, values as the effect has them.
+    /// Returns two lines for each rung change, such as `next big: spend(90d) >= 100 [8000 10000 no]`. The values are in
+    /// the units that the effect stores.
     private func distances(_ engine: Engine) throws -> [[String]] {
         func line(_ name: String, _ rule: CompiledRule?, _ values: EffectConditions) throws -> String {
             guard let rule else { return values.isEmpty ? "\(name) null" : "\(name) has conditions without a rule" }
@@ -184,7 +185,7 @@ final class Script {
     }
 }
 
-// MARK: Words
+// MARK: Parsing
 
 extension Script {
     private static func zone(_ name: String) throws -> ZoneTable {

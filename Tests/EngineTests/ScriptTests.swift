@@ -1,4 +1,5 @@
-// Every file in Scripts: the trace is as it was read and committed. UPDATE=1 writes it anew, to be read before it is committed.
+// Runs every file in Scripts and compares the output with the committed one. UPDATE=1 regenerates the files. Review the
+// difference before you commit it.
 import Foundation
 import TestSupport
 import Testing

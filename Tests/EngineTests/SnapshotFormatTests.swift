@@ -1,4 +1,4 @@
-// docs/development/formats/snapshot.md counts the bytes of the state as the engine writes them.
+// Tests that the byte counts in docs/development/formats/snapshot.md match what the engine writes.
 import Model
 import Rules
 import TestSupport
@@ -7,7 +7,7 @@ import Testing
 @testable import Engine
 
 @Suite struct SnapshotFormatTests {
-    /// Bytes of the rows of the table whose first column is called `name`: of those that are numbers.
+    /// Sums the numbers in the `bytes` column of the table whose first column has the heading `name`.
     private func bytes(of name: String) throws -> Int {
         let lines = try Repository.text("docs/development/formats/snapshot.md").split(
             separator: "\n", omittingEmptySubsequences: false)
@@ -24,7 +24,7 @@ import Testing
             ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings, zone: .utc, currencyExponent: 2,
             halfLives: [7 * 86_400_000, 28 * 86_400_000])
         let engine = Engine(rules: rules, key: 1)
-        // One order each, and the second one clicks too.
+        // Each customer places one order, and the second customer also clicks.
         let ids = ["ann", "a customer with a longer id"]
         for (number, id) in ids.enumerated() {
             for kind in [EngineInput.Kind.purchase, .click][0...number] {
@@ -48,7 +48,7 @@ import Testing
         let fixed = try bytes(of: "customer") + bytes(of: "packed entry")
         let expected = ids.reduce(try bytes(of: "clicks")) { $0 + fixed + $1.utf8.count }
         #expect(customers.count == expected)
-        // The others are what lies in memory.
+        // The remaining structures are written exactly as they are laid out in memory.
         #expect(try bytes(of: "aged orders") == MemoryLayout<RolledUpOrders>.size)
         #expect(try bytes(of: "whole entry") == MemoryLayout<Entry>.size)
     }

@@ -1,4 +1,5 @@
-// The budget of a state: carried on it equals what a snapshot says, and exactly what would exceed it is refused.
+// Tests the state budget. The running size must equal the size computed from a snapshot, and an event must be refused
+// exactly when it would exceed the budget.
 import Engine
 import Model
 import Rules
@@ -21,10 +22,11 @@ import Testing
             halfLives: [7 * day, 28 * day])
     }
 
-    /// By the formula of docs/limits.md, from what a snapshot holds (docs/development/formats/snapshot.md). Shares no code with the engine.
+    /// Computes the size from a snapshot (docs/development/formats/snapshot.md) with the formula in docs/limits.md. It
+    /// shares no code with the engine.
     private static func counted(_ engine: Engine) throws -> Int { try sizes(engine).values.reduce(0, +) }
 
-    /// Of each customer.
+    /// Returns the size of each customer, by id.
     private static func sizes(_ engine: Engine) throws -> [[UInt8]: Int] {
         let buffer = ByteBuffer()
         engine.beginSnapshot(into: buffer)
@@ -54,7 +56,7 @@ import Testing
     func isWhatASnapshotSaysAndIsKept(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         let zone = random.pick(TestZones.all)
-        // Warnings take places that nobody asks for: without them every answer can be foretold.
+        // Warnings occupy slots without a budget check, so refusals are predictable only in runs without warnings.
         let warnings = seed % 3
         var rules = try StateSizeTests.rules(warnings, zone)
         var engine = Engine(
@@ -93,16 +95,17 @@ import Testing
         #expect(refused > 0 || seed % 4 != 0 || engine.limits.bytes == nil, "seed \(seed): nothing was refused")
     }
 
-    /// True if the event must be refused: tried on a copy that has as little room, and still enough for one event.
+    /// Returns whether the event must be refused. It tries the event on a copy that is also low on space but still has
+    /// room for one event.
     private static func expectation(_ event: Event, _ engine: Engine, _ rules: Ruleset, at clock: Int64) throws -> Bool
     {
         guard let most = engine.limits.bytes else { return false }
         let free = try engine.restored(rules: rules, limits: StateLimits(bytes: engine.size + 100_000))
         let outcome = event.apply(to: free, at: clock)
-        // Others may forget what they have too much, but behind the event.
+        // Other customers may be pruned too, but only after the event, so only this customer's growth counts.
         let id = Array(event.customer.utf8)
         let size = engine.size + (try sizes(free)[id] ?? 0) - (try sizes(engine)[id] ?? 0)
-        // A refund that did not have to wait, and of which something is kept: its order is known.
+        // A refund that is accepted rather than left pending belongs to a known order.
         var isOfKnown = event.kind == .refund && outcome == .accepted
         if event.kind == .order {
             var refund = event
@@ -142,7 +145,7 @@ import Testing
         return event
     }
 
-    /// A state that is larger than a new limit is restored, and stays.
+    /// A state that exceeds a new, lower limit is still restored in full.
     @Test func aLowerLimitRestoresWhatIsThere() throws {
         let rules = try StateSizeTests.rules(0, .utc)
         let engine = Engine(rules: rules, key: 7)
@@ -154,7 +157,7 @@ import Testing
         #expect(more.apply(to: engine) == .accepted)
     }
 
-    /// What docs/limits.md publishes.
+    /// Checks the formula and the examples in docs/limits.md.
     @Test func theFormulaIsTheOneThatIsPublished() throws {
         let text = try Repository.text("docs/limits.md")
         for part in [

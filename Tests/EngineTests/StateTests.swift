@@ -1,4 +1,4 @@
-// Limits of one customer, and the parts that hold state: store, wheel and table.
+// Tests the per-customer limits and the data structures that hold state: the entry store, the wheel and the table.
 import CMemory
 import Model
 import Rules
@@ -22,7 +22,7 @@ import Testing
         Event(kind: .purchase, customer: customer, id: id, occurredAt: time, amount: 100)
     }
 
-    /// Fills a customer's entries up to the limit without the cost of so many events.
+    /// Fills the first customer's entries directly up to `count`, which is much faster than applying that many events.
     private static func fill(_ engine: Engine, upTo count: Int, _ make: (Int) -> Entry) {
         let row = engine.table.row(0)
         let kept = engine.store.open(row)
@@ -43,14 +43,14 @@ import Testing
         #expect(engine.stateDigest() == before)
         #expect(engine.clock == now)
         #expect(try engine.takeChanges() == [])
-        // Another customer goes on.
+        // Other customers are not affected.
         #expect(StateTests.purchase("o3", at: now, customer: "c2").apply(to: engine) == .accepted)
-        // When they have left the longest window there is room again.
+        // There is room again once the orders have left the longest window.
         #expect(StateTests.purchase("o4", at: now + 90 * StateTests.day).apply(to: engine) == .accepted)
         #expect(engine.table.row(0).pointee.entryCount == 1)
     }
 
-    /// Refunds of an order may be older than the longest window: they are kept as long as their order, and count.
+    /// A refund can be older than the longest window. It is kept as long as its order and counts towards the limit.
     @Test func oldRefundsOfOneOrderCannotGrowWithoutBound() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000
@@ -67,7 +67,7 @@ import Testing
         #expect(engine.table.row(0).pointee.entryCount == 1)
     }
 
-    /// What was seen of an order goes when the order is forgotten.
+    /// The events seen for an order are dropped when the order is rolled up.
     @Test func seenEventsGoWithTheirOrder() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000
@@ -112,11 +112,11 @@ import Testing
         let before = engine.stateDigest()
         #expect(StateTests.purchase("o1", at: now + 1, customer: "c3").apply(to: engine) == .refused(.customers))
         #expect(engine.stateDigest() == before && engine.clock == now)
-        // Those who are known go on.
+        // Known customers are not affected.
         #expect(StateTests.purchase("o2", at: now + 2, customer: "c1").apply(to: engine) == .accepted)
     }
 
-    /// XXH3 combines short texts with its seed bit by bit: a line's key must not be another refund's.
+    /// XXH3 combines a short input with its seed bit by bit. An order line's key must not collide with a refund's key.
     @Test func lineAndRefundOfOneOrderAreNotMistakenForEachOther() throws {
         let now: Int64 = 1_770_000_000_000
         for key in 0..<64 {
@@ -135,9 +135,9 @@ import Testing
         }
     }
 
-    // MARK: Parts
+    // MARK: Data structures
 
-    /// Blocks of the store never overlap, and everything that is given back is one again.
+    /// The store's blocks never overlap, and released blocks coalesce.
     @Test(arguments: 0..<4)
     func storeGivesOutDisjointBlocks(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
@@ -173,14 +173,15 @@ import Testing
         #expect(store.bytes == bytes, "seed \(seed): blocks were not joined")
     }
 
-    /// Every ordinal is found by its hash, also where many hashes are alike in the bits that choose a bucket, and none by another.
+    /// Every ordinal is found by its own hash and by no other, even if many hashes agree in the bits that select a
+    /// bucket.
     @Test(arguments: [UInt64.max, 0xFFFF_FFFF, 0x3F, 0x7_0000_0007])
     func indexFindsWhatWasInserted(mask: UInt64) {
         var random = RandomSource(seed: mask)
         var index = HashIndex()
         defer { index.deallocate() }
         var hashes: [UInt64] = []
-        // Where very many are alike, each is compared with all of them.
+        // Use fewer hashes if most of them collide, because each is compared with all the others.
         for ordinal in 0..<(mask & 0xFFFF_FFFF <= 0x3F ? 3_000 : 60_000) {
             let hash = UInt64(bitPattern: random.int64(.min ... .max)) & mask
             hashes.append(hash)
@@ -192,7 +193,7 @@ import Testing
         for (ordinal, hash) in hashes.enumerated() {
             let candidates = Array(index.candidates(hash))
             #expect(candidates.count { $0 == ordinal } == 1)
-            // They have the same tag.
+            // All candidates have the same tag.
             #expect(candidates.allSatisfy { hashes[$0] & 0xFFFF_0000 == hash & 0xFFFF_0000 })
             switch index.nearest(hash) {
             case .ordinal(let nearest): #expect(nearest == candidates.first)
@@ -202,7 +203,7 @@ import Testing
             let unknown = ~hash
             if case .nobody = index.nearest(unknown) { #expect(!index.candidates(unknown).contains { _ in true }) }
         }
-        // Those without a tag of their own find somebody in every line.
+        // If all hashes share one tag, every bucket has a match, so no probe has to continue into the overflow.
         #expect(further * 5 < hashes.count && (further > 0) == (mask & 0xFFFF_0000 != 0))
         #expect(index.bytes < 40 * hashes.count + 100_000)
     }
@@ -233,7 +234,7 @@ import Testing
         #expect(!PackedInstant.holds(origin + 1 << 48 - 1))
     }
 
-    /// The wheel against a list: after each move of the clock exactly those are due that the list says.
+    /// Compares the wheel with a plain list. After each clock move, both must report the same customers as due.
     @Test(arguments: 0..<4)
     func wheelAgreesWithAList(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
@@ -278,8 +279,8 @@ import Testing
         }
     }
 
-    /// A customer whose click fired his deadline is not among those who are due any more: in a flood they would be looked at again with
-    /// every slice.
+    /// A customer whose timer was fired by their click leaves the due set. Otherwise, during a flood of timers, every
+    /// slice would examine them again.
     @Test func whoFiredWithAClickIsNotDueAnyMore() throws {
         let engine = try StateTests.engine()
         let start: Int64 = 1_770_000_000_000
@@ -296,7 +297,8 @@ import Testing
         #expect(!engine.hasDue(at: later))
     }
 
-    /// While the clock goes on evenly, and deadlines lie evenly, no move of it files more than a little of all customers anew.
+    /// If the clock advances evenly and timers are spread evenly, no step reschedules more than a small share of
+    /// customers.
     @Test func noPileIsMovedAtOnce() {
         let customers = 50_000
         var table = CustomerTable(seed: 1)
@@ -327,11 +329,11 @@ import Testing
             most = max(most, wheel.filings - before)
         }
         #expect(wheel.due.count == customers)
-        // Evenly it is a two-thousandth for each level that they come through.
+        // A perfectly even spread would be 1/2000 of the customers for each wheel level that they pass through.
         #expect(most < customers / 100, "\(most) of \(customers) were moved at once")
     }
 
-    /// Pages of clicks are given out once somebody has clicked.
+    /// The pages for click activity are handed out for prefaulting only after the first click.
     @Test func pagesOfClicksAreGivenOutWhenThereAreAny() {
         let customers = 2_000_000
         var table = CustomerTable(seed: 1)
@@ -349,8 +351,8 @@ import Testing
         #expect(taken() == 0)
     }
 
-    /// What an array will grow into is given out to be touched once, in whole huge pages, and lies where the values will; so is what it
-    /// leapt over.
+    /// The pages that an array will grow into, or has skipped, are handed out for prefaulting exactly once. They are
+    /// whole huge pages at the addresses where the values will be stored.
     @Test func pagesAheadAreGivenOutOnce() {
         let (huge, stride) = (2 << 20, MemoryLayout<Entry>.stride)
         var array = SegmentedArray<Entry>(shift: 18)
@@ -377,7 +379,7 @@ import Testing
         #expect(ahead >= array.bytes && ahead < array.bytes + 20 << 20)
         let starts = Set(taken.flatMap { pages in (0..<pages.count / huge).map { pages.baseAddress! + $0 * huge } })
         #expect(starts.count * huge == ahead, "none is given out twice")
-        // All of them are the array's own, and what was written is there.
+        // All pages belong to the array, and the values written earlier are intact.
         array.grow(toHold: count + (20 << 20) / stride)
         let own = Set(
             Swift.stride(from: 0, to: array.reach, by: 1_000).map { UInt(bitPattern: array.pointer($0)) / UInt(huge) })
@@ -388,7 +390,7 @@ import Testing
         }
     }
 
-    /// A view stays good when the array that it is of grows past its directory.
+    /// A view stays valid when its array outgrows its segment directory.
     @Test func aViewStaysWhenItsArrayGrows() {
         var array = SegmentedArray<UInt64>(shift: 2)
         defer { array.deallocate() }
@@ -402,7 +404,8 @@ import Testing
         #expect((0..<100).allSatisfy { view[$0] == ($0 == 3 ? 33 : UInt64($0)) })
     }
 
-    /// An index that is laid out at once finds the same customers as one that grew, goes on growing, and tells two of one id.
+    /// An index that is built in bulk finds the same customers as one built incrementally. It can keep growing, and it
+    /// detects duplicate ids.
     @Test(arguments: [0, 1, 5, 6, 1_000, 20_001]) func placedCustomersAreFound(count: Int) {
         var table = CustomerTable(seed: 3)
         defer { table.deallocate() }
@@ -428,7 +431,7 @@ import Testing
         #expect(!haveIDsOfTheirOwn)
     }
 
-    /// Whatever the order in which customers came into the index, and however it grew, each is found by his own bytes alone.
+    /// Each customer is found only by their exact id bytes, regardless of insertion order and of how the index grew.
     @Test func tableFindsByBytes() {
         var table = CustomerTable(seed: 3)
         defer { table.deallocate() }
@@ -468,7 +471,7 @@ import Testing
 }
 
 extension CustomerTable {
-    /// As a restore does it.
+    /// Builds the index the way a restore does. Returns false if two customers have the same id.
     fileprivate mutating func indexAll() -> Bool {
         let index = RestoredIndex(expected: count)
         index.add((0..<count).map { PlacedCustomer(hash: ids.hash(of: $0), ordinal: UInt32($0)) }, ids)
@@ -479,7 +482,7 @@ extension CustomerTable {
 }
 
 extension EntryStore {
-    /// Fills a block with what names it.
+    /// Fills a block with a pattern that identifies it.
     fileprivate func write(_ block: UInt32, order: Int) {
         places(of: block, order: order).initialize(repeating: UInt64(block) << 8 | UInt64(order))
     }

@@ -1,4 +1,5 @@
-// What is kept about many entries is what the entries say: an engine that knows it and one that has to find it out do the same.
+// Tests that the cached summary of a customer's entries matches the entries. An engine with cached summaries must
+// behave like one that has to recompute them.
 import Model
 import Rules
 import TestSupport
@@ -34,8 +35,8 @@ import Testing
             zone: zone, currencyExponent: 2, halfLives: [7 * day, 28 * day])
     }
 
-    /// Busy customers: orders with lines, refunds before and after their order, clicks that are known again for a while, records that
-    /// come twice, late ones, days without any, and versions with other windows.
+    /// Generates events for busy customers: orders with lines, refunds before and after their order, deduplicated
+    /// clicks, duplicates, late events and days without events. The test adds rules versions with different windows.
     private struct Shoppers {
         var random: RandomSource
         var now: Int64 = 1_770_000_000_000
@@ -88,7 +89,7 @@ import Testing
                 rules = try SummaryTests.rules(zone, windows: step % 600 == 299 ? [14, 60] : [7, 90])
                 for engine in [knowing, other] { engine.install(rules, limits: engine.limits) }
             }
-            // A restored one knows nothing beforehand.
+            // A restored engine starts without cached summaries.
             if knowing.sweep == nil { other = try other.restored(rules: rules) }
             let event = shoppers.next()
             let (outcome, same) = (event.apply(to: knowing), event.apply(to: other))
@@ -104,12 +105,12 @@ import Testing
         #expect(most > 60, "nobody had many entries: \(most)")
     }
 
-    /// Everything of a block is inside it: entries, the summary and a tag of two bytes for each entry.
+    /// A block is large enough for its entries, the summary and a two-byte tag for each entry.
     @Test(arguments: 1...EntryStore.largestOrder)
     func aBlockHoldsWhatItSays(order: Int) {
         let (entries, bytes) = (EntryStore.capacity(order: order), MemoryLayout<PackedEntry>.stride << order)
         #expect(entries > 0)
-        // Eight tags are read at once.
+        // Tags are read eight at a time.
         let summary = order < EntryStore.summarizedOrder ? 0 : OrderSummary.bytes + (entries + 7) / 8 * 16
         #expect(entries * MemoryLayout<Entry>.stride + summary <= bytes)
     }

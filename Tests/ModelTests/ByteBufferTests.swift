@@ -1,17 +1,17 @@
-// Numbers and digests as text, against what the standard library writes; and what a buffer does with bytes of its own.
+// Compares the formatting of numbers and digests with the standard library's, and tests appending a buffer's own bytes.
 import Model
 import Testing
 
 @Suite struct ByteBufferTests {
     private static func text(_ write: (ByteBuffer) -> Void) -> String {
-        // Anything that is written before makes the room that is reserved matter.
+        // Writing a prefix first checks that enough capacity is reserved beyond the existing bytes.
         let buffer = ByteBuffer(capacity: 16)
         buffer.append(contentsOf: "abc")
         write(buffer)
         return String(decoding: buffer.bytes.dropFirst(3), as: UTF8.self)
     }
 
-    /// Each number of digits, at both of its ends, and both signs.
+    /// The smallest and largest numbers of each length, with both signs.
     private static let numbers: [Int64] = {
         var numbers: [Int64] = [0, .max, .min, .min + 1, 1_234_567_890_123_456_789]
         var power: Int64 = 1

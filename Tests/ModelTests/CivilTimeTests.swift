@@ -1,4 +1,4 @@
-// RFC 3339 and the calendar.
+// Tests RFC 3339 parsing and formatting, and the calendar.
 import Model
 import TestSupport
 import Testing
@@ -23,14 +23,14 @@ import Testing
         #expect(CivilTime.parse(text) == nil)
     }
 
-    /// The form of 24 bytes is read another way than all others: with one digit more it is the same time, or none either.
+    /// The 24-byte form has its own fast path. Adding a digit forces the general path, which must give the same result.
     @Test func readsTheUsualFormAsAnyOther() {
         var random = RandomSource(seed: 7)
         let form = Array("2026-11-23T10:00:00.123Z".utf8)
         for _ in 0..<200_000 {
             var text = form
             for place in [0, 1, 2, 3, 5, 6, 8, 9, 11, 12, 14, 15, 17, 18, 20, 21, 22] {
-                // Mostly such as may stand there.
+                // Use mostly digits that are valid at this position.
                 text[place] = UInt8(ascii: "0") + UInt8(random.int(0...(place % 3 == 2 ? 1 : 9)))
             }
             if random.one(in: 4) { text[random.int(0...23)] = UInt8(random.int(0...255)) }
@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    /// Any number may be meant for an instant: a header of a dead letter says what somebody wrote there.
+    /// Any Int64 can turn up as a timestamp, because a dead letter's header can contain whatever a producer wrote.
     @Test func writesEveryInstant() {
         #expect(CivilTime.text(.min) == "-292275055-05-16T16:47:04.192Z")
         #expect(CivilTime.text(.max) == "292278994-08-17T07:12:55.807Z")

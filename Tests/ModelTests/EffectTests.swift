@@ -1,4 +1,4 @@
-// Effects are read back as they were written, and what is cut short is told.
+// Tests that effects round-trip and that truncated effects are rejected.
 import Model
 import Testing
 

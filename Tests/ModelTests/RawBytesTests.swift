@@ -1,4 +1,4 @@
-// Bytes are the same if all are.
+// Tests that two byte buffers are equal only if every byte is.
 import Model
 import Testing
 

@@ -1,4 +1,4 @@
-// What fits together, and why the rest is refused where the rule is read.
+// Tests the rule checker: which expressions it accepts, and which error it reports for the others.
 import Model
 import Rules
 import Testing

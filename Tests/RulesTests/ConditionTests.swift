@@ -1,4 +1,5 @@
-// What is told of each comparison: its text, its sides rounded, and whether it holds; against the second implementation.
+// Tests what is reported for each comparison against the reference implementation: its text, its two rounded sides, and
+// whether it holds.
 import Model
 import TestSupport
 import Testing
@@ -22,7 +23,7 @@ import Testing
         #expect(compiled.conditions.count == texts.count)
     }
 
-    /// Two orders of 100.01 and 50.00, four days apart, the last a day ago.
+    /// The customer has two orders, of 100.01 and 50.00. They are four days apart, and the last was a day ago.
     @Test(
         arguments: [
             ("orders_total >= 5", .number, 2_000_000, 5_000_000), ("5 <= orders_total", .number, 2_000_000, 5_000_000),
@@ -54,7 +55,7 @@ import Testing
         }
     }
 
-    /// Every case is named by its seed.
+    /// Each case is identified by its seed.
     @Test(arguments: 0..<20)
     func agreesWithASecondImplementation(block: Int) throws {
         for seed in block * 100..<(block + 1) * 100 {
@@ -91,7 +92,7 @@ import Testing
     private func check(_ told: Int64?, _ side: Rule, _ customer: Customer, at now: Int64, _ place: String) throws {
         let scale: Int128 = side.kind == .number ? 1_000_000 : 1
         if side.decays {
-            // It is a Double, and the other implementation's is another one.
+            // Both implementations compute this as a Double, so the results can differ slightly.
             guard let expected = try side.inexact(customer, at: now, as: LongRational.self), abs(expected) < 9e12 else {
                 return
             }
@@ -119,7 +120,7 @@ import Testing
 
     // MARK: Rounding
 
-    /// Halves to the even neighbour, on both sides of 0 and of every width.
+    /// Halves round to the even neighbour, for both signs and for both narrow and wide numbers.
     @Test(
         arguments: [
             (1, 2, 0), (3, 2, 2), (5, 2, 2), (7, 2, 4), (2, 3, 1), (1, 3, 0), (4, 2, 2), (0, 7, 0),

@@ -1,4 +1,4 @@
-// Limits of exact arithmetic, and rfmd's own exponential and logarithm against the C library's.
+// Tests the limits of exact arithmetic, and compares rfmd's own exponential and logarithm with the C library's.
 import Foundation
 import Model
 import SlowRules
@@ -8,7 +8,7 @@ import Testing
 @testable import Rules
 
 @Suite struct ExactTests {
-    /// Rules at the edge of what is accepted are worked out with the largest values that a customer can have.
+    /// Evaluates rules at the limit of what is accepted, with the largest values that a customer can have.
     @Test(arguments: [
         "orders_total" + String(repeating: " * 0.1", count: 40) + " > 1",
         "orders_total" + String(repeating: " * 0.1", count: 31) + " > 1",
@@ -21,7 +21,7 @@ import Testing
     ])
     func nothingOverflows(rule: String) throws { try ExactTests.answersForTheLargestCustomer(rule) }
 
-    /// It traps if a number leaves its bounds.
+    /// Evaluates the rule for the largest possible customer. An overflow traps.
     static func answersForTheLargestCustomer(_ rule: String) throws {
         var scope = scope()
         let compiled = try CompiledRule(rule, scope: &scope)
@@ -89,7 +89,7 @@ import Testing
             let expected = exp2(x)
             #expect(abs(Exponential.exp2(x) - expected) <= 2 * expected.ulp, "2^\(x)")
         }
-        // Halves between two entries of the table are where rounding could go the other way.
+        // Rounding could go either way at the midpoints between two table entries.
         for half in 0..<2_000 {
             let x = -(Double(half) + 0.5) / 32
             #expect(abs(Exponential.exp2(x) - exp2(x)) <= 2 * exp2(x).ulp, "2^\(x)")

@@ -1,4 +1,4 @@
-// Rungs that nobody reaches.
+// Tests the detection of rungs that no customer can reach.
 import Model
 import Testing
 
@@ -9,7 +9,7 @@ import Testing
         (["spend(365d) >= 100", "spend(365d) >= 500"], [1]), (["spend(365d) >= 500", "spend(365d) >= 100"], []),
         (["recency < 90", "recency <= 89"], [1]), (["recency < 90", "recency <= 90"], []),
         (["orders(90d) > 1", "orders(90d) == 2"], [1]), (["orders(90d) > 1", "orders(30d) > 5"], []),
-        // Everybody whom it takes fulfils one side of the first rule.
+        // Every customer who matches the second rule also matches one side of the first.
         (["recency < 30 || orders(90d) >= 5", "orders(90d) >= 9 && idle < 7d"], [1]),
         (["recency < 30 && orders(90d) >= 5", "orders(90d) >= 9"], []), (["recency < 30", "!(recency < 7)"], []),
         (["recency < 30", "recency < 7 || orders_total == 0"], []), (["recency != 3", "recency == 4"], []),

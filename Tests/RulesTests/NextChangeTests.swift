@@ -1,5 +1,5 @@
-// Rules against a second implementation, and the promise that makes silence an event: nothing changes before the predicted
-// instant, and the change is there at the predicted millisecond.
+// Compares rules with the reference implementation, and tests the guarantee that timers rely on: a result does not
+// change before the predicted time, and it does change at the predicted millisecond.
 import Model
 import SlowRules
 import TestSupport
@@ -10,7 +10,7 @@ import Testing
 @Suite struct NextChangeTests {
     private static let day: Int64 = 86_400_000
 
-    /// Both are run on every case; each case is named by its seed.
+    /// Runs both implementations on every case. Each case is identified by its seed.
     @Test(arguments: 0..<40)
     func agreesWithASecondImplementation(block: Int) throws {
         for seed in block * 50..<(block + 1) * 50 { try checkCase(UInt64(seed)) }
@@ -24,7 +24,7 @@ import Testing
         try follow(generator.condition(), customer, from: start, seed: seed, &generator.random)
     }
 
-    /// From change to change, as deadlines do.
+    /// Steps from one predicted change to the next, as timers do.
     private func follow(
         _ rule: Rule, _ customer: Customer, from start: Int64, seed: UInt64, _ random: inout RandomSource
     ) throws {
@@ -54,14 +54,14 @@ import Testing
         }
     }
 
-    /// Often a day or two before the zone's clock is set.
+    /// Returns a random start time, often within a day or two of a clock change in the zone.
     private static func start(_ zone: ZoneTable, _ random: inout RandomSource) -> Int64 {
         let some = random.int64(1_740_000_000_000...1_790_000_000_000)
         guard !zone.transitions.isEmpty, random.one(in: 2) else { return some }
         return random.pick(zone.transitions) + random.int64(-2 * day...day)
     }
 
-    /// A rule that says that it heeds no click keeps its word: whatever clicks come, it stays as it is until then.
+    /// If a rule reports that it does not depend on clicks, no click changes its result before the predicted time.
     @Test(arguments: 0..<20)
     func clicksThatAreNotHeededChangeNothing(block: Int) throws {
         var unheeded = 0
@@ -95,7 +95,8 @@ import Testing
         #expect(unheeded > 5)
     }
 
-    /// `from`, the last millisecond before `to`, and between them the edges of days, what customers' own times suggest, and some more.
+    /// Returns times to check in `from..<to`: both ends, the day boundaries, times derived from the customer's own
+    /// events, and some random ones.
     private static func samples(from: Int64, to: Int64, _ customer: Customer, _ random: inout RandomSource) -> [Int64] {
         var samples = [from, from + 1, to - 2, to - 1]
         var midnight = CivilTime.floorDivide(from, day) * day
@@ -117,7 +118,7 @@ import Testing
         return samples.filter { $0 >= from && $0 < to }
     }
 
-    /// One comparison of a feature that moves: the change is at the instant, and not a millisecond earlier.
+    /// A single comparison of a time-varying feature changes at the predicted time, and not a millisecond earlier.
     @Test(arguments: [
         "recency < 30", "recency <= 30", "recency > 30", "30 <= recency", "recency == 30", "recency != 30",
         "recency / 7 > 4.2",
@@ -155,11 +156,12 @@ import Testing
         }
     }
 
-    /// A feature that falls is put off by clicks for as long as it is above: who clicks on and on is not decided for each click.
+    /// While a decaying feature is above its threshold, a click can only postpone the crossing. A customer who keeps
+    /// clicking is therefore not evaluated for every click.
     @Test(arguments: [
         ("activity_trend < 0.5", true), ("activity_trend >= 0.5", true), ("activity(7d) > 0.25", true),
         ("idle < 30d", true), ("idle >= 90d", true),
-        // Below, a click may lift it over; where more is computed than the feature itself, nothing is known.
+        // Below the threshold, a click may lift the feature above it. Nothing is assumed about computed expressions.
         ("activity_trend < 3.9", false), ("activity(28d) >= 2", false), ("activity(7d) * 2 > 0.5", false),
         ("idle >= 1d", false), ("idle == 40d", false), ("-idle < -90d", false), ("activity(7d) > 0 - 1", false),
     ])
@@ -175,7 +177,7 @@ import Testing
         }
     }
 
-    /// What no customer reaches is never due, and no number is too large to be asked about.
+    /// A threshold that no customer can reach never sets a timer, and no threshold is too large to evaluate.
     @Test(arguments: [
         "recency > 999999999999", "recency < 999999999999999999", "recency * 0.000000000000001 > 1",
         "idle / 1ms > 99999999999999999",

@@ -1,4 +1,4 @@
-// How a rule is read: precedence, and that every mistake is told with its place and what was expected.
+// Tests rule parsing: operator precedence, and that every error reports its position and what was expected.
 import Model
 import Rules
 import SlowRules
@@ -10,7 +10,7 @@ func problem(_ rule: String) -> RuleProblem? {
     return nil
 }
 
-/// `§` in the rule marks where the mistake is.
+/// Expects the rule to be rejected with `message`. A `§` in the rule marks the position of the error.
 func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLocation = #_sourceLocation) {
     let offset = Array(marked.utf8).firstRange(of: Array("§".utf8))?.lowerBound
     let found = problem(marked.replacing("§", with: ""))
@@ -19,7 +19,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
 }
 
 @Suite struct ParserTests {
-    /// Constant rules: what they are worth shows how they were grouped.
+    /// The rules are constant, so their values show how they were grouped.
     @Test(arguments: [
         ("true || true && false", true), ("(true || true) && false", false), ("!false && false", false),
         ("!(false && false)", true), ("1 + 2 * 3 == 7", true), ("(1 + 2) * 3 == 9", true), ("10 - 4 - 3 == 3", true),

@@ -1,4 +1,4 @@
-// A rule cut at its numbers, and the question for those who are one order short.
+// Tests splitting a rule at its numbers, and deriving the query for customers who are one order short of a rule.
 import Rules
 import Testing
 

@@ -1,4 +1,5 @@
-// Numbers beyond Int128: rules that are accepted whatever their size (docs/rules.md), against the second implementation.
+// Tests numbers beyond Int128 against the reference implementation. Rules are accepted however large their numbers get
+// (docs/rules.md).
 import Model
 import SlowRules
 import TestSupport
@@ -9,7 +10,7 @@ import Testing
 @Suite struct WideTests {
     private static let day: Int64 = 86_400_000
 
-    /// Found with two orders of some days, and refused until numbers became wide.
+    /// Realistic rules like these overflow Int128 and need wide numbers.
     @Test(arguments: [
         "typical_gap + typical_gap - typical_gap < 3 * since_order", "(typical_gap / 45s) <= since_order / typical_gap",
         "spend(7d) * (typical_gap / 7d) > spend_total * 1.25", "idle < typical_gap - (typical_gap / 7d) * 30d",
@@ -20,7 +21,7 @@ import Testing
     ])
     func accepts(rule: String) { #expect(problem(rule) == nil) }
 
-    /// Every case is named by its seed.
+    /// Each case is identified by its seed.
     @Test(arguments: 0..<20)
     func agreesWithASecondImplementation(block: Int) throws {
         var wide = 0
@@ -28,7 +29,7 @@ import Testing
         #expect(wide > 50, "the generator makes too few wide rules to show anything")
     }
 
-    /// From change to change; true if the rule is wide.
+    /// Checks one case from each predicted change to the next. Returns whether the rule needs wide numbers.
     private func checkCase(_ seed: UInt64) throws -> Bool {
         var generator = RuleGenerator(seed: seed)
         let zone = generator.random.pick(TestZones.all)
@@ -51,7 +52,8 @@ import Testing
                 #expect(expected == .close || (expected == .yes) == result.holds, "\(place)")
             }
             if result.until == .max { break }
-            // An order that leaves a window may change nothing; a moving feature that crosses does, to the millisecond.
+            // An order leaving a window may change nothing, but a time-varying feature that crosses its threshold
+            // changes the result at exactly that millisecond.
             if comparison.windows == 0 && comparison.kind == .compareExact && zone != TestZones.backOverMidnight {
                 let expected = rule.holds(customer, at: end)
                 #expect((expected == .yes) != result.holds, "seed \(seed), \(zone.name): '\(rule.text)' at \(end)")
@@ -61,13 +63,13 @@ import Testing
         return comparison.wideLimbs > 0 || compiled.nodes.contains { $0.wideLimbs > 0 }
     }
 
-    // MARK: At the bound
+    // MARK: Length limit
 
     private static let gap = Rule.feature("typical_gap", window: nil)
     private static let spend = Rule.feature("spend_total", window: nil)
     private static let recency = Rule.feature("recency", window: nil)
 
-    /// A part that is repeated, what joins it, and what it is compared with.
+    /// Each case is a term to repeat, the operator that joins the repetitions, and the other side of the comparison.
     private static let longest: [(part: Rule, joint: Character, other: Rule)] = [
         (gap, "+", .feature("since_order", window: nil)),
         (.arithmetic("/", .duration("9w", 5_443_200_000), .duration("8w", 4_838_400_000)), "*", recency),
@@ -77,7 +79,7 @@ import Testing
         (.number("9", Rational(9, 1)), "*", recency),
     ]
 
-    /// The longest rules there can be, of wide numbers: computed at 2048 bytes, refused at one more.
+    /// The longest possible rules with wide numbers are evaluated at 2048 bytes and rejected at 2049.
     @Test(arguments: 0..<longest.count)
     func computesWhatFillsARule(number: Int) throws {
         let (part, joint, other) = WideTests.longest[number]
@@ -107,7 +109,7 @@ import Testing
         }
     }
 
-    // MARK: The numbers
+    // MARK: Wide arithmetic
 
     @Test func integersAreThoseOnPaper() {
         var random = RandomSource(seed: 3)
@@ -125,7 +127,7 @@ import Testing
         }
     }
 
-    /// Near whole numbers, below and above 0, and far beyond the largest that is told.
+    /// Tries positive and negative values near integers, and values far beyond ±2^47, where the result is only a bound.
     @Test func floorsAndCeilings() {
         var random = RandomSource(seed: 4)
         withArena { arena in
@@ -176,7 +178,7 @@ import Testing
         body(&arena)
     }
 
-    /// Up to six limbs, many of them at an edge.
+    /// Returns an integer of up to six limbs, many of which have boundary values.
     private static func integer(_ random: inout RandomSource, _ arena: inout WideArena) -> WideInteger {
         var value = WideInteger(0, &arena)
         for _ in 0..<random.int(0...6) {

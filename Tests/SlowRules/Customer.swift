@@ -1,4 +1,4 @@
-// A customer as plain lists, and what rules see of him computed the slow, obvious way.
+// A customer stored as plain lists, whose features are computed in the slow, obvious way.
 import Foundation
 import Model
 import Rules
@@ -6,7 +6,7 @@ import Rules
 package struct Customer {
     package struct Order {
         package var time: Int64
-        /// Minor units.
+        /// The amount in minor units.
         package var amount: Int64
 
         package init(time: Int64, amount: Int64) {
@@ -17,10 +17,10 @@ package struct Customer {
 
     package var zone: ZoneTable
     package var orders: [Order] = []
-    /// Instants at which his clicks count.
+    /// The times at which the customer's clicks count.
     package var clicks: [Int64] = []
     package var lastEvent: Int64 = 0
-    /// Text of the rung of the ladder `tier`.
+    /// The name of the customer's rung on the ladder `tier`.
     package var tier = "ordinary"
 
     package init(zone: ZoneTable) { self.zone = zone }
@@ -32,22 +32,22 @@ package struct Customer {
     package var first: Int64? { orders.map(\.time).min() }
     package var last: Int64? { orders.map(\.time).max() }
 
-    /// Sum of 2^(-age/h).
+    /// Returns the sum of 2^(-age/halfLife) over all clicks.
     package func activity(_ halfLife: Int64, at instant: Int64) -> Double {
         clicks.reduce(0) { $0 + pow(2, -Double(instant - $1) / Double(halfLife)) }
     }
 
-    /// The first later instant at which Day differs, found by walking.
+    /// Returns the first later time at which the calendar day differs, found by linear search.
     private func dayEnd(after instant: Int64) -> Int64 {
         let day = zone.day(of: instant)
-        // All of the test's zones change on whole minutes.
+        // All test zones change their offset on whole minutes.
         let minute: Int64 = 60_000
         var at = (CivilTime.floorDivide(instant, minute) + 1) * minute
         while zone.day(of: at) == day { at += minute }
         return at
     }
 
-    /// Fills what the engine would fill.
+    /// Calls `body` with the features that the engine would compute.
     package func withFeatures(at instant: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Void) {
         let windows = UnsafeMutablePointer<WindowValues>.allocate(capacity: Limits.windows)
         windows.initialize(repeating: WindowValues(lastDayOutside: .max), count: Limits.windows)

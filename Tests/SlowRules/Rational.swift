@@ -1,7 +1,7 @@
-// Exact numbers of the second implementation, of any size: digits as on paper. Short ones go the short way, which is quick
-// enough to try very many.
+// Exact numbers for the reference implementation. Numbers of any size use schoolbook decimal arithmetic. Small ones use
+// Int128, which is fast enough to try many cases.
 
-/// A rational in Int128, reduced after every step; it says so when it can go no further.
+/// A rational number in Int128, reduced after every operation. It throws on overflow.
 package struct Rational: Equatable, Sendable, Number {
     package struct TooLarge: Error {}
 
@@ -47,14 +47,14 @@ package struct Rational: Equatable, Sendable, Number {
     package var double: Double { Double(numerator) / Double(denominator) }
 }
 
-/// What rules are walked with.
+/// A number type that rules can be evaluated with.
 package protocol Number {
     init(_ numerator: Int128, _ denominator: Int128)
     static func add(_ a: Self, _ b: Self, sign: Int128) throws(Rational.TooLarge) -> Self
     static func multiply(_ a: Self, _ b: Self) throws(Rational.TooLarge) -> Self
-    /// nil for a division by zero.
+    /// Returns nil for a division by zero.
     static func divide(_ a: Self, _ b: Self) throws(Rational.TooLarge) -> Self?
-    /// The sign of a - b.
+    /// Returns the sign of a - b.
     static func compare(_ a: Self, _ b: Self) throws(Rational.TooLarge) -> Int
     var negated: Self { get }
     var double: Double { get }
@@ -64,7 +64,7 @@ extension Number {
     package init(_ whole: Int128) { self.init(whole, 1) }
 }
 
-/// Decimal digits, four to a place, the lowest first; and a sign.
+/// A signed integer of any size in base 10,000, with the least significant digit first.
 package struct Digits: Equatable {
     package var places: [Int]
     package var isNegative: Bool
@@ -102,7 +102,7 @@ package struct Digits: Equatable {
         return Digits(carried(sums.map { isNegative ? -$0 : $0 }), isNegative: isNegative)
     }
 
-    /// Every place from 0 to 9,999; the number is not negative.
+    /// Propagates carries so that every digit is between 0 and 9,999. The number must not be negative.
     private static func carried(_ sums: [Int]) -> [Int] {
         var (places, carry) = (sums, 0)
         for index in places.indices {
@@ -114,17 +114,17 @@ package struct Digits: Equatable {
         return places
     }
 
-    /// The five highest places and how many stand below them.
+    /// The value of the five most significant digits, and the number of digits below them.
     package var highest: (value: Double, below: Int) {
         let top = places.suffix(5)
         return (top.reversed().reduce(0.0) { $0 * 10_000 + Double($1) }, places.count - top.count)
     }
 }
 
-/// A rational of any size, never reduced.
+/// A rational number of any size, which is never reduced.
 package struct LongRational: Number {
     package var numerator: Digits
-    /// Positive.
+    /// Always positive.
     package var denominator: Digits
 
     package init(_ numerator: Digits, _ denominator: Digits) {

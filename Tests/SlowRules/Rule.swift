@@ -1,10 +1,11 @@
-// A rule as a tree that tests build: written as text for the product, walked with rationals for the expectation.
+// A rule as a syntax tree that tests build. It is rendered as text for rfmd, and evaluated with rational numbers to get
+// the expected result.
 import Foundation
 import Model
 
 package indirect enum Rule: Sendable {
     case number(String, Rational)
-    /// A literal number that stands where money is wanted.
+    /// A number literal that is used as an amount of money.
     case money(String, Rational)
     case duration(String, Int64)
     case feature(String, window: Int?)
@@ -18,10 +19,10 @@ package indirect enum Rule: Sendable {
     case constant(Bool)
 }
 
-// MARK: As text
+// MARK: Rendering
 
 extension Rule {
-    /// The higher, the tighter it binds.
+    /// A higher value binds more tightly.
     private var strength: Int {
         switch self {
         case .or: 1
@@ -36,7 +37,7 @@ extension Rule {
 
     private func text(atLeast strength: Int) -> String { self.strength < strength ? "(\(text))" : text }
 
-    /// With as few parentheses as the precedence allows, so that reading it depends on the precedence.
+    /// The rule's text, with as few parentheses as possible so that parsing it exercises operator precedence.
     package var text: String {
         switch self {
         case .number(let text, _), .money(let text, _), .duration(let text, _): text
@@ -54,10 +55,10 @@ extension Rule {
     }
 }
 
-// MARK: Its comparisons
+// MARK: Comparisons
 
 extension Rule {
-    /// In the order of the text.
+    /// The rule's comparisons, in the order in which they appear in its text.
     var comparisons: [Rule] {
         switch self {
         case .compare, .compareTier: [self]
@@ -67,7 +68,7 @@ extension Rule {
         }
     }
 
-    /// The same for every customer.
+    /// Whether the value is the same for every customer.
     var isFixed: Bool {
         switch self {
         case .feature: false
@@ -77,7 +78,7 @@ extension Rule {
         }
     }
 
-    /// What kind of value it is; no condition.
+    /// The type of the value. It is not defined for conditions.
     var kind: RuleGenerator.Kind {
         switch self {
         case .money: return .money
@@ -93,9 +94,10 @@ extension Rule {
     }
 }
 
-// MARK: What it is worth
+// MARK: Evaluation
 
-/// What a condition is worth; `close` where a decaying feature is so near its bound that a millisecond decides.
+/// The result of a condition. It is `close` if a decaying feature is so near its threshold that one millisecond could
+/// change the result.
 package enum Truth: Equatable {
     case yes, no, close
 
@@ -153,7 +155,7 @@ extension Rule {
 
     private static func compare(_ symbol: String, _ a: Double?, _ b: Double?) -> Truth {
         guard let a, let b else { return .no }
-        // In one millisecond a decaying value loses about 1e-9 of itself; after some centuries there is nothing left of it.
+        // A decaying value loses about 1e-9 of itself per millisecond, and is practically zero after a few centuries.
         if abs(a - b) <= max(3e-9 * max(abs(a), abs(b)), 1e-100) { return .close }
         return holds(symbol, a < b ? -1 : 1) ? .yes : .no
     }
@@ -167,7 +169,7 @@ extension Rule {
         }
     }
 
-    /// nil: absent.
+    /// Returns the exact value, or nil if it is absent.
     package func exact<Exact: Number>(_ customer: Customer, at instant: Int64) throws(Rational.TooLarge) -> Exact? {
         switch self {
         case .number(_, let value): return Exact(value.numerator, value.denominator)

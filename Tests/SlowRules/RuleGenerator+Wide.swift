@@ -1,9 +1,9 @@
-// Random comparisons of many long values: most of them leave Int128.
+// Generates random comparisons of many large values, most of which overflow Int128.
 import Model
 import TestSupport
 
 extension RuleGenerator {
-    /// One comparison, at most one side of which changes with time.
+    /// Returns a comparison in which at most one side changes with time.
     package mutating func wideComparison() -> Rule {
         let kind = random.pick(Kind.allCases)
         let symbol = random.pick(["<", "<=", ">", ">=", "==", "!="])
@@ -31,7 +31,7 @@ extension RuleGenerator {
         return rule
     }
 
-    /// Several long values of one kind.
+    /// Returns an expression that combines several large values of one type.
     private mutating func wide(_ kind: Kind, parts: Int? = nil) -> Rule {
         var rule = long(kind)
         for _ in 0..<(parts ?? random.int(1...4)) {
@@ -58,7 +58,7 @@ extension RuleGenerator {
             : .feature(random.pick(["spend", "average_order"]), window: random.pick([1, 30, 90, 365]))
     }
 
-    /// A number that is a fraction, often one near 1.
+    /// Returns a fraction, often one near 1.
     private mutating func ratio() -> Rule {
         switch random.int(0...2) {
         case 0:

@@ -1,4 +1,4 @@
-// Random rules of every feature and operator, and random customers.
+// Generates random rules that cover every feature and operator, and random customers.
 import Model
 import TestSupport
 
@@ -26,7 +26,7 @@ package struct RuleGenerator {
             ? .constant(random.one(in: 2)) : .compareTier(random.pick(["==", "!="]), random.pick(RuleGenerator.rungs))
     }
 
-    /// At most one side changes with time.
+    /// Returns a comparison in which at most one side changes with time.
     private mutating func comparison() -> Rule {
         let kind = random.pick(Kind.allCases)
         if kind == .money || random.one(in: 4) {
@@ -96,7 +96,7 @@ package struct RuleGenerator {
         return .duration("\(count)\(text)", Int64(count) * scale)
     }
 
-    /// What time does not change, but by orders that leave a window.
+    /// Returns an expression that does not change with time, except when orders leave a window.
     private mutating func still(_ kind: Kind, depth: Int) -> Rule {
         let window = random.pick(RuleGenerator.windows)
         if depth > 0 && random.one(in: 2) { return compound(kind, depth: depth - 1) }
@@ -127,7 +127,7 @@ package struct RuleGenerator {
         }
     }
 
-    /// A customer at `now`: up to five orders, up to six clicks, most near the edges of days and windows.
+    /// Returns a customer at `now` with up to five orders and six clicks, most of them near day and window boundaries.
     package mutating func customer(zone: ZoneTable, now: Int64, largest: Int64 = 30_000) -> Customer {
         var customer = Customer(zone: zone)
         customer.tier = random.pick(RuleGenerator.rungs)
@@ -145,7 +145,7 @@ package struct RuleGenerator {
         switch random.int(0...3) {
         case 0: return exact
         case 1: return CivilTime.floorDivide(exact, RuleGenerator.day) * RuleGenerator.day + random.int64(-1...1)
-        // Up to ten minutes ahead: another machine's clock.
+        // Up to ten minutes ahead, to simulate clock skew.
         case 2: return exact + random.int64(0...600_000)
         default: return exact - random.int64(0...RuleGenerator.day)
         }

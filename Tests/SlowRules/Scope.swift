@@ -1,7 +1,7 @@
-// What the rules of tests may name.
+// The names that rules in tests can refer to.
 import Rules
 
-/// A new one: the two half-lives by default, euros, and one ladder before the rule and one behind it.
+/// Returns a new scope with the two default half-lives, euros, one ladder before the rule and one after it.
 package func scope() -> RuleScope {
     RuleScope(
         halfLives: [7 * 86_400_000, 28 * 86_400_000], currencyExponent: 2,
