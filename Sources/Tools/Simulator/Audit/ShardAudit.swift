@@ -211,9 +211,12 @@ struct ShardAudit {
                 encoder.appendStructured(effect, idPrefix: prefix, position: position, to: text)
                 position += 1
                 let name = String(decoding: effect.name, as: UTF8.self)
-                body(
-                    effect.kind == .rungChanged ? World.outputs.topic(ofLadder: name) : World.outputs.warnings,
-                    [UInt8](effect.customer), text.array)
+                let topic: String
+                switch effect.kind {
+                case .rungChanged: topic = World.outputs.topic(ofLadder: name)
+                case .warningRaised, .warningResolved: topic = World.outputs.warnings
+                }
+                body(topic, [UInt8](effect.customer), text.array)
             }
         } catch { throw Violation("the engine's effects cannot be read") }
     }
