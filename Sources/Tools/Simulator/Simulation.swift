@@ -97,12 +97,14 @@ public enum Simulation {
                 // A process can recover from a kill only if a snapshot fell due during the idle period.
                 if world.options.snapshotEvery > Run.silentMilliseconds || schedule.dice.one(in: 2) {
                     faults.stopUntilInputsAreEmpty()
-                    if !goOn(until: limit, { faults.allAreDead }) { return report("no orderly stop after a silence") }
+                    if !goOn(until: limit, { faults.allAreDead }) {
+                        return report("no graceful shutdown after an idle period")
+                    }
                 }
                 faults.forgetInputs()
                 cockpit?.kill()
                 if !goOn(until: limit, { isCaughtUp }) {
-                    return report("not back without what was read before a silence: \(standing)")
+                    return report("did not recover after the inputs were emptied following an idle period: \(standing)")
                 }
                 guard beSilent(until: limit + 120_000) else { return }
             }
@@ -110,7 +112,7 @@ public enum Simulation {
             let silent = schedule.now
             faults.stopAll()
             if !goOn(until: silent + 120_000, { faults.allAreDead }) {
-                return report("no orderly stop within \(schedule.now - silent) ms")
+                return report("no graceful shutdown within \(schedule.now - silent) ms")
             }
             guard isFollowed() else { return }
             finish(refused: false, silent: silent)
@@ -132,7 +134,7 @@ public enum Simulation {
                     return false
                 }
                 if !isStill {
-                    report("not caught up after a silence: \(standing)")
+                    report("not caught up after an idle period: \(standing)")
                     return false
                 }
             } while world.lastTrouble > began && silences < 4
@@ -145,7 +147,7 @@ public enum Simulation {
             guard let cockpit, world.disk.wipes == 0, world.disk.rotten == 0 else { return true }
             let began = schedule.now
             if goOn(until: began + 120_000, { cockpit.hasSeenAll }) { return true }
-            report("the cockpit did not follow within \(schedule.now - began) ms: \(cockpit.standing)")
+            report("the cockpit did not catch up within \(schedule.now - began) ms: \(cockpit.standing)")
             return false
         }
 

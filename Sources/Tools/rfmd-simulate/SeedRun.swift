@@ -70,7 +70,7 @@ enum SeedRun {
         func work() {
             while let part = nextPart() {
                 guard let output = run(part) else {
-                    progress.withLock { $0.problem = "a process cannot be started" }
+                    progress.withLock { $0.problem = "cannot start a child process" }
                     return
                 }
                 take(output, part)
@@ -98,7 +98,8 @@ enum SeedRun {
                 let trapped = lines.last.flatMap { $0.split(separator: " ").dropFirst().first }
                     .flatMap { UInt64($0.dropLast()) }
                 guard let trapped, part.contains(trapped) else {
-                    progress.problem = "the seeds from \(part.lowerBound) on ended without a word"
+                    progress.problem =
+                        "the child process for the seeds from \(part.lowerBound) onwards exited without a result"
                     return
                 }
                 if trapped + 1 < part.upperBound { progress.left.append(trapped + 1..<part.upperBound) }
@@ -154,7 +155,7 @@ enum SeedRun {
                     Unmanaged<Shared>.fromOpaque(opaque).takeRetainedValue().work()
                     return nil
                 }, Unmanaged.passRetained(shared).toOpaque())
-            precondition(failure == 0, "a thread cannot be started")
+            precondition(failure == 0, "cannot start a thread")
             return thread
         }
         for thread in threads { pthread_join(thread, nil) }

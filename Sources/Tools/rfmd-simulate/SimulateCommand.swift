@@ -57,7 +57,7 @@ enum SimulateCommand {
     }
 
     private static func wrong(_ what: String) -> Int32 {
-        let text = Array("rfmd-simulate: '\(what)' is not understood\n\(usage)".utf8)
+        let text = Array("rfmd-simulate: unknown option, or missing or invalid value: '\(what)'\n\(usage)".utf8)
         write(STDERR_FILENO, text, text.count)
         return 64
     }

@@ -79,7 +79,7 @@ struct Auditor {
             var one: ShardAudit?
             for (offset, entry) in journal.everCommitted() {
                 guard let value = entry.value, let record = JournalRecord(value), record.shard == index else {
-                    throw Violation("\(journal.partition), offset \(offset): no journal record")
+                    throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
                 }
                 if record.batch == 0 {
                     // A shard that has no journal, committed offsets or snapshots cannot know that it ran before.
@@ -145,7 +145,8 @@ struct Auditor {
                 guard let due = text.firstMatch(of: #/"kind":"deadline","due":"([^"]+)"/#)?.1,
                     let instant = CivilTime.parse(String(due)), instant > genesis.genesis.rebuiltUpTo
                 else { continue }
-                throw Violation("shard \(genesis.shard) was rebuilt, and may send the deadline of \(due) again")
+                throw Violation(
+                    "shard \(genesis.shard) was rebuilt, and could emit the event of the timer at \(due) again")
             }
         }
     }
@@ -159,7 +160,7 @@ struct Auditor {
         let most = writtenAt + world.mostSkew + Auditor.drift
         for latest in record.slices.map({ max($0.reading, $0.endedAt ?? .min) }) where latest > most {
             throw Violation(
-                "shard \(record.shard), batch \(record.batch): a reading of \(latest) was written at \(writtenAt): the clock ran ahead"
+                "shard \(record.shard), batch \(record.batch): the clock ran ahead: a reading of \(latest) was written at \(writtenAt)"
             )
         }
     }
@@ -172,7 +173,9 @@ struct Auditor {
                 let digest = Digest(hex: String(decoding: key, as: UTF8.self).split(separator: ":").last ?? ""),
                 digest == Digest(of: value), let version = Version(encoded: value)
             else {
-                throw Violation("\(log.partition), offset \(offset): no version, or not the one that its key names")
+                throw Violation(
+                    "\(log.partition), offset \(offset): not a valid rules version, or its digest does not match its key"
+                )
             }
             versions[digest] = version
         }
@@ -195,11 +198,11 @@ struct Auditor {
                     let text = String(
                         decoding: entry.value ?? UnsafeRawBufferPointer(start: nil, count: 0), as: UTF8.self)
                     guard place < wanted.count else {
-                        throw Violation("\(partition), offset \(offset): one too many: \(text)")
+                        throw Violation("\(partition), offset \(offset): unexpected extra event: \(text)")
                     }
                     if wanted[place] != message {
                         throw Violation(
-                            "\(partition), offset \(offset):\n  is       \(text)\n  expected \(String(decoding: wanted[place].value ?? [], as: UTF8.self))"
+                            "\(partition), offset \(offset):\n  actual   \(text)\n  expected \(String(decoding: wanted[place].value ?? [], as: UTF8.self))"
                         )
                     }
                     let id = text.dropFirst(27).prefix { $0 != "\"" }
@@ -225,11 +228,11 @@ struct Auditor {
             }
             world.statistics.letters += seen.count
             if wanted.count != seen.count {
-                throw Violation("\(partition): \(seen.count) letters, expected \(wanted.count)")
+                throw Violation("\(partition): \(seen.count) dead letters, expected \(wanted.count)")
             }
             for (letter, (offset, entry)) in zip(wanted, seen) where !letter.isTold(by: entry, world.options) {
                 throw Violation(
-                    "\(partition), offset \(offset): not the letter of \(letter.partition) offset \(letter.offset), \(letter.reason): \(entry.errorText)"
+                    "\(partition), offset \(offset): expected the dead letter of \(letter.partition) offset \(letter.offset) (\(letter.reason)), found: \(entry.errorText)"
                 )
             }
         }
@@ -244,7 +247,8 @@ struct Auditor {
             // A rebuild drops the inputs that the current rules do not name.
             if world.statistics.rebuilds > 0 && expected.positions[partition] == nil { continue }
             throw Violation(
-                "\(partition): committed \(position), the journal says \(expected.positions[partition] ?? -1)")
+                "\(partition): the committed offset is \(position), but the journal has \(expected.positions[partition] ?? -1)"
+            )
         }
     }
 
@@ -273,22 +277,23 @@ struct Auditor {
         for index in 0..<world.options.shards {
             let (usable, damaged) = vault.list(group: World.group, shard: index)
             if !damaged.isEmpty && world.disk.rotten == 0 && world.disk.misnamed == 0 {
-                throw Violation("shard \(index): a snapshot is damaged, and no disk failed: \(damaged[0].text)")
+                throw Violation(
+                    "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
             }
             try checkTrimming(index, usable)
             for identity in usable {
                 let here = "shard \(index): the snapshot of batch \(identity.batch)"
                 guard let state = expected.states[identity.chain] else {
-                    throw Violation("\(here) is of no committed batch")
+                    throw Violation("\(here) does not belong to a committed batch")
                 }
                 guard let record = identity.journalRecord.withUnsafeBytes({ JournalRecord($0) }),
                     record.chain == identity.chain
                 else {
-                    throw Violation("\(here) names another journal record")
+                    throw Violation("\(here) contains the wrong journal record")
                 }
                 switch ShardAudit.restore(identity, record, versions, vault) {
                 case .success(let engine):
-                    if engine.stateDigest() != state { throw Violation("\(here) holds another state") }
+                    if engine.stateDigest() != state { throw Violation("\(here) differs from the replayed state") }
                 case .failure(let failure): if world.disk.rotten == 0 { throw Violation("\(here): \(failure.text)") }
                 }
             }
@@ -304,7 +309,7 @@ struct Auditor {
         }
         if kept.count < world.options.snapshotsKept {
             throw Violation(
-                "\(journal.partition) was trimmed before \(journal.start), and \(kept.count) snapshots are left of \(world.options.snapshotsKept)"
+                "\(journal.partition) was trimmed before \(journal.start), which leaves only \(kept.count) of \(world.options.snapshotsKept) snapshots usable"
             )
         }
     }
@@ -313,7 +318,7 @@ struct Auditor {
     private func checkSights(_ expected: Expected) throws(Violation) {
         for sight in sights where expected.states[sight.chain] != sight.state {
             throw Violation(
-                "shard \(sight.shard): the follower had \(expected.states[sight.chain] == nil ? "a batch that was never committed" : "another state")"
+                "shard \(sight.shard): the follower had \(expected.states[sight.chain] == nil ? "a batch that was never committed" : "a state that differs from the replayed one")"
             )
         }
     }
@@ -328,7 +333,7 @@ struct Auditor {
                 let log = world.cluster.log(partition)
                 world.statistics.records += log.committed().count
                 guard let position = expected.positions[partition] else {
-                    throw Violation("\(partition) is named by no journal record")
+                    throw Violation("\(partition) does not appear in any journal record")
                 }
                 if let left = log.next(from: position) {
                     throw Violation("\(partition): the record at \(left) was never applied")
@@ -340,7 +345,8 @@ struct Auditor {
         let late: Int64 = world.options.hasIntake ? 5_000 : 2_500
         for shard in shards where shard.engine.hasDue(at: silent - late) {
             throw Violation(
-                "shard \(shard.last.shard): a deadline was due \(late) ms before the end of a silence and did not fire")
+                "shard \(shard.last.shard): a timer was due \(late) ms before the end of an idle period and did not fire"
+            )
         }
     }
 
@@ -360,11 +366,11 @@ struct Auditor {
                 let next = wanted[entry.key.map { [UInt8]($0) } ?? []]?.popFirst()
                 if next == rest { continue }
                 throw Violation(
-                    "\(topic)[\(shard.last.shard)], offset \(offset): a run without interruption decides otherwise:\n  is       \(rest)\n  expected \(next ?? "nothing")"
+                    "\(topic)[\(shard.last.shard)], offset \(offset): an uninterrupted run emits a different event:\n  actual   \(rest)\n  expected \(next ?? "nothing")"
                 )
             }
             if wanted.values.contains(where: { !$0.isEmpty }) {
-                throw Violation("\(topic)[\(shard.last.shard)]: a run without interruption decides more")
+                throw Violation("\(topic)[\(shard.last.shard)]: an uninterrupted run emits more events")
             }
         }
     }

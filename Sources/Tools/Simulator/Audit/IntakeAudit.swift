@@ -56,7 +56,7 @@ struct IntakeAudit {
                 switch fate(of: source.entry) {
                 case .event where !events.contains(timestamp): throw Violation("\(source.name): its event is missing")
                 case .letter where !letters.contains(timestamp):
-                    throw Violation("\(source.name): its letter is missing")
+                    throw Violation("\(source.name): its dead letter is missing")
                 default: break
                 }
             }
@@ -105,20 +105,23 @@ struct IntakeAudit {
                 let here = "\(log.partition), offset \(offset)"
                 guard let source = sources[entry.timestamp],
                     case .event(let customer) = fate(of: source.entry)
-                else { throw Violation("\(here): no record of a source should have become this event") }
+                else { throw Violation("\(here): no source record should have produced this event") }
                 if !seen.insert(entry.timestamp).inserted {
-                    throw Violation("\(here): a second event of \(source.name)")
+                    throw Violation("\(here): duplicate event for \(source.name)")
                 }
                 let isPlaced = Array(customer.utf8).withUnsafeBytes { id in
                     entry.key.map { id.elementsEqual($0) } == true
                         && KeyPlacement.murmur2.partition(of: id, among: world.options.shards) == index
                 }
                 if !isPlaced {
-                    throw Violation("\(here): the event of \(source.name) is not where \(customer) belongs")
+                    throw Violation(
+                        "\(here): the event of \(source.name) has the wrong key or partition for customer \(customer)")
                 }
                 try compare(entry, with: source, here)
                 if let before = last[source.partition], before > source.offset {
-                    throw Violation("\(here): the event of \(source.name) stands behind that of offset \(before)")
+                    throw Violation(
+                        "\(here): the event of \(source.name) is out of order: it follows the event of offset \(before)"
+                    )
                 }
                 last[source.partition] = source.offset
             }
@@ -134,10 +137,10 @@ struct IntakeAudit {
         for name in ["type"] + Field.allCases.map(\.name)
         where !IntakeAudit.isSame(IntakeAudit.member(name, of: texts[0]), IntakeAudit.member(name, of: texts[1])) {
             throw Violation(
-                "\(here): \(name) is not that of \(source.name):\n  is       \(texts[0])\n  expected \(texts[1])")
+                "\(here): \(name) differs from \(source.name):\n  actual   \(texts[0])\n  expected \(texts[1])")
         }
         let marks = [event, source.entry].map { $0.headers.contains { $0.name == "rfm-backfill" } }
-        if marks[0] != marks[1] { throw Violation("\(here): only one of it and \(source.name) is marked as history") }
+        if marks[0] != marks[1] { throw Violation("\(here): the backfill header differs from \(source.name)") }
     }
 
     /// Checks that each dead letter belongs to exactly one unusable source record. Returns the timestamps of those
@@ -150,13 +153,17 @@ struct IntakeAudit {
                 let here = "\(log.partition), offset \(offset)"
                 guard let timestamp = entry.errorHeader("timestamp").flatMap({ Int64($0) }),
                     let source = sources[timestamp]
-                else { throw Violation("\(here): a letter of no record of a source: \(entry.errorText)") }
+                else { throw Violation("\(here): the dead letter matches no source record: \(entry.errorText)") }
                 guard case .letter(let reason) = fate(of: source.entry),
                     Expected.Letter(
                         partition: source.partition, offset: source.offset, entry: source.entry, reason: reason
                     ).isTold(by: entry, world.options)
-                else { throw Violation("\(here): not the letter of \(source.name): \(entry.errorText)") }
-                if !seen.insert(timestamp).inserted { throw Violation("\(here): a second letter of \(source.name)") }
+                else {
+                    throw Violation("\(here): wrong or unexpected dead letter for \(source.name): \(entry.errorText)")
+                }
+                if !seen.insert(timestamp).inserted {
+                    throw Violation("\(here): duplicate dead letter for \(source.name)")
+                }
             }
         }
         return seen
@@ -192,7 +199,7 @@ struct IntakeAudit {
                 let known = positions[source.partition.topic] ?? []
                 if partition < known.count && source.offset < known[partition] { continue }
                 throw Violation(
-                    "\(log.partition), offset \(offset): says that all was read until \(instant), and \(source.name) was not"
+                    "\(log.partition), offset \(offset): the read-until watermark is \(instant), but \(source.name) had not been read"
                 )
             }
         }
@@ -209,7 +216,7 @@ struct IntakeAudit {
                     continue
                 }
                 throw Violation(
-                    "\(end.place): the clock moved on to \(end.endedAt) before the event of \(early.1.name) was applied"
+                    "\(end.place): the clock advanced to \(end.endedAt) before the event of \(early.1.name) was applied"
                 )
             }
         }

@@ -28,22 +28,24 @@ struct ShardAudit {
         positions = genesis.positions
         last = genesis
         if !genesis.follows(.zero) || !genesis.slices.isEmpty || genesis.positions != genesis.genesis.starts {
-            throw Violation("shard \(genesis.shard): no genesis")
+            throw Violation("shard \(genesis.shard): batch 0 is not a valid genesis")
         }
         for (topic, start) in genesis.genesis.starts {
             let log = world.cluster.log(TopicPartition(topic: topic, partition: genesis.shard))
             if !log.starts.contains(start) {
-                throw Violation("shard \(genesis.shard): its genesis begins \(topic) at \(start)")
+                throw Violation(
+                    "shard \(genesis.shard): its genesis starts \(topic) at \(start), which was never the log start offset"
+                )
             }
         }
     }
 
     private static func known(_ digest: Digest, _ versions: [Digest: Version]) throws(Violation) -> (Version, Ruleset) {
         guard let version = versions[digest] else {
-            throw Violation("the journal names version \(digest.short), which rfm.versions does not hold")
+            throw Violation("the journal refers to rules version \(digest.short), which is missing from rfm.versions")
         }
         do throws(RulesetProblem) { return (version, try version.ruleset()) } catch {
-            throw Violation("version \(digest.short): \(error)")
+            throw Violation("rules version \(digest.short): \(error)")
         }
     }
 
@@ -61,7 +63,7 @@ struct ShardAudit {
             if slice.installs {
                 try install(slice, next: record.slices[(number + 1)...].first, record)
             } else if slice.version != version {
-                throw Violation("\(here), slice \(number): version \(slice.version.short)")
+                throw Violation("\(here), slice \(number): unexpected rules version \(slice.version.short)")
             }
             let counts = try apply(slice, record, marks, &expected, here)
             engine.finishSlice(advancingTo: slice.endedAt)
@@ -74,15 +76,15 @@ struct ShardAudit {
         both.append(Digest(of: effects.bytes))
         both.append(Digest(of: marks.bytes))
         if Digest(of: both.bytes) != record.effects {
-            throw Violation("\(here): other effects than the engine alone has")
+            throw Violation("\(here): the effects differ from those of the replay")
         }
         if record.clock != engine.clock {
             throw Violation("\(here): clock \(record.clock ?? -1), expected \(engine.clock ?? -1)")
         }
         if record.positions != positions {
-            throw Violation("\(here): positions \(record.positions), expected \(positions)")
+            throw Violation("\(here): offsets \(record.positions), expected \(positions)")
         }
-        if record.version != version { throw Violation("\(here): version \(record.version.short)") }
+        if record.version != version { throw Violation("\(here): unexpected rules version \(record.version.short)") }
         last = record
     }
 
@@ -98,7 +100,8 @@ struct ShardAudit {
             let log = world.cluster.log(TopicPartition(topic: mapping.topic, partition: record.shard))
             guard let start, log.starts.contains(start) else {
                 throw Violation(
-                    "shard \(record.shard), batch \(record.batch): \(mapping.topic) is added at \(start ?? -1)")
+                    "shard \(record.shard), batch \(record.batch): \(mapping.topic) is added at \(start ?? -1), which was never the log start offset"
+                )
             }
             positions[mapping.topic] = start
         }
@@ -114,7 +117,8 @@ struct ShardAudit {
         for (partition, range) in zip(partitions, slice.ranges) {
             if range.lowerBound != positions[partition.topic] {
                 throw Violation(
-                    "\(here): \(partition) goes on at \(range.lowerBound), not \(positions[partition.topic] ?? -1)")
+                    "\(here): \(partition) continues at offset \(range.lowerBound), expected \(positions[partition.topic] ?? -1)"
+                )
             }
             positions[partition.topic] = range.upperBound
             heads.append(
@@ -136,7 +140,7 @@ struct ShardAudit {
             if rejection.reason == .tooFarInFuture && !head.entry.headers.contains(where: { $0.name == "trace" })
                 && applier.version.clockMode == .wall
             {
-                throw Violation("\(here): a good record was rejected because of a clock that was behind")
+                throw Violation("\(here): a valid record was rejected because the clock was behind")
             }
             marks.append(UInt8(next))
             marks.append(head.offset)
@@ -161,7 +165,9 @@ struct ShardAudit {
             min(answer.askedAt, answer.readUntil ?? .max) >= endedAt
                 && (log.next(from: position) ?? .max) >= answer.offset
         }
-        if !holds { throw Violation("\(here): nobody said that \(partition) was read to its end at \(endedAt)") }
+        if !holds {
+            throw Violation("\(here): no end offset response shows that \(partition) was fully read at \(endedAt)")
+        }
     }
 
     /// Checks a follower's claim that its state was current at a time after its clock. No further record may have
@@ -171,7 +177,7 @@ struct ShardAudit {
         let here = "shard \(last.shard), the follower at batch \(last.batch)"
         for topic in applier.version.mappings.map(\.topic) {
             let partition = TopicPartition(topic: topic, partition: last.shard)
-            guard let position = positions[topic] else { throw Violation("\(here): \(partition) has no position") }
+            guard let position = positions[topic] else { throw Violation("\(here): \(partition) has no offset") }
             try checkEnd(partition, position, instant, here)
             if topic != World.outputs.events { continue }
             expected.ends.append(.init(partition: partition, position: position, endedAt: instant, place: here))
@@ -254,7 +260,7 @@ struct ShardAudit {
         _ vault: any SnapshotStorage
     ) -> Result<Engine, SnapshotFailure> {
         guard let (version, rules) = try? known(record.version, versions) else {
-            return .failure(.damaged(file: "", reason: "its version is not known"))
+            return .failure(.damaged(file: "", reason: "its rules version is unknown"))
         }
         let engine = Engine(
             rules: rules, limits: version.limits, key: record.genesis.id.low, emitFrom: record.genesis.emitFrom,

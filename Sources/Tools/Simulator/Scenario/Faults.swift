@@ -87,12 +87,12 @@ final class Faults {
         for ending in endings {
             switch ending {
             case .stopped, .stoppedUncommitted: break
-            case .defect(let text): world.report("a defect: \(text)")
-            case .misconfigured(let text): world.report("no rules of a run are refused: \(text)")
+            case .defect(let text): world.report("a worker detected a bug: \(text)")
+            case .misconfigured(let text): world.report("the rules of the run were unexpectedly rejected: \(text)")
             case .fenced(let text):
                 let mayLookSo = options.faults.contains(.lateRequest) && options.faults.count > 1
                 if !takenOver.contains(process.instance) && !mayLookSo {
-                    world.report("\(process.name) was fenced by nobody: \(text)")
+                    world.report("\(process.name) was fenced although no other process took its name: \(text)")
                 }
             case .refused(let text):
                 world.statistics.refusals += 1
@@ -101,7 +101,7 @@ final class Faults {
                     text.contains("cannot be recovered")
                     || text.contains("were deleted before the intake had read them")
                 if !isRenewed && (!mayRefuse || !isLoss) {
-                    world.report("\(process.name) refuses without a reason: \(text)")
+                    world.report("\(process.name) refused to start although no fault justifies it: \(text)")
                 }
                 if options.rebuilds && !isRenewed { accepts = true } else { hasRefused = true }
             }

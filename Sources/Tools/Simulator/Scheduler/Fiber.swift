@@ -21,7 +21,7 @@ final class Fiber {
     }
 
     private static let entry: @convention(c) (UnsafeMutableRawPointer?) -> Void = { opaque in
-        guard let opaque else { preconditionFailure("a fiber is started with itself") }
+        guard let opaque else { preconditionFailure("a fiber's entry point needs a pointer to the fiber") }
         let fiber = Unmanaged<Fiber>.fromOpaque(opaque).takeUnretainedValue()
         let body = fiber.body
         fiber.body = nil
@@ -48,7 +48,7 @@ final class FiberStack {
 
     init() {
         guard let pointer = rfmd_fiber_new(FiberStack.bytes) else {
-            preconditionFailure("the system has no memory left")
+            preconditionFailure("out of memory while allocating a fiber stack")
         }
         self.pointer = pointer
     }

@@ -39,7 +39,7 @@ final class Schedule {
     }
 
     private func resume(_ fiber: Fiber) {
-        precondition(current == nil, "a fiber does not run another")
+        precondition(current == nil, "a fiber must not resume another fiber")
         current = fiber
         fiber.resume()
         current = nil
@@ -69,7 +69,7 @@ final class Schedule {
     /// Waits until the fiber is woken or the timeout expires. A nil timeout never expires. Returns immediately if the
     /// fiber's process is dead.
     func wait(_ milliseconds: Int64?) {
-        guard let fiber = current else { preconditionFailure("only a fiber waits") }
+        guard let fiber = current else { preconditionFailure("wait must be called from a fiber") }
         if fiber.process?.isDead == true { return }
         fiber.isWaiting = true
         if let milliseconds {
@@ -106,7 +106,7 @@ final class Schedule {
             fiber.isWaiting = false
             fiber.waits += 1
             resume(fiber)
-            precondition(fiber.hasEnded, "a dead fiber waits: \(fiber.name)")
+            precondition(fiber.hasEnded, "a fiber of a dead process did not unwind: \(fiber.name)")
             current = before
         }
         process.fibers = []

@@ -32,7 +32,7 @@ final class Link {
     /// in flight is delivered even if its sender dies.
     func call<Value>(_ timeout: Int64, loss: Loss = .none, _ body: @escaping () -> Value) -> Value? {
         if process.isDead { return nil }
-        guard let fiber = world.schedule.current else { preconditionFailure("only a fiber asks") }
+        guard let fiber = world.schedule.current else { preconditionFailure("a request must be sent from a fiber") }
         let call = Call<Value>(loss)
         let until = world.schedule.now + timeout
         send(call, fiber, until, body)

@@ -106,7 +106,7 @@ final class SimulatedCockpit: @unchecked Sendable {
     // MARK: Queries
 
     private func look(_ shard: AskedShard, _ name: String) {
-        guard let chain = shard.chain else { preconditionFailure("who follows reads a journal") }
+        guard let chain = shard.chain else { preconditionFailure("a followed shard must have a chain digest") }
         world.statistics.asked += 1
         let ahead = (shard.instant ?? 0) - (shard.engine.clock ?? 0)
         world.trace.note(
@@ -119,7 +119,8 @@ final class SimulatedCockpit: @unchecked Sendable {
         sights.append(
             Sight(shard: shard.index, chain: chain, state: shard.engine.stateDigest(), instant: shard.instant))
         if let instant = shard.instant, instant > shard.engine.clock ?? .max, shard.engine.hasDue(at: instant) {
-            world.report("the follower answers for \(instant), and deadlines of shard \(shard.index) were due by then")
+            world.report(
+                "the follower served a query as of \(instant), but timers of shard \(shard.index) were due by then")
         }
     }
 
@@ -152,7 +153,7 @@ final class SimulatedCockpit: @unchecked Sendable {
 
     /// The progress of each followed shard, for use in a violation message.
     var standing: String {
-        guard let process, !process.isDead else { return "it is dead" }
+        guard let process, !process.isDead else { return "its process is dead" }
         return process.followers.flatMap(\.status.shards).map {
             "shard \($0.index): \($0.problem ?? "batch \($0.batch)")"
         }.joined(separator: "; ")
@@ -167,7 +168,7 @@ extension SimulatedProcess {
         let lanes = SimulatedExecutorFactory(world: world, process: self)
         let disk: SimulatedDisk = world.disk
         var calls = disk.calls(self)
-        calls.unlink = { _ in preconditionFailure("the follower removes a snapshot") }
+        calls.unlink = { _ in preconditionFailure("a follower must not delete snapshots") }
         let vault: FileSnapshotStorage
         do throws(SnapshotFailure) {
             vault = try FileSnapshotStorage(

@@ -58,7 +58,7 @@ final class SimulatedProcess: @unchecked Sendable {
     }
 
     var link: Link {
-        guard let lastLink else { preconditionFailure("a process has a link") }
+        guard let lastLink else { preconditionFailure("the process has already been disposed of") }
         return lastLink
     }
 

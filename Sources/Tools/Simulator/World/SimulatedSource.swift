@@ -219,7 +219,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     }
 
     func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
-        guard let group else { preconditionFailure("who is no member has no positions") }
+        guard let group else { preconditionFailure("a consumer without a group has no committed offsets") }
         let until = schedule.now + 5_000
         while schedule.now < until {
             process.point("committed")

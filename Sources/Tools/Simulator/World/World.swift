@@ -287,8 +287,8 @@ public struct Statistics: Sendable {
     public var text: String {
         "\(milliseconds / 1_000) s of simulated time in \(steps) steps; \(records) records, \(batches) batches, \(events) events, "
             + "\(letters) dead letters; \(kills) kills, \(resets) resets; recovered \(fromSnapshot) times from a snapshot, \(fromGenesis) from the "
-            + "genesis, \(fromMemory) from memory, \(redone) batches applied again; \(snapshots) snapshots written, \(unusable) lost or unusable; "
-            + "the intake began \(intakes) times, waited \(intakeWaits) times and went on behind lost records \(sourcesLost) times; "
-            + "followers were asked \(asked) times and let go of \(letGo) shards; \(versions) versions, \(jumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
+            + "genesis, \(fromMemory) from memory, \(redone) batches replayed; \(snapshots) snapshots written, \(unusable) lost or unusable; "
+            + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
+            + "followers were queried \(asked) times and dropped \(letGo) shards; \(versions) rules versions, \(jumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
     }
 }
