@@ -70,7 +70,7 @@ final class Faults {
         processes.removeAll { $0.isDead && $0.fibers.isEmpty }
         processes.append(process)
         if hasLateClock {
-            note("the clock of \(process.name) is \(behind) ms behind at first")
+            note("the clock of \(process.name) is \(behind) ms behind at start-up")
             schedule.after(clocks.int64(0...options.agreement)) { [unowned self] in
                 if !isOver { skews.tell(process, behind: behind) }
             }
@@ -126,7 +126,7 @@ final class Faults {
     /// Stops injecting faults, and repairs those that are still active.
     func heal() {
         isOver = true
-        note("none from here on")
+        note("injection ends, and active faults are repaired")
         let cluster = world.cluster
         if cluster.isAway { for group in cluster.groups { group.renewSessions() } }
         cluster.isAway = false
@@ -192,14 +192,14 @@ final class Faults {
             world.disk.losePower()
             for victim in victims { world.processDied(victim) }
         case .pause, .takeOver:
-            note("stop \(victim.name)")
+            note("pause \(victim.name)")
             victim.pause()
             let milliseconds = dice.one(in: 2) ? dice.delay(1_000) : options.sessionMilliseconds * 2
             later(milliseconds) { if !victim.isDead { victim.goOn() } }
             if fault == .takeOver {
                 later(dice.int64(0...milliseconds)) { [self] in
                     if isHeld { return }
-                    note("a second process of the name \(victim.instance)")
+                    note("start a second process with the name \(victim.instance)")
                     takenOver.insert(victim.instance)
                     start(victim.instance)
                 }
@@ -209,11 +209,11 @@ final class Faults {
             victim.requestStop()
         default:
             if wanted.count > options.processes {
-                note("one process less")
+                note("remove a process")
                 let name = wanted.removeLast()
                 for process in alive where process.instance == name { process.requestStop() }
             } else {
-                note("one process more")
+                note("add a process")
                 wanted.append("q\(started)")
                 startLater("q\(started)")
             }
@@ -234,13 +234,13 @@ final class Faults {
             disk.isUnreadable = true
             mayRefuse = true
             later(milliseconds) { disk.isUnreadable = false }
-        case .misnamedFile: if disk.misname() { note("a snapshot under another's name") }
+        case .misnamedFile: if disk.misname() { note("a snapshot is copied to a wrong name") }
         case .slowDisk:
             disk.syncMilliseconds = 4_000
             later(milliseconds) { disk.syncMilliseconds = 3 }
         case .bitRot:
             if disk.rot() {
-                note("a bit of a snapshot")
+                note("a bit of a snapshot is flipped")
                 mayRefuse = true
             }
         default:
@@ -261,7 +261,7 @@ final class Faults {
             victim.isCutOff = true
             later(milliseconds) { victim.isCutOff = false }
         case .brokersAway:
-            note("the brokers are away")
+            note("the brokers are unreachable")
             cluster.isAway = true
             later(milliseconds) {
                 cluster.isAway = false
@@ -269,7 +269,7 @@ final class Faults {
             }
         case .silentClient:
             guard let victim = alive.isEmpty ? nil : dice.pick(alive) else { return }
-            note("a producer of \(victim.name) will say nothing any more")
+            note("a producer of \(victim.name) will hang in its next commit")
             victim.hasSilentClient = true
         case .lostAnswers:
             world.lostAnswers = dice.pick([40, 95])
@@ -287,7 +287,7 @@ final class Faults {
         case .lateRequest:
             guard let victim = alive.isEmpty ? nil : dice.pick(alive) else { return }
             if options.hasIntake && dice.one(in: 3) {
-                note("a request of the intake arrives once more")
+                note("a delayed duplicate request from the intake arrives")
                 if dice.one(in: 2) {
                     _ = cluster.initialize(SimulatedIntake.transactionalID)
                 } else {
@@ -296,17 +296,17 @@ final class Faults {
                 return
             }
             let worker = "\(victim.instance)-\(dice.int(0...options.workers - 1))"
-            note("a request of \(worker) arrives once more")
+            note("a delayed duplicate request from \(worker) arrives")
             if options.seed.isMultiple(of: 2) {
                 _ = cluster.initialize(worker)
             } else {
                 cluster.group.joinAgain(worker)
             }
         case .expiredPositions:
-            note("the group's positions expire")
+            note("the group's committed offsets expire")
             for group in cluster.groups { group.forgetPositions() }
         case .registryAway:
-            note("the schema registry does not answer")
+            note("the schema registry is unreachable")
             world.isRegistryAway = true
             later(dice.int64(500...5_000)) { [self] in world.isRegistryAway = false }
         case .replayKilled:
@@ -332,13 +332,13 @@ final class Faults {
         default:
             if version + 1 < options.rules.count {
                 version += 1
-                note("rules \(options.rules[version]) for whoever starts from here on")
+                note("rules \(options.rules[version]) apply to every process that starts from now on")
                 guard let victim = alive.isEmpty ? nil : dice.pick(alive) else { return }
                 victim.requestStop()
                 // Some processes reload the rules, as with `systemctl reload`. A reload cannot change the inputs.
                 for process in alive where process !== victim && reloads.one(in: 2) {
                     if options.topics(process.version) != inputs { continue }
-                    note("\(process.name) reads them while it runs")
+                    note("\(process.name) reloads the rules")
                     process.take(version: options.rules[version])
                 }
             }
@@ -384,7 +384,7 @@ final class Faults {
     /// Deletes all records from the inputs and sources, and kills every live process. This follows an idle period, so
     /// snapshots must cover everything that was consumed.
     func forgetInputs() {
-        note("the inputs are empty, and everybody is killed")
+        note("the inputs are emptied, and every process is killed")
         isHeld = false
         for (partition, log) in world.cluster.logs where options.topics.contains(partition.topic) {
             log.delete(before: log.stable)
@@ -419,7 +419,7 @@ final class Faults {
             let log = world.cluster.log(TopicPartition(topic: topic, partition: shard))
             let wasUsed = isInput ? world.cluster.group.committed[log.partition] ?? 0 > 1 : log.end > 0
             if isOver || !alive.isEmpty || log.hasOpenTransactions || !wasUsed { return }
-            note("\(log.partition) is deleted and made anew")
+            note("\(log.partition) is deleted and recreated")
             log.renew()
             hasRenewed = true
             if isInput {

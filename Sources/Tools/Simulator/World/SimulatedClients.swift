@@ -103,7 +103,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
                 self.epoch = epoch
                 return
             }
-            if cancelled() { throw .retriable("begin to produce: given up") }
+            if cancelled() { throw .retriable("initialise the producer: cancelled") }
             world.schedule.wait(world.dice.int64(20...100))
         }
     }
@@ -207,7 +207,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
             throw .fatal("not a membership of the simulation")
         }
         let (cluster, id, epoch) = (world.cluster, id, epoch)
-        _ = try ask("send positions") { cluster.send(id, epoch, inputs.positions, membership) }
+        _ = try ask("send offsets") { cluster.send(id, epoch, inputs.positions, membership) }
     }
 
     /// Sends one transactional request. Returns nil if the broker rejects a message as too large. After a timeout, it
@@ -223,15 +223,15 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
             let answer = process.link.call(until - world.schedule.now, loss: loss, body)
             if process.isDead { throw .fatal("killed") }
             switch answer {
-            case nil: throw .abort("\(what): no answer")
+            case nil: throw .abort("\(what): no response")
             case .done(let value)?: return value
             case .fenced?:
                 world.noteTrouble()
-                throw .fenced("\(what): a producer with a newer epoch has the name \(id)")
+                throw .fenced("\(what): a producer with a newer epoch has the transactional id \(id)")
             case .refused(let text)?: throw .abort("\(what): \(text)")
             case .tooLarge?: return nil
             case .concurrent?:
-                if world.schedule.now >= until { throw .abort("\(what): the transaction before is still being ended") }
+                if world.schedule.now >= until { throw .abort("\(what): the previous transaction is still completing") }
                 world.schedule.wait(world.dice.int64(5...50))
             }
         }
@@ -263,7 +263,7 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
         let log = world.cluster.log(partition)
         let answer = process.link.call(5_000) { (first: log.start, end: log.end) }
         if process.isDead { throw .fatal("killed") }
-        guard let answer else { throw .retriable("offsets of \(partition): no answer") }
+        guard let answer else { throw .retriable("offsets of \(partition): no response") }
         return answer
     }
 
@@ -272,7 +272,7 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
         let cluster = world.cluster
         let answer = process.link.call(5_000) { partitions.filter { cluster.log($0).hasOpenTransactions } }
         if process.isDead { throw .fatal("killed") }
-        guard let answer else { throw .retriable("open transactions: no answer") }
+        guard let answer else { throw .retriable("open transactions: no response") }
         return answer
     }
 
@@ -287,7 +287,7 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
             try progress()
             process.point("read")
             if process.isDead { throw .fatal("killed") }
-            if world.schedule.now > until { throw .retriable("no answer while reading \(partition) at \(position)") }
+            if world.schedule.now > until { throw .retriable("no response while reading \(partition) at \(position)") }
             if process.cannotReachBrokers || position >= log.stable {
                 world.schedule.wait(world.dice.int64(50...400))
                 continue

@@ -162,7 +162,7 @@ final class SimulatedCluster {
         if skipsMarkers && fate == .aborted {
             schedule.after(dice.delay(markerMilliseconds)) { [unowned self] in
                 state.status = .empty
-                schedule.trace.note(schedule.now, "broker: \(state.id) is left open")
+                schedule.trace.note(schedule.now, "broker: the transaction of \(state.id) is left hanging")
             }
             return
         }

@@ -111,7 +111,7 @@ final class SimulatedCockpit: @unchecked Sendable {
         let ahead = (shard.instant ?? 0) - (shard.engine.clock ?? 0)
         world.trace.note(
             world.schedule.now,
-            "\(name): shard \(shard.index) answers at \(chain.short), \(ahead) ms after its clock")
+            "\(name): shard \(shard.index) is queried at \(chain.short), \(ahead) ms after its clock")
         ask(shard)
         if world.mutation == .answerMovesClock {
             shard.engine.finishSlice(advancingTo: shard.engine.clock.map { $0 + 1_000 })

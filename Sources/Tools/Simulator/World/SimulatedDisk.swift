@@ -191,7 +191,7 @@ final class SimulatedDisk: @unchecked Sendable {
             guard enter(process) else { return SimulatedDisk.fail(EIO) }
             guard names[name(from)] != nil else { return SimulatedDisk.fail(ENOENT) }
             change(.rename(name(from), name(to)))
-            world.schedule.trace.note(world.schedule.now, "disk: \(name(to)) has its name")
+            world.schedule.trace.note(world.schedule.now, "disk: renamed a file to \(name(to))")
             return 0
         }
         calls.unlink = { [self, unowned process] path in

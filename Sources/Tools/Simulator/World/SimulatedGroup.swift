@@ -130,7 +130,7 @@ final class SimulatedGroup: @unchecked Sendable {
             return !isWaiting && schedule.now - member.seenAt > sessionMilliseconds
         }
         if gone.isEmpty { return }
-        for member in gone { schedule.trace.note(schedule.now, "\(name): the session of \(member.instance) ended") }
+        for member in gone { schedule.trace.note(schedule.now, "\(name): the session of \(member.instance) timed out") }
         members.removeAll { member in gone.contains { $0 === member } }
         prepare()
         finishIfAllJoined()
@@ -189,7 +189,7 @@ final class SimulatedGroup: @unchecked Sendable {
     func problem(of membership: SimulatedMembership) -> String? {
         guard let member = member(membership.instance) else { return "unknown member" }
         if member.id != membership.member { return "another member has this instance's name" }
-        return membership.generation == generation ? nil : "generation \(membership.generation), not \(generation)"
+        return membership.generation == generation ? nil : "generation \(membership.generation), expected \(generation)"
     }
 
     /// The group metadata of an arbitrary current member.

@@ -40,15 +40,15 @@ enum SimulatedIntake {
                         Dictionary(world.sourcePartitions.map { ($0.topic, 1) }, uniquingKeysWith: +)
                     }
                     if process.isDead { throw .fatal("killed") }
-                    guard let answer else { throw .retriable("partitions of topics: no answer") }
+                    guard let answer else { throw .retriable("partition counts: no response") }
                     return answer
                 },
                 directPositions: { partitions throws(TransportFailure) in
-                    process.point("direct positions")
+                    process.point("direct offsets")
                     let group = world.cluster.group
                     let answer = process.link.call(5_000) { group.committed.filter { partitions.contains($0.key) } }
                     if process.isDead { throw .fatal("killed") }
-                    guard let answer else { throw .retriable("positions of shards: no answer") }
+                    guard let answer else { throw .retriable("committed offsets of the shards: no response") }
                     return answer
                 }, schemas: { SimulatedRegistry(world, process) },
                 lanes: SimulatedExecutorFactory(world: world, process: process), clock: process.clock,
@@ -87,7 +87,7 @@ final class SimulatedRegistry: SchemaSource {
 
     func schema(_ id: UInt32) -> SchemaAnswer {
         process.point("schema")
-        if world.isRegistryAway || process.isDead { return .unreachable("the registry does not answer") }
+        if world.isRegistryAway || process.isDead { return .unreachable("the registry does not respond") }
         let fields = #"[{"name":"\#(SimulatedRegistry.field)","type":"string"}]"#
         return .schema(RegisteredSchema(text: #"{"type":"record","name":"Event","fields":\#(fields)}"#))
     }

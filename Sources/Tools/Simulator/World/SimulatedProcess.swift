@@ -220,35 +220,35 @@ private struct Observer: WorkerObserver, @unchecked Sendable {
     /// Describes an event without reflection, which would cost more than all the rest of a run's trace.
     private static func text(_ event: WorkerEvent) -> String {
         switch event {
-        case .assigned(let shards): "shards " + shards.map { String($0) }.joined(separator: ", ")
+        case .assigned(let shards): "is assigned shards " + shards.map { String($0) }.joined(separator: ", ")
         case .revoked(let lost): lost ? "lost its shards" : "gave up its shards"
         case .assignmentUnusable(let missing): "cannot use an assignment without \(missing)"
         case .waitingForGroup: "waits for the group"
         case .recovered(let shard, let point, let batches):
-            "shard \(shard) recovered from \(text(point)), \(batches) batches to apply again"
+            "shard \(shard) recovered from \(text(point)), \(batches) batches to replay"
         case .live(let shard, let batch): "shard \(shard) is live after batch \(batch)"
-        case .rebuilt(let shard, let lost): "shard \(shard) begins anew: \(lost)"
-        case .versionInForce(let shard, let version): "shard \(shard) has version \(version)"
+        case .rebuilt(let shard, let lost): "shard \(shard) is rebuilt: \(lost)"
+        case .versionInForce(let shard, let version): "shard \(shard) uses rules version \(version)"
         case .snapshotUnusable(let shard, let reason): "shard \(shard): a snapshot cannot be used: \(reason)"
         case .snapshotFailed(let shard, let reason): "shard \(shard): a snapshot failed: \(reason)"
-        case .snapshotWritten(let shard, let batch, _, _): "shard \(shard): a snapshot of batch \(batch)"
-        case .leftOpen(let partitions): "aborts what may be left open in \(partitions)"
-        case .connection(let problem): problem ?? "the brokers answer again"
-        case .reset(let reason, _): "begins a new life: \(reason)"
+        case .snapshotWritten(let shard, let batch, _, _): "shard \(shard): wrote a snapshot of batch \(batch)"
+        case .leftOpen(let partitions): "aborts possibly hanging transactions in \(partitions)"
+        case .connection(let problem): problem ?? "the brokers are reachable again"
+        case .reset(let reason, _): "starts a new session: \(reason)"
         case .rejected(let reasons): "\(reasons.values.reduce(0, +)) records rejected"
         case .kindsSkipped(let topic, let kinds): "\(topic): skips \(kinds.joined(separator: ", "))"
         case .needsIntake(let topic, let need): "\(topic) needs the intake: \(need.rawValue)"
         case .limitReached(let reason, let shards): "\(reason.name) in \(shards.count) shards"
-        case .truncated(let letters): "\(letters) letters cut short"
+        case .truncated(let letters): "\(letters) dead letters truncated"
         case .clockJumped(let by): "the clock jumped by \(by) ms"
-        case .waitingForClock(let shard): "shard \(shard) waits for the right time"
-        case .inputsSilent(let partitions, _): "\(partitions) are silent"
-        case .inputsAnswer: "all inputs answer again"
-        case .intakeBegun: "has the intake"
+        case .waitingForClock(let shard): "shard \(shard) waits for the clock to be corrected"
+        case .inputsSilent(let partitions, _): "\(partitions) do not respond"
+        case .inputsAnswer: "all inputs respond again"
+        case .intakeBegun: "is assigned the intake"
         case .sourceWithoutEvents(let topic, let records): "none of \(records) records of \(topic) is an event"
         case .sourceTakenOver(let topic): "takes \(topic) over from the shards"
         case .intakeWaits(let partition, let offset, let reason): "waits at \(partition), offset \(offset): \(reason)"
-        case .sourceLost(let partition, let from, let to): "\(partition) goes on at \(to), not \(from)"
+        case .sourceLost(let partition, let from, let to): "\(partition) continues at offset \(to) instead of \(from)"
         }
     }
 

@@ -123,7 +123,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     private func beatOnce() {
         if process.isPaused { return }
         if process.cannotReachBrokers {
-            if !isDown { push(.connection(problem: "the brokers do not answer")) }
+            if !isDown { push(.connection(problem: "the brokers are unreachable")) }
             isDown = true
             return
         }
@@ -231,7 +231,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
             if let answer, let positions = answer { return positions }
             schedule.wait(100)
         }
-        throw .retriable("committed positions are not stable")
+        throw .retriable("the committed offsets are not stable")
     }
 
     // MARK: Records

@@ -188,7 +188,7 @@ final class World: @unchecked Sendable {
     func processDied(_ process: SimulatedProcess) { onDeath(process) }
 
     func report(_ problem: String) {
-        trace.note(schedule.now, "problem: \(problem)")
+        trace.note(schedule.now, "violation: \(problem)")
         problems.append(problem)
     }
 
