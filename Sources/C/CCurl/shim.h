@@ -1,4 +1,4 @@
-// What rfmd sees of libcurl, and functions for its variadic calls.
+// Exposes libcurl to Swift, with wrappers for its variadic functions.
 #pragma once
 #include <curl/curl.h>
 
@@ -6,7 +6,7 @@ static inline CURLcode rfmd_curl_set_long(CURL *transfer, CURLoption option, lon
   return curl_easy_setopt(transfer, option, value);
 }
 
-// libcurl copies a text; a pointer must live as long as the transfer.
+// libcurl copies string options. A pointer option must stay valid for the whole transfer.
 static inline CURLcode rfmd_curl_set_text(CURL *transfer, CURLoption option, const char *text) {
   return curl_easy_setopt(transfer, option, text);
 }
@@ -17,13 +17,13 @@ static inline CURLcode rfmd_curl_set_pointer(CURL *transfer, CURLoption option, 
 
 typedef size_t (*rfmd_curl_taker)(char *bytes, size_t one, size_t count, void *receiver);
 
-// `taker` gets the answer's bytes, piece by piece, and `receiver`.
+// Sets the write callback. `taker` is called with each chunk of the response body and with `receiver`.
 static inline CURLcode rfmd_curl_set_taker(CURL *transfer, rfmd_curl_taker taker, void *receiver) {
   CURLcode code = curl_easy_setopt(transfer, CURLOPT_WRITEFUNCTION, taker);
   return code == CURLE_OK ? curl_easy_setopt(transfer, CURLOPT_WRITEDATA, receiver) : code;
 }
 
-// The HTTP status of the answer; 0 if there is none.
+// Returns the HTTP status of the response, or 0 if there was no response.
 static inline long rfmd_curl_status(CURL *transfer) {
   long status = 0;
   curl_easy_getinfo(transfer, CURLINFO_RESPONSE_CODE, &status);

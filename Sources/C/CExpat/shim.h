@@ -1,3 +1,3 @@
-// What rfmd sees of Expat.
+// Exposes Expat to Swift.
 #pragma once
 #include <expat.h>

@@ -1,4 +1,5 @@
-// The first switch to a stack is made by ucontext; later ones by _setjmp and _longjmp, which need no system call.
+// Implements fibers. The first switch to a stack uses ucontext. Later switches use _setjmp and _longjmp, which need no
+// system call.
 #include "fiber.h"
 #include <malloc.h>
 #include <setjmp.h>
@@ -31,7 +32,7 @@ rfmd_fiber *rfmd_fiber_new(size_t bytes) {
     free(fiber);
     return NULL;
   }
-  // A stack that overflows ends the process and nothing else.
+  // The guard page makes a stack overflow crash the process instead of corrupting other memory.
   mprotect(fiber->stack, guard_bytes, PROT_NONE);
   fiber->has_ended = 1;
   return fiber;

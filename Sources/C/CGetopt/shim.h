@@ -1,4 +1,4 @@
-// What rfmd sees of getopt_long; its global variables behind functions, which Swift's checks accept.
+// Exposes getopt_long to Swift. Its global variables are wrapped in functions to satisfy Swift's concurrency checks.
 #pragma once
 #include <getopt.h>
 

@@ -1,5 +1,5 @@
-// Memory for large tables: zeroed, on huge pages where the kernel has them; the processor's hint to prefetch a line; what the allocator
-// keeps; and, for measurements, that given back, and a copy that the optimizer must not leave out.
+// Low-level memory helpers: zeroed memory for large tables (on huge pages if the kernel has them), prefetch hints and
+// allocator tuning. Benchmarks also use it to release free memory and to stop the optimiser from removing a copy.
 #pragma once
 #include <malloc.h>
 #include <stddef.h>
@@ -8,8 +8,8 @@
 
 #define RFMD_HUGE_PAGE ((size_t)2 << 20)
 
-// Zeroed memory that is touched when it is used first, aligned to a huge page; NULL if there is none. Behind the first `small` bytes
-// it comes in huge pages. Freed by rfmd_pages_free.
+// Maps zeroed memory that is aligned to a huge page and faulted in on first use. Everything after the first `small`
+// bytes uses huge pages. Returns NULL if the mapping fails. Free the memory with rfmd_pages_free.
 static inline void *rfmd_pages(size_t bytes, size_t small) {
   size_t wanted = bytes + RFMD_HUGE_PAGE;
   uint8_t *raw = mmap(NULL, wanted, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -24,8 +24,8 @@ static inline void *rfmd_pages(size_t bytes, size_t small) {
   return start;
 }
 
-// Touches pages as the first write to them would, and changes nothing in them; on kernels before 5.14 nothing happens. One huge page at
-// a time, for whoever changes the address space waits as long as a call takes.
+// Faults pages in as a first write would, without changing their contents. Does nothing on kernels before 5.14. It
+// handles one huge page per call, because any thread that changes the address space blocks until the call returns.
 static inline void rfmd_pages_touch(const void *start, size_t bytes) {
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE 23
@@ -36,33 +36,37 @@ static inline void rfmd_pages_touch(const void *start, size_t bytes) {
   }
 }
 
-// What they hold goes back to the system; they are zeroed again. Others of the process may be touched meanwhile.
+// Returns the pages to the system, after which they read as zero. Other threads can fault in other pages meanwhile.
 static inline void rfmd_pages_empty(void *start, size_t bytes) { madvise(start, bytes, MADV_DONTNEED); }
 
 static inline void rfmd_pages_free(void *start, size_t bytes) { munmap(start, (bytes + 4095) & ~(size_t)4095); }
 
 static inline void rfmd_prefetch(const void *address) { __builtin_prefetch(address, 1, 3); }
 
-// The same for what will only be read.
+// Like rfmd_prefetch, but for data that will only be read.
 static inline void rfmd_prefetch_to_read(const void *address) { __builtin_prefetch(address, 0, 3); }
 
-// The same for the lines of some bytes, the first 64 * `most` of them: beyond a few the processor sees by itself where the reading goes.
+// Prefetches up to `most` 64-byte cache lines of a range for reading. After a few lines the processor's own prefetcher
+// detects the pattern.
 static inline void rfmd_prefetch_lines_to_read(const void *start, size_t bytes, size_t most) {
   for (size_t line = 0; line < most && line * 64 < bytes; line++) {
     rfmd_prefetch_to_read((const uint8_t *)start + line * 64);
   }
 }
 
-// Whoever optimizes has to take it that what stands there is read now: for measurements of copies that nobody reads.
+// Makes the optimiser assume that the memory at `start` is read here. Benchmarks use it to time copies that are
+// otherwise never read.
 static inline void rfmd_is_read(const void *start) { __asm__ volatile("" : : "r"(start) : "memory"); }
 
-// The allocator keeps so many bytes that were freed, and joins small pieces as they are freed and not all at once later.
+// Makes the allocator keep up to `bytes` of freed memory, and coalesce small chunks when they are freed instead of all
+// at once later.
 static inline void rfmd_keep_freed(int bytes) {
   mallopt(M_TRIM_THRESHOLD, bytes);
-  // What is larger comes from the system each time, and goes back. As far as glibc itself raises this bound, which it stops doing now.
+  // Larger allocations are mapped and unmapped each time. This is the highest value to which glibc would raise the
+  // threshold by itself, which it no longer does once these options are set.
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
   mallopt(M_MXFAST, 0);
 }
 
-// What the allocator holds and nobody uses goes back to the system: for measurements.
+// Returns the allocator's unused memory to the system. Used by benchmarks.
 static inline void rfmd_give_back(void) { malloc_trim(0); }

@@ -1,9 +1,11 @@
-// What rfmd sees of libmicrohttpd, and its variadic functions with what all servers of rfmd have in common.
+// Exposes libmicrohttpd to Swift, and wraps its variadic functions with the settings that all rfmd servers share.
 #pragma once
 #include <microhttpd.h>
 
-// Nobody can keep it busy with many, long or slow questions. `address` is where it listens, or NULL if `socket` listens already. With `thread_each` every
-// connection has a thread, so that an answer may take its time. NULL with errno where the address cannot be had.
+// Starts a server with limits on the number of connections, their memory and their idle time, so that many, large or
+// slow requests cannot tie it up. It listens on `address`, or on the already listening `socket` if `address` is NULL.
+// With `thread_each`, every connection has its own thread, so a handler may be slow. Returns NULL and sets errno if the
+// address cannot be bound.
 static inline struct MHD_Daemon *rfmd_http_start(
     const struct sockaddr *address, int socket, int thread_each, MHD_AccessHandlerCallback answer,
     MHD_RequestCompletedCallback ended, void *context) {
@@ -21,13 +23,13 @@ static inline struct MHD_Daemon *rfmd_http_start(
       (size_t)32768, MHD_OPTION_END);
 }
 
-// The port that was chosen, where 0 was asked for.
+// Returns the bound port, which the system chooses if port 0 was requested.
 static inline uint16_t rfmd_http_port(struct MHD_Daemon *daemon) {
   const union MHD_DaemonInfo *info = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_BIND_PORT);
   return info ? info->port : 0;
 }
 
-// The socket of whoever asks; -1 if there is none.
+// Returns the socket of the client's connection, or -1 if there is none.
 static inline int rfmd_http_socket(struct MHD_Connection *connection) {
   const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
   return info ? info->connect_fd : -1;

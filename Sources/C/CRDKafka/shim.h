@@ -1,10 +1,10 @@
-// What rfmd sees of librdkafka, and functions for its variadic producer call.
+// Exposes librdkafka to Swift, with wrappers for its variadic produce function.
 #pragma once
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>
 
-// Produces one message; takes `headers` on success. A timestamp of 0 is the client's clock. `flags`: RD_KAFKA_MSG_F_COPY, or 0 for a value
-// that stays where it is until the message is reported; a key is always copied.
+// Produces one message, and takes ownership of `headers` on success. A timestamp of 0 means the client's current time.
+// `flags` is RD_KAFKA_MSG_F_COPY, or 0 if the value stays valid until its delivery report. The key is always copied.
 #define RFMD_PRODUCE(client, target, partition, flags, key, key_length, value, value_length, headers, timestamp, opaque) \
   rd_kafka_producev(client, target, RD_KAFKA_V_PARTITION(partition), RD_KAFKA_V_MSGFLAGS(flags),                       \
                     RD_KAFKA_V_KEY(key, key_length), RD_KAFKA_V_VALUE((void *)value, value_length),                    \
@@ -18,7 +18,7 @@ static inline rd_kafka_resp_err_t rfmd_produce(rd_kafka_t *client, const char *t
                       value_length, headers, timestamp, opaque);
 }
 
-// The same by a topic's handle, which saves looking it up.
+// Like rfmd_produce, but takes a topic handle, which avoids looking up the topic by name.
 static inline rd_kafka_resp_err_t rfmd_produce_to(rd_kafka_t *client, rd_kafka_topic_t *topic, int32_t partition,
                                                   int flags, const void *key, size_t key_length, const void *value,
                                                   size_t value_length, rd_kafka_headers_t *headers, int64_t timestamp,

@@ -1,8 +1,8 @@
-// What rfmd sees of SQLite, and functions for its constants that are casts.
+// Exposes SQLite to Swift, with wrappers for the constants that are defined as casts, which Swift cannot import.
 #pragma once
 #include <sqlite3.h>
 
-// SQLite copies what is bound.
+// SQLITE_TRANSIENT makes SQLite copy the bound value.
 static inline int rfmd_sqlite_bind_text(sqlite3_stmt *statement, int place, const char *text, int length) {
   return sqlite3_bind_text(statement, place, text, length, SQLITE_TRANSIENT);
 }

@@ -1,4 +1,5 @@
-// Walks records once over the structure that simdjson's first stage finds: what the plan names is kept, everything else is only checked.
+// Parses each record in one pass over the tokens that simdjson's first stage finds. Values that the plan names are
+// extracted, and everything else is only validated.
 #include "csimdjson.h"
 
 #include <simdjson.h>
@@ -11,19 +12,20 @@
 
 namespace {
 
-// What simdjson's own parsers are made of. Its header calls it internal; the library is Debian's, which does not change it (decision 0022).
+// The implementation behind simdjson's own parsers. Its header marks it as internal, but rfmd uses Debian's build of
+// the library, in which it does not change (decision 0022).
 using Parser = simdjson::internal::dom_parser_implementation;
 
-// The walk relies on what no interface promises: behind the last token stands the length, a text's token is its opening quote, and nothing but
-// white space lies between a token's end and the next token.
+// The walk relies on three undocumented properties: the index after the last token holds the input's length, a string's
+// token is its opening quote, and only white space lies between the end of a token and the next token.
 static_assert(simdjson::SIMDJSON_VERSION_MAJOR == 3 && simdjson::SIMDJSON_VERSION_MINOR == 0, "docs/development/decisions/0022");
 
-// There is no way on without memory, and no record is to blame.
+// Aborts on an allocation failure. The process cannot continue without memory, and no record is at fault.
 void check(simdjson::error_code error) {
   if (error) std::abort();
 }
 
-// The two ends of a key: one of up to 16 bytes is told from all others by them.
+// The length and the first and last bytes of a key. They identify a key of up to 16 bytes uniquely.
 struct Ends {
   uint64_t length;
   uint64_t first = 0;
@@ -47,7 +49,7 @@ struct Ends {
   bool operator==(const Ends &other) const { return length == other.length && first == other.first && last == other.last; }
 };
 
-// What a plan names in an object or an array, and under it.
+// A node of the plan's tree. Its children are the object members or array elements that the plan names.
 struct Node {
   struct Child {
     Ends ends;
@@ -75,7 +77,7 @@ struct Node {
   }
 };
 
-// JSON's grammar of numbers.
+// Returns whether `token` matches JSON's number grammar.
 bool is_number(std::string_view token) {
   size_t at = 0;
   auto digits = [&] {
@@ -101,32 +103,33 @@ bool is_number(std::string_view token) {
 
 bool is_space(char byte) { return byte == ' ' || byte == '\t' || byte == '\n' || byte == '\r'; }
 
-// One walk through a record, along what simdjson's first stage found: it has checked that the record is UTF-8 and that its texts end and hold
-// no control characters, and tells where tokens begin: brackets, colons, commas, the quotes that open texts, and all else that is not white space.
+// One pass over a record, following the tokens from simdjson's first stage. That stage has checked that the record is
+// UTF-8 and that its strings are terminated and contain no control characters. It reports where each token starts:
+// brackets, colons, commas, the opening quotes of strings, and anything else that is not white space.
 class Walk {
  public:
-  // `next` are tokens of `json`, of which those before the byte `end` are the record's. `text` is where texts go whose escapes are to be
-  // undone; nullptr if there are none.
+  // `next` points to the token offsets in `json`. The tokens before byte `end` belong to this record. `text` is the
+  // buffer for unescaped strings, or nullptr if the input has no escapes.
   Walk(const Parser &parser, const char *json, const uint32_t *next, size_t end, uint8_t *text, csj_value *values, uint32_t depth_limit)
       : parser(parser), json(json), next(next), end(end), text(text), values(values), depth_limit(depth_limit) {}
 
-  // False if the record is no JSON object, or too deep.
+  // Returns false if the record is not a JSON object or is nested too deeply.
   bool record(const Node *root) { return take('{') && object(root, 1) && *next >= end; }
 
-  // Where the walk ended, at most behind the record's last token.
+  // The token at which the walk stopped, which is at most one past the record's last token.
   const uint32_t *place() const { return next; }
 
  protected:
   const Parser &parser;
   const char *json;
-  // Where the next token begins: behind the last one of all, the length of all records.
+  // The offset of the next token. After the very last token, it holds the total length of the scanned records.
   const uint32_t *next;
   size_t end;
   uint8_t *text;
   csj_value *values;
   uint32_t depth_limit;
 
-  // The first byte of the next token; 0, which is none, behind the last.
+  // Returns the first byte of the next token, or 0 after the last one. No valid token starts with 0.
   char peek() const { return *next < end ? json[*next] : 0; }
 
   bool take(char byte) {
@@ -140,13 +143,13 @@ class Walk {
     values[node->slot] = csj_value{bytes.data(), static_cast<uint32_t>(bytes.size()), static_cast<uint32_t>(type)};
   }
 
-  // A value that stands again in the same object takes everything of the earlier one away.
+  // Clears the values at and below `node`, because a repeated key replaces the earlier value entirely.
   void forget(const Node *node) const {
     keep(node, CSJ_ABSENT, {});
     for (const auto &child : node->children) forget(child.node.get());
   }
 
-  // Takes a number or a word, up to the white space before the next token.
+  // Consumes a number or a literal such as `true`, up to the white space before the next token.
   std::string_view scalar() {
     const char *first = json + next[0];
     const char *last = json + next[1];
@@ -155,12 +158,12 @@ class Walk {
     return {first, static_cast<size_t>(last - first)};
   }
 
-  // Takes a text.
+  // Consumes a string.
   __attribute__((always_inline)) bool string(std::string_view &value) {
     if (peek() != '"') return false;
     const char *first = json + next[0] + 1;
     if (text == nullptr) {
-      // Only white space lies between the quote that ends it and the next token.
+      // Only white space lies between the closing quote and the next token.
       const char *last = json + next[1] - 1;
       while (*last != '"') last--;
       value = {first, static_cast<size_t>(last - first)};
@@ -197,7 +200,7 @@ class Walk {
     return take(']');
   }
 
-  // Inlined: it is called for every value, and goes on by itself only for objects and arrays.
+  // Inlined because it is called for every value and recurses only for objects and arrays.
   __attribute__((always_inline)) bool any(const Node *node, uint32_t depth) {
     if (depth > depth_limit) return false;
     std::string_view value;
@@ -239,14 +242,14 @@ class Walk {
   }
 };
 
-// The same walk, but that every value is kept.
+// Like Walk, but keeps every value.
 class TreeWalk : Walk {
  public:
   TreeWalk(const Parser &parser, const char *json, const uint32_t *next, size_t end, uint8_t *text, std::vector<csj_node> &nodes,
            uint32_t depth_limit)
       : Walk(parser, json, next, end, text, nullptr, depth_limit), nodes(nodes) {}
 
-  // False if it is no JSON value, or too deep.
+  // Returns false if the input is not a JSON value or is nested too deeply.
   bool whole() { return value({}, 1) && *next >= end; }
 
  private:
@@ -341,7 +344,7 @@ struct csj_parser {
     if (walked == records.size() || records[walked].source != source) std::abort();
     if (walked == 0) is_sound = scan(0, used);
     const Record &record = records[walked++];
-    // One of the run is at fault: each is scanned by itself.
+    // If the run as a whole failed to scan, one of its records is malformed, so scan each record separately.
     if (!is_sound && !scan(record.begin, record.end)) return false;
     while (scanned + *token < record.begin) token++;
     Walk walk(*simdjson, bytes.data() + scanned, token, record.end - scanned, has_escapes ? texts.data() : nullptr, values, depth);
@@ -367,7 +370,7 @@ struct csj_parser {
     size_t end;
   };
 
-  // simdjson's first stage, over some of the run.
+  // Runs simdjson's first stage over a byte range of the run.
   bool scan(size_t begin, size_t end) {
     size_t length = end - begin;
     if (length > simdjson->capacity()) check(simdjson->set_capacity(with_spare(length)));
@@ -376,12 +379,12 @@ struct csj_parser {
     scanned = begin;
     token = simdjson->structural_indexes.get();
     has_escapes = std::memchr(json, '\\', length) != nullptr;
-    // To undo escapes makes no text longer.
+    // Unescaping never makes a string longer.
     if (has_escapes) grow(texts, length + simdjson::SIMDJSON_PADDING);
     return true;
   }
 
-  // Twice as much of little, so that it grows seldom.
+  // Doubles sizes below 1 MiB, so that small buffers rarely need to grow.
   static size_t with_spare(size_t size) { return size < 1 << 20 ? size * 2 : size; }
 
   template <typename Byte>
@@ -391,18 +394,19 @@ struct csj_parser {
 
   std::unique_ptr<Parser> simdjson;
   uint32_t depth;
-  // A run of records, one behind the other, and how many of them were walked through. Two line feeds stand behind each: no text may hold
-  // one, and a backslash takes one of them at most, so that what a record leaves open is an error of the run, and never the next record's.
+  // A run of consecutive records. `walked` counts how many of them have been parsed. Two line feeds follow each record.
+  // A string cannot contain a line feed, and a backslash escapes at most one of the two, so an unterminated string
+  // fails the scan of the run and never spills into the next record.
   std::vector<char> bytes;
   size_t used = 0;
   std::vector<Record> records;
   size_t walked = 0;
   bool is_sound = false;
-  // Where what was scanned begins, and in it the tokens that were not walked through; they are counted from there.
+  // The start of the scanned range, and its next unparsed token. Token offsets are relative to `scanned`.
   size_t scanned = 0;
   const uint32_t *token = nullptr;
   bool has_escapes = false;
-  // The texts of the record that was read last, their escapes undone.
+  // The unescaped strings of the most recently parsed record.
   std::vector<uint8_t> texts;
   std::vector<csj_node> nodes;
 };

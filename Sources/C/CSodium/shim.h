@@ -1,2 +1,2 @@
-// What rfmd sees of libsodium.
+// Exposes libsodium to Swift.
 #include <sodium.h>

@@ -1,3 +1,3 @@
-// What rfmd sees of libsystemd: the journal and service notification.
+// Exposes libsystemd's journal logging and service notification to Swift.
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-journal.h>

@@ -1,6 +1,6 @@
-// The name of a thread: prctl takes a varying number of arguments, which Swift cannot call.
+// Wraps prctl to set a thread's name, because Swift cannot call variadic C functions.
 #pragma once
 #include <sys/prctl.h>
 
-// The calling thread's, of 15 bytes at most, as `top -H` and debuggers show it.
+// Sets the calling thread's name, as shown by `top -H` and debuggers. The name is limited to 15 bytes.
 static inline void rfmd_name_thread(const char *name) { prctl(PR_SET_NAME, name, 0, 0, 0); }

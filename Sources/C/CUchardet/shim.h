@@ -1,3 +1,3 @@
-// What rfmd sees of uchardet.
+// Exposes uchardet to Swift.
 #pragma once
 #include <uchardet/uchardet.h>

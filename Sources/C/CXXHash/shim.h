@@ -1,4 +1,4 @@
-// What rfmd sees of libxxhash: XXH3, inlined, so that the hash of a short key costs no call.
+// Exposes libxxhash's XXH3 to Swift. It is inlined, so that hashing a short key needs no function call.
 #pragma once
 #define XXH_INLINE_ALL
 #include <xxhash.h>

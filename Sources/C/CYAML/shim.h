@@ -1,2 +1,2 @@
-// What rfmd sees of libyaml.
+// Exposes libyaml to Swift.
 #include <yaml.h>

@@ -1,3 +1,3 @@
-// What rfmd sees of libzip.
+// Exposes libzip to Swift.
 #pragma once
 #include <zip.h>

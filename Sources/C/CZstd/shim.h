@@ -1,2 +1,2 @@
-// What rfmd sees of libzstd.
+// Exposes libzstd to Swift.
 #include <zstd.h>

@@ -1,19 +1,19 @@
-// Fibers: functions that give way in the middle and go on later, on stacks of their own. One thread runs them all.
+// Fibers are functions that run on their own stacks and can suspend and resume later. One thread runs all of them.
 #pragma once
 #include <stddef.h>
 
 typedef struct rfmd_fiber rfmd_fiber;
 
-// A fiber with a stack of `bytes`; NULL if there is no memory.
+// Creates a fiber with a stack of `bytes` bytes. Returns NULL if memory cannot be allocated.
 rfmd_fiber *rfmd_fiber_new(size_t bytes);
-// The next resume calls `entry` with `argument`. Only for a fiber that is new or has ended.
+// Makes the next resume call `entry` with `argument`. The fiber must be new or finished.
 void rfmd_fiber_start(rfmd_fiber *fiber, void (*entry)(void *), void *argument);
-// Runs it until it suspends or ends; nonzero if it has ended. Not from inside a fiber.
+// Runs the fiber until it suspends or finishes, and returns nonzero if it finished. Must not be called from a fiber.
 int rfmd_fiber_resume(rfmd_fiber *fiber);
-// From inside: gives way to whoever resumed it.
+// Suspends the fiber and returns control to the caller of rfmd_fiber_resume. Must be called from inside the fiber.
 void rfmd_fiber_suspend(rfmd_fiber *fiber);
-// Only for a fiber that is new or has ended.
+// Frees a fiber, which must be new or finished.
 void rfmd_fiber_free(rfmd_fiber *fiber);
 
-// Memory that is given back stays with the process: simulations take and give back the same again and again.
+// Makes malloc keep freed memory in the process, because simulations allocate and free the same amounts repeatedly.
 void rfmd_keep_memory(void);
