@@ -40,15 +40,16 @@
 #include <time.h>
 #include <unistd.h>
 
-static char action[16], place[64];
-static int every, most;
+static char action[16], point[64];
+static int every, max_injections;
 static long long milliseconds;
-static atomic_int comings, strikes;
+static atomic_int hits, injections;
 static atomic_char deaf[65536];
 
 __attribute__((constructor)) static void read_plan(void) {
   const char *plan = getenv("RFMD_FAULT");
-  if (plan && sscanf(plan, "%15[^,],%63[^,],%d,%d,%lld", action, place, &every, &most, &milliseconds) < 4) abort();
+  if (plan && sscanf(plan, "%15[^,],%63[^,],%d,%d,%lld", action, point, &every, &max_injections, &milliseconds) < 4)
+    abort();
 }
 
 static void *real(const char *name) {
@@ -57,20 +58,20 @@ static void *real(const char *name) {
   return function;
 }
 
-static int is_asked_for(const char *when, const char *what) {
+static int is_selected(const char *when, const char *what) {
   size_t length = strlen(when);
-  return every > 0 && strncmp(place, when, length) == 0 && strcmp(place + length, what) == 0;
+  return every > 0 && strncmp(point, when, length) == 0 && strcmp(point + length, what) == 0;
 }
 
 // Returns true if the fault should be injected now, and logs it.
 static int is_due(const char *when, const char *what) {
-  if (!is_asked_for(when, what) || (atomic_fetch_add(&comings, 1) + 1) % every != 0) return 0;
-  if (atomic_fetch_add(&strikes, 1) >= most) return 0;
-  dprintf(2, "fault: %s at '%s'\n", action, place);
+  if (!is_selected(when, what) || (atomic_fetch_add(&hits, 1) + 1) % every != 0) return 0;
+  if (atomic_fetch_add(&injections, 1) >= max_injections) return 0;
+  dprintf(2, "fault: %s at '%s'\n", action, point);
   return 1;
 }
 
-static void strike(void) {
+static void inject(void) {
   if (strcmp(action, "kill") == 0) kill(getpid(), SIGKILL);
   if (strcmp(action, "stop") == 0) raise(SIGSTOP);
   if (strcmp(action, "sleep") == 0) {
@@ -80,7 +81,7 @@ static void strike(void) {
 }
 
 static void reach(const char *when, const char *what) {
-  if (is_due(when, what)) strike();
+  if (is_due(when, what)) inject();
 }
 
 // Defines a wrapper that takes precedence over a function of the system or of librdkafka.
@@ -143,7 +144,7 @@ ssize_t write(int descriptor, const void *bytes, size_t count) {
   struct stat status;
   if (descriptor <= 2 || fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) return next(descriptor, bytes, count);
   reach("before ", "write");
-  if (is_asked_for("inside ", "write")) {
+  if (is_selected("inside ", "write")) {
     ssize_t half = next(descriptor, bytes, (count + 1) / 2);
     reach("inside ", "write");
     return half;
@@ -170,8 +171,8 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
   static int (*next)(clockid_t, struct timespec *);
   if (!next) next = real("clock_gettime");
   int result = next(clock, now);
-  if (result == 0 && clock == CLOCK_REALTIME && is_asked_for("clock", "") &&
-      (atomic_load(&strikes) > 0 || is_due("clock", ""))) {
+  if (result == 0 && clock == CLOCK_REALTIME && is_selected("clock", "") &&
+      (atomic_load(&injections) > 0 || is_due("clock", ""))) {
     now->tv_sec += milliseconds / 1000;
   }
   return result;
@@ -235,7 +236,7 @@ static const char *request_name(int key) {
 }
 
 // This is thread-local because librdkafka serves each connection on its own thread.
-static _Thread_local long long late_until;
+static _Thread_local long long delayed_until;
 
 static long long elapsed(void) {
   struct timespec now;
@@ -247,12 +248,12 @@ static long long elapsed(void) {
 // that index to one that does not exist.
 static void refuse_batch(const struct iovec *head) {
   static const char when[] = "batch to ";
-  if (strncmp(place, when, sizeof when - 1) != 0) return;
-  const char *topic = place + sizeof when - 1;
+  if (strncmp(point, when, sizeof when - 1) != 0) return;
+  const char *topic = point + sizeof when - 1;
   char *name = memmem(head->iov_base, head->iov_len, topic, strlen(topic) + 1);
   if (!name || !is_due(when, topic)) return;
   name[strlen(topic) + sizeof(uint32_t)] = 1;
-  late_until = elapsed() + milliseconds;
+  delayed_until = elapsed() + milliseconds;
 }
 
 ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
@@ -270,12 +271,12 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
     if (ntohl(length) + sizeof length == total) name = request_name(ntohs(key));
   }
   if (name && strcmp(name, "Produce") == 0) refuse_batch(&message->msg_iov[0]);
-  if (!name || !is_asked_for("sent ", name) || !is_due("sent ", name)) return next(descriptor, message, flags);
+  if (!name || !is_selected("sent ", name) || !is_due("sent ", name)) return next(descriptor, message, flags);
   if (strcmp(action, "lose") == 0) return (ssize_t)total;
   if (strcmp(action, "deaf") == 0 && descriptor < (int)sizeof deaf) atomic_store(&deaf[descriptor], 1);
   ssize_t result = next(descriptor, message, flags);
   int error = errno;
-  strike();
+  inject();
   errno = error;
   return result;
 }
@@ -283,7 +284,7 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
 ssize_t recvmsg(int descriptor, struct msghdr *message, int flags) {
   static ssize_t (*next)(int, struct msghdr *, int);
   if (!next) next = real("recvmsg");
-  if (late_until && elapsed() < late_until) {
+  if (delayed_until && elapsed() < delayed_until) {
     errno = EAGAIN;
     return -1;
   }
