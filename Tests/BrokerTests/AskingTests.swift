@@ -76,11 +76,11 @@ extension BrokerTests {
             try shop.scene.producer().send(
                 (0..<9).map { NewRecord("c\($0)", purchase("c\($0)", "e\($0)", "10.00", now)) }, to: shop.inputs[0])
             let daemon = try shop.daemon().awaitReady()
-            try wait(for: "all nine", context: "\(daemon.log)") { try shop.asked().count == 9 }
+            try wait(for: "all nine customers", context: "\(daemon.log)") { try shop.asked().count == 9 }
             try daemon.stop()
             usleep(6_000_000)
             #expect(try shop.asked().count == 9)
-            try wait(for: "a count that says how old it is", seconds: 60) {
+            try wait(for: "a count with a staleness warning", seconds: 60) {
                 let count = try Command.run(
                     try Repository.binary(), ["query", "--count", "--config", daemon.configuration])
                 return count.outputText == "9\n" && count.errorText.contains("the daemon has told nothing since")
@@ -152,7 +152,7 @@ extension BrokerTests {
                     }
                 }
                 #expect(known == expected)
-                #expect(before != expected, "nothing came behind it")
+                #expect(before != expected, "no event changed the state after the load")
             }
             try daemon.stop()
             try cockpit.stop()

@@ -51,7 +51,7 @@ extension BrokerTests {
                     }, fault: slow)
                 try scene.awaitDrained(daemon, seconds: 240)
                 let most = try daemon.memory().most
-                print("back-pressure: \(place): \(most >> 20) MiB at the most, of \(BackPressure.bound >> 20)")
+                print("back-pressure: \(place): peak \(most >> 20) MiB, bound \(BackPressure.bound >> 20) MiB")
                 #expect(most < BackPressure.bound, "\(place): \(most >> 20) MiB")
                 try daemon.stop()
                 #expect(daemon.log.contains(slow.line))

@@ -86,7 +86,7 @@ extension BrokerTests {
             // Time keeps advancing at its normal rate. A customer who is idle for 3 s becomes cold, and no customer
             // ages by a year.
             try sendClicks(scene, "late", count: 20)
-            try scene.awaitEvents("the silence of three seconds", daemon, seconds: 20) { events in
+            try scene.awaitEvents("the events after 3 s of inactivity", daemon, seconds: 20) { events in
                 events.filter {
                     $0.valueText.contains("\"subject\":\"late") && $0.valueText.contains("\"to\":\"cold\"")
                 }.count == 20

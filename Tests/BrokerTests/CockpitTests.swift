@@ -78,7 +78,7 @@ extension BrokerTests {
                 let run = try rfmd(
                     "replay", "--until", ISO8601DateFormatter().string(from: end), "--state",
                     folder.url("state").path, file)
-                guard run.status == 0 else { throw Missing("a replay: \(run.errorText)") }
+                guard run.status == 0 else { throw Missing("rfmd replay failed: \(run.errorText)") }
                 var counts: [String: Int] = [:]
                 for line in try String(contentsOf: folder.url("state"), encoding: .utf8).split(separator: "\n") {
                     let customer = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any]
@@ -106,7 +106,7 @@ extension BrokerTests {
                     "python3", ["-c", script, folder.url("socket").path, path, given] + (post.map { [$0] } ?? []))
                 guard let answer = try JSONSerialization.jsonObject(with: run.output) as? [String: Any],
                     let status = answer["status"] as? Int
-                else { throw Missing("an answer: \(run.errorText)") }
+                else { throw Missing("no valid response: \(run.errorText)") }
                 return (status, answer["body"] as? [String: Any] ?? [:])
             }
 
@@ -115,7 +115,7 @@ extension BrokerTests {
             func trend(_ cockpit: DaemonProcess) throws -> [Int: [String: Int]] {
                 var points: [Int: [String: Int]] = [:]
                 try wait(
-                    for: "the past up to day \(today)", seconds: 60,
+                    for: "the history up to day \(today)", seconds: 60,
                     context: "\(cockpit.status)\n\(cockpit.log.suffix(2_000))"
                 ) {
                     let answer = try ask("/v1/trend", ["days": "56"])

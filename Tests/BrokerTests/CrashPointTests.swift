@@ -46,7 +46,7 @@ extension BrokerTests {
                 #expect(code == -SIGKILL && daemon.log.contains(fault.line), "\(fault): \(daemon.log.suffix(1_000))")
                 if place.hasSuffix(" write") {
                     let files = try FileManager.default.subpathsOfDirectory(atPath: scene.folder.url.path)
-                    #expect(files.contains { $0.hasSuffix(".tmp") }, "\(fault) was not in a snapshot: \(files)")
+                    #expect(files.contains { $0.hasSuffix(".tmp") }, "\(fault) did not hit a snapshot write: \(files)")
                 }
             }
             try load.stop()
@@ -68,7 +68,7 @@ extension BrokerTests {
 
         /// Swift terminates a process when an allocation fails, wherever that happens.
         @Test func anAllocationThatFailsIsACrashLikeAnyOther() throws {
-            var dice = TestDice("anAllocationThatFailsIsACrashLikeAnyOther")
+            var dice = TestDice("failedAllocationIsRecoveredLikeAnyCrash")
             let scene = try Scene("memory", partitions: 2)
             let load = Load(
                 EventGenerator(seed: dice.seed, customers: 1_000, step: 240_000), try scene.producer(),
@@ -81,7 +81,7 @@ extension BrokerTests {
                 let daemon = try scene.start(fault: fault)
                 try daemon.awaitLog(fault.line)
                 // A library may tolerate the failed allocation, in which case the daemon keeps running.
-                try wait(for: "its end, or its work", seconds: 60, context: "\(fault): \(daemon.log)") {
+                try wait(for: "the daemon to exit or become ready", seconds: 60, context: "\(fault): \(daemon.log)") {
                     !daemon.isRunning || daemon.isReady
                 }
                 if daemon.isRunning { try daemon.kill9() }

@@ -51,7 +51,7 @@ extension BrokerTests {
 
             try cluster.setPassword("third-one")
             try early.awaitNow("waiting for a broker", seconds: 90)
-            try wait(for: "a status that says why", context: early.log) {
+            try wait(for: "a status with the authentication error", context: early.log) {
                 early.status.contains("uthentication failed")
             }
             early.signal(SIGTERM)

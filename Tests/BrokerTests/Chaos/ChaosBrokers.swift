@@ -88,7 +88,7 @@ final class ChaosBrokers: @unchecked Sendable {
             ["--election-type", "preferred", "--all-topic-partitions"])
         // Either request may be refused while a broker is slow. In that case no leader moves this time.
         if moved.status != 0 || elected.status != 0 {
-            record.count("moves of leaders that were refused")
+            record.count("leader moves refused")
             record.note("refused: \((moved.outputText + moved.errorText + elected.errorText).prefix(600))")
         }
     }

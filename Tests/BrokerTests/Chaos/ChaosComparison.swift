@@ -24,7 +24,7 @@ enum ChaosComparison {
                 case .remove(let place, let decision, _):
                     lines.append("\(key): lost, at \(expected[place].place) of an uninterrupted run: \(decision)")
                 case .insert(let place, let decision, _):
-                    lines.append("\(key): doubled, moved or wrong, at \(actual[place].place): \(decision)")
+                    lines.append("\(key): duplicated, reordered or wrong, at \(actual[place].place): \(decision)")
                 }
             }
         }
@@ -69,7 +69,7 @@ enum ChaosComparison {
         #expect(differences { $0.swapAt(0, 1) } == [], "the order between customers is not promised")
         #expect(differences { $0.remove(at: 1) }.map { $0.hasPrefix("tier 1 bob: lost, at calm.tier") } == [true])
         let doubled = differences { $0.append($0[1]) }
-        #expect(doubled.count == 1 && doubled[0].contains("tier 1 bob: doubled") && doubled[0].contains("offset 2"))
+        #expect(doubled.count == 1 && doubled[0].contains("tier 1 bob: duplicated") && doubled[0].contains("offset 2"))
         #expect(differences { $0.swapAt(0, 2) }.count >= 2)
         #expect(differences { $0[3].partition.partition = 2 }.count == 2)
     }

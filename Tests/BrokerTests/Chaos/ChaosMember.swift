@@ -67,7 +67,7 @@ final class ChaosMember: @unchecked Sendable {
             }
             if isOver() { return }
             if try startAgainIfFenced() { continue }
-            if process.isReady { record.count("lives that became ready") }
+            if process.isReady { record.count("processes that became ready") }
             try strike(draw(), isOver)
         }
     }
@@ -80,10 +80,10 @@ final class ChaosMember: @unchecked Sendable {
         if process.isRunning { return false }
         let code = try process.waitForEnd()
         guard code == 1, process.log.contains("the group took another process of the name") else {
-            throw Missing("\(name) to go on: it ended with \(code)\n\(process.log.suffix(2_000))")
+            throw Missing("\(name) exited unexpectedly with \(code)\n\(process.log.suffix(2_000))")
         }
-        record.note("\(name): fenced, started again")
-        record.count("daemon fenced by its own late request and started again")
+        record.note("\(name): fenced and restarted")
+        record.count("daemon fenced by its own late request and restarted")
         try restart()
         return true
     }
@@ -168,7 +168,7 @@ final class ChaosMember: @unchecked Sendable {
     private static let recoveries = [
         ("from=\"snapshot of batch", "shards recovered from a snapshot"),
         ("from=genesis", "shards recovered from the genesis"),
-        ("the worker recovers from the last commit", "recoveries in a life"),
+        ("the worker recovers from the last commit", "worker restarts within a process"),
         ("snapshot could not be written", "snapshots that could not be written"),
     ]
 
@@ -202,7 +202,7 @@ final class SmallDisk: @unchecked Sendable {
     func fill() throws {
         let file = folder.appending(path: "filler")
         let descriptor = open(file.path, O_WRONLY | O_CREAT | O_APPEND, 0o600)
-        guard descriptor >= 0 else { throw Missing("a file that fills \(folder.path)") }
+        guard descriptor >= 0 else { throw Missing("cannot create a file to fill \(folder.path)") }
         defer { close(descriptor) }
         var size = 1 << 20
         let zeros = [UInt8](repeating: 0, count: size)

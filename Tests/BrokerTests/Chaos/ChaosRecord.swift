@@ -49,7 +49,7 @@ final class ChaosRecord: Sendable {
         if !FileManager.default.fileExists(atPath: file.path) { try Data().write(to: file) }
         let handle = try FileHandle(forWritingTo: file)
         try handle.seekToEnd()
-        try handle.write(contentsOf: Data("--- a life that ended \(Int(seconds)) s after the begin\n\(log)".utf8))
+        try handle.write(contentsOf: Data("--- process that ended \(Int(seconds)) s into the run\n\(log)".utf8))
         try handle.close()
     }
 

@@ -37,8 +37,8 @@ private final class ChaosGroup {
         let (record, bootstrap) = (run.record, run.cluster.bootstrap)
         load = Load(generator, try scene.producer(), topics: inputs, count: .max, perSecond: perSecond) { reason in
             // Replace the failed producer, as a shop would.
-            record.note("\(label): another producer of records: \(reason)")
-            record.count("producer of records begun anew")
+            record.note("\(label): replacing the load's producer: \(reason)")
+            record.count("load producer replaced")
             return try TestProducer(bootstrap)
         }
         self.scene = scene
@@ -65,7 +65,7 @@ final class ChaosRun {
         dice = RandomSource(seed: seed)
         let names = ["event-1", "event-2", "wall-1", "wall-2"]
         network = try Network.make((0..<3).map(TestCluster.host) + names)
-        if network == nil { print("chaos: no root or no /dev/net/tun: the network is left alone") }
+        if network == nil { print("chaos: no root or no /dev/net/tun: skipping network faults") }
         cluster = try TestCluster(brokers: 3, network: network)
         try cluster.start()
     }
@@ -164,7 +164,7 @@ final class ChaosRun {
             if events == 0 || audit.counts.consumed == 0 { record.fail("\(scene.name): nothing was read") }
             let read = try scene.inputs.flatMap { try scene.read($0) }.count
             if audit.counts.consumed != UInt64(read) {
-                record.fail("\(scene.name): \(audit.counts.consumed) records were consumed of \(read)")
+                record.fail("\(scene.name): \(audit.counts.consumed) of \(read) records were consumed")
             }
         }
         try compareWithCalm(groups[0], seen)

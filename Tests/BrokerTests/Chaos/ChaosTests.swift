@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 extension BrokerTests {
-    /// This suite is in this target because it uses the same clients, scenarios and auditor as the single-fault tests.
+    /// This suite is in this target because it uses the same clients, scenes and auditor as the single-fault tests.
     @Suite struct Chaos {
         /// The duration of the fault phase: RFMD_CHAOS_MINUTES, or a short default.
         private static let minutes =

@@ -46,14 +46,14 @@ enum JavaReader {
             let fields = line.split(separator: "\t", maxSplits: 3, omittingEmptySubsequences: false)
             guard fields.count == 4, let partition = Int32(fields[0].dropFirst(10)),
                 let offset = Int64(fields[1].dropFirst(7))
-            else { throw Missing("a line of the console consumer: '\(line)'") }
+            else { throw Missing("cannot parse a line from the console consumer: '\(line)'") }
             let parts = fields[2...].map { $0 == "\u{1}" ? nil : [UInt8]($0.utf8) }
             return StoredRecord(
                 partition: TopicPartition(topic: "", partition: partition), offset: offset, timestamp: nil,
                 key: parts[0], value: parts[1], headers: [])
         }
         guard command.errorText.contains("Processed a total of \(records.count) messages") else {
-            throw Missing("\(records.count) records are all that the console consumer read: \(command.errorText)")
+            throw Missing("parsed \(records.count) records, but the console consumer reports: \(command.errorText)")
         }
         return records.sorted { ($0.partition.partition, $0.offset) < ($1.partition.partition, $1.offset) }
     }

@@ -119,7 +119,7 @@ final class Network: Sendable {
         let made = request.withUnsafeMutableBytes { bytes in
             bytes.baseAddress.map { ioctl(device, setInterface, $0) } ?? -1
         }
-        guard device >= 0, made == 0 else { throw Missing("a TUN device (error \(errno))") }
+        guard device >= 0, made == 0 else { throw Missing("cannot create a TUN device (error \(errno))") }
         return device
     }
 

@@ -36,7 +36,7 @@ struct Audit {
     }
 }
 
-/// Audits everything that the daemons of a scenario committed. The daemons must have stopped.
+/// Audits everything that the daemons of a scene committed. The daemons must have stopped.
 struct Auditor {
     let scene: Scene
     /// Every input topic that any rules version named.
@@ -53,7 +53,7 @@ struct Auditor {
         var audit = Audit()
         var versions: [Digest: Version] = [:]
         for (digest, bytes) in versionBytes {
-            audit.expect(Digest(of: bytes) == digest, "version \(digest.short) is not what its key says")
+            audit.expect(Digest(of: bytes) == digest, "version \(digest.short) does not match the digest in its key")
             versions[digest] = bytes.withUnsafeBytes { Version(encoded: $0) }
         }
         var records: [TopicPartition: [StoredRecord]] = [:]
@@ -69,7 +69,7 @@ struct Auditor {
                 } else {
                     guard one != nil else {
                         throw Missing(
-                            "the genesis of shard \(shard); its journal begins with batch \(entry.record.batch)")
+                            "shard \(shard) has no genesis: its journal starts with batch \(entry.record.batch)")
                     }
                     try one?.apply(entry.record, records, &audit)
                 }
@@ -83,7 +83,7 @@ struct Auditor {
         try comparePositions(&audit)
         if !audit.problems.isEmpty {
             throw Missing(
-                "the outputs that the engine alone makes of the journal (\(scene.name)):\n"
+                "the outputs differ from an independent replay of the journal (\(scene.name)):\n"
                     + audit.problems.joined(separator: "\n"))
         }
         return audit
@@ -111,7 +111,7 @@ struct Auditor {
                     if one == Audit.Message(key: other.key, value: other.value) { continue }
                     audit.expect(
                         false,
-                        "\(partition) at \(place):\n  is       \(other.valueText)\n  expected \(String(decoding: one.value ?? [], as: UTF8.self))"
+                        "\(partition) at \(place):\n  actual   \(other.valueText)\n  expected \(String(decoding: one.value ?? [], as: UTF8.self))"
                     )
                     break
                 }
@@ -149,7 +149,7 @@ struct Auditor {
                     && record.header("__rfmd.errors.timestamp") == original.timestamp.map { String($0) }
                 audit.expect(
                     isWhole,
-                    "the letter of \(original.partition) offset \(original.offset), expected \(letter.reason): \(record.headers)"
+                    "wrong dead letter for \(original.partition) offset \(original.offset), expected \(letter.reason): \(record.headers)"
                 )
             }
         }
@@ -163,7 +163,7 @@ struct Auditor {
         for (partition, position) in last {
             audit.expect(
                 committed[partition] == position,
-                "\(partition): committed \(committed[partition] ?? -1), the journal says \(position)")
+                "\(partition): committed \(committed[partition] ?? -1), but the journal has \(position)")
         }
     }
 }
@@ -185,7 +185,7 @@ private struct ShardAudit {
         _ audit: inout Audit
     ) throws {
         guard let version = versions[genesis.version] else {
-            throw Missing("the version \(genesis.version.short) in rfm.versions")
+            throw Missing("rules version \(genesis.version.short) is missing from rfm.versions")
         }
         self.outputs = outputs
         self.source = source
@@ -199,10 +199,10 @@ private struct ShardAudit {
         self.version = genesis.version
         positions = genesis.positions
         last = genesis
-        audit.expect(genesis.follows(.zero), "shard \(genesis.shard): the genesis' chain")
+        audit.expect(genesis.follows(.zero), "shard \(genesis.shard): the genesis has a wrong chain digest")
         audit.expect(
             genesis.slices.isEmpty && genesis.positions == genesis.genesis.starts,
-            "shard \(genesis.shard): a genesis with slices")
+            "shard \(genesis.shard): the genesis has slices or does not match its start offsets")
     }
 
     mutating func apply(_ record: JournalRecord, _ records: [TopicPartition: [StoredRecord]], _ audit: inout Audit)
@@ -210,10 +210,10 @@ private struct ShardAudit {
     {
         let here = "shard \(record.shard), batch \(record.batch)"
         audit.batches += 1
-        audit.expect(record.genesis == last.genesis, "\(here): another genesis")
+        audit.expect(record.genesis == last.genesis, "\(here): the genesis changed")
         audit.expect(record.batch == last.batch + 1, "\(here) follows \(last.batch)")
-        audit.expect(record.follows(last.chain), "\(here): the chain")
-        audit.expect(!record.slices.isEmpty, "\(here): no slice")
+        audit.expect(record.follows(last.chain), "\(here): wrong chain digest")
+        audit.expect(!record.slices.isEmpty, "\(here): no slices")
         let effects = ByteBuffer()
         let marks = ByteBuffer()
         var position = 0
@@ -221,7 +221,9 @@ private struct ShardAudit {
             if slice.installs {
                 try install(slice, next: record.slices[(number + 1)...].first, record)
             } else {
-                audit.expect(slice.version == version, "\(here), slice \(number): version \(slice.version.short)")
+                audit.expect(
+                    slice.version == version,
+                    "\(here), slice \(number): unexpected rules version \(slice.version.short)")
             }
             let counts = apply(slice, record, records, marks, &audit, here)
             engine.finishSlice(advancingTo: slice.endedAt)
@@ -234,18 +236,18 @@ private struct ShardAudit {
         let both = ByteBuffer()
         both.append(Digest(of: effects.bytes))
         both.append(Digest(of: marks.bytes))
-        audit.expect(Digest(of: both.bytes) == record.effects, "\(here): the digest of its effects")
+        audit.expect(Digest(of: both.bytes) == record.effects, "\(here): wrong effects digest")
         audit.expect(
             record.clock == engine.clock,
             "\(here): clock \(String(describing: record.clock)), expected \(String(describing: engine.clock))")
-        audit.expect(record.positions == positions, "\(here): positions \(record.positions), expected \(positions)")
-        audit.expect(record.version == version, "\(here): version")
+        audit.expect(record.positions == positions, "\(here): offsets \(record.positions), expected \(positions)")
+        audit.expect(record.version == version, "\(here): wrong rules version")
         last = record
     }
 
     private mutating func install(_ slice: Slice, next: Slice?, _ record: JournalRecord) throws {
         guard let new = versions[slice.version] else {
-            throw Missing("the version \(slice.version.short) in rfm.versions")
+            throw Missing("rules version \(slice.version.short) is missing from rfm.versions")
         }
         let rules = try new.ruleset()
         engine.install(rules, limits: new.limits)
@@ -269,7 +271,7 @@ private struct ShardAudit {
         for (topic, range) in zip(topics, slice.ranges) {
             audit.expect(
                 range.lowerBound == positions[topic],
-                "\(here): \(topic) goes on at \(range.lowerBound), not \(positions[topic] ?? -1)")
+                "\(here): \(topic) continues at \(range.lowerBound), not \(positions[topic] ?? -1)")
             positions[topic] = range.upperBound
             heads.append(Auditor.part(records[TopicPartition(topic: topic, partition: record.shard)] ?? [], range))
         }

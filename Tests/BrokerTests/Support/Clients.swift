@@ -28,9 +28,12 @@ private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)])
     let conf = rd_kafka_conf_new()
     var text = [CChar](repeating: 0, count: 512)
     for (name, value) in settings where rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
-        throw Missing("property \(name)=\(value): \(text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })")
+        throw Missing(
+            "cannot set \(name)=\(value): \(text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })")
     }
-    guard let client = rd_kafka_new(kind, conf, &text, text.count) else { throw Missing("a client of Kafka") }
+    guard let client = rd_kafka_new(kind, conf, &text, text.count) else {
+        throw Missing("cannot create a Kafka client")
+    }
     return client
 }
 
@@ -53,7 +56,7 @@ final class TestProducer: @unchecked Sendable {
 
     private func failure(_ error: OpaquePointer) -> Missing {
         defer { rd_kafka_error_destroy(error) }
-        return Missing("a transaction: \(String(cString: rd_kafka_error_string(error)))")
+        return Missing("transaction failed: \(String(cString: rd_kafka_error_string(error)))")
     }
 
     /// Queues a record. If `partition` is nil, the key selects the partition.
@@ -74,7 +77,7 @@ final class TestProducer: @unchecked Sendable {
             let error = produce(record, topic, partition, headers)
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             guard error == RD_KAFKA_RESP_ERR__QUEUE_FULL else {
-                throw Missing("a record sent to \(topic): \(String(cString: rd_kafka_err2str(error))) \(fatalReason)")
+                throw Missing("cannot produce to \(topic): \(String(cString: rd_kafka_err2str(error))) \(fatalReason)")
             }
             rd_kafka_poll(client, 20)
         }
@@ -106,7 +109,7 @@ final class TestProducer: @unchecked Sendable {
     /// Waits until the brokers have acknowledged every record.
     func flush(seconds: Int32 = 60) throws {
         if rd_kafka_flush(client, seconds * 1_000) != RD_KAFKA_RESP_ERR_NO_ERROR {
-            throw Missing("acknowledged records")
+            throw Missing("the brokers did not acknowledge all records in time")
         }
     }
 
@@ -178,7 +181,7 @@ final class GroupMember {
         for topic in topics { rd_kafka_topic_partition_list_add(list, topic, RD_KAFKA_PARTITION_UA) }
         let error = rd_kafka_subscribe(client, list)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR {
-            throw Missing("a member of \(group): \(String(cString: rd_kafka_err2str(error)))")
+            throw Missing("cannot join \(group): \(String(cString: rd_kafka_err2str(error)))")
         }
     }
 

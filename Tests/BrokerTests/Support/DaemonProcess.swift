@@ -38,7 +38,7 @@ final class DaemonProcess {
     /// The latest status that the process sent to the service manager.
     var status: String { manager.messages.last { $0.hasPrefix("STATUS=") }.map { String($0.dropFirst(7)) } ?? "" }
 
-    private var lastWords: String { "the daemon (status '\(status)') said:\n\(log.suffix(4_000))" }
+    private var lastWords: String { "daemon status '\(status)', log:\n\(log.suffix(4_000))" }
 
     @discardableResult
     func awaitReady(seconds: Double = 90) throws -> DaemonProcess {
@@ -89,8 +89,10 @@ final class DaemonProcess {
     func stop(seconds: Double = 60) throws {
         child.signal(SIGTERM)
         let code = try waitForEnd(seconds: seconds)
-        if code != 0 { throw Missing("exit code 0 after SIGTERM, it was \(code); \(lastWords)") }
-        if log.contains("without a last commit") { throw Missing("a last commit; \(lastWords)") }
+        if code != 0 { throw Missing("expected exit code 0 after SIGTERM, got \(code); \(lastWords)") }
+        if log.contains("without a last commit") {
+            throw Missing("the daemon stopped without a final commit; \(lastWords)")
+        }
     }
 
     func waitForEnd(seconds: Double = 60) throws -> Int32 {
@@ -116,14 +118,16 @@ private final class ServiceManager: Sendable {
         let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
-        guard descriptor >= 0, path.utf8.count < 108 else { throw Missing("a socket with a short name") }
+        guard descriptor >= 0, path.utf8.count < 108 else {
+            throw Missing("cannot create the notify socket, or its path is too long")
+        }
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
         let bound = withUnsafePointer(to: &address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                 bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
             }
         }
-        guard bound == 0 else { throw Missing("a notify socket at \(path)") }
+        guard bound == 0 else { throw Missing("cannot bind the notify socket at \(path)") }
         Thread.detachNewThread { [received] in ServiceManager.receive(descriptor, received) }
     }
 

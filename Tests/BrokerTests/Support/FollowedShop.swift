@@ -97,7 +97,7 @@ final class FollowedShop {
     func replayed() throws -> [String] {
         let state = folder.url("state").path
         let run = try rfmd(["replay", "--state", state] + inputs.flatMap { ["--topic", $0] })
-        guard run.status == 0 else { throw Missing("a replay: \(run.errorText)") }
+        guard run.status == 0 else { throw Missing("rfmd replay failed: \(run.errorText)") }
         return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
     }
 
@@ -125,7 +125,9 @@ final class FollowedShop {
             answer = try asked()
             return answer == expected
         }
-        if cockpit.log.contains("came out otherwise") { throw Missing("a cockpit in peace: \(cockpit.log)") }
+        if cockpit.log.contains("came out otherwise") {
+            throw Missing("the cockpit logged a replay mismatch: \(cockpit.log)")
+        }
     }
 
     /// Produces one day after another until the genesis has been trimmed from every journal partition.

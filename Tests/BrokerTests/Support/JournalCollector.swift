@@ -55,7 +55,7 @@ final class JournalCollector: Sendable {
         ]
         for (name, value) in settings { rd_kafka_conf_set(conf, name, value, nil, 0) }
         guard let client = rd_kafka_new(RD_KAFKA_CONSUMER, conf, nil, 0) else {
-            throw Missing("a consumer for the journal")
+            throw Missing("cannot create a consumer for the journal")
         }
         rd_kafka_poll_set_consumer(client)
         return client
@@ -86,14 +86,14 @@ final class JournalCollector: Sendable {
                         decoding: UnsafeRawBufferPointer(start: message.pointee.key, count: message.pointee.key_len),
                         as: UTF8.self)
                     guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
-                        state.problem = state.problem ?? "\(partition), offset \(offset): the key '\(key)'"
+                        state.problem = state.problem ?? "\(partition), offset \(offset): invalid key '\(key)'"
                         return
                     }
                     state.versions[digest] = [UInt8](value)
                 } else if let record = JournalRecord(value) {
                     state.entries[partition.partition, default: []].append(Entry(offset: offset, record: record))
                 } else {
-                    state.problem = state.problem ?? "\(partition), offset \(offset): no journal record"
+                    state.problem = state.problem ?? "\(partition), offset \(offset): not a journal record"
                 }
             case RD_KAFKA_RESP_ERR__PARTITION_EOF: state.positions[partition] = offset
             case RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE:
@@ -116,19 +116,20 @@ final class JournalCollector: Sendable {
         let versions = TopicPartition(topic: versionsTopic, partition: 0)
         ends[versions] = try reader.rangeWhenLed(of: versions).end
         try wait(
-            for: "the journal to be read", seconds: 90, context: "ends \(ends), \(state.withLock { $0.positions })"
+            for: "the journal to be read", seconds: 90,
+            context: "end offsets \(ends), \(state.withLock { $0.positions })"
         ) {
             state.withLock { state in state.problem != nil || ends.allSatisfy { (state.positions[$0] ?? 0) >= $1 } }
         }
         return try state.withLock { state in
-            if let problem = state.problem { throw Missing("a readable journal: \(problem)") }
+            if let problem = state.problem { throw Missing("cannot read the journal: \(problem)") }
             return (state.entries, state.versions)
         }
     }
 
     func stop() throws {
         state.withLock { $0.stops = true }
-        try wait(for: "the journal's reader to end") { state.withLock { $0.hasStopped } }
+        try wait(for: "the journal consumer to stop") { state.withLock { $0.hasStopped } }
     }
 
     deinit { state.withLock { $0.stops = true } }

@@ -23,7 +23,9 @@ final class OtherEngine {
     /// Replaces the stopped daemon `instance` and uses the same rules.
     init(_ scene: Scene, instance: String = "a") throws {
         let stored = try scene.read(scene.outputs.versions, partitions: 1).last?.value
-        guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else { throw Missing("a version") }
+        guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else {
+            throw Missing("no stored rules version")
+        }
         version.engineNumber = Engine.number - 1
         var client = ClientOptions(
             bootstrap: scene.cluster.bootstrap, group: scene.group, instance: instance,
@@ -53,8 +55,10 @@ final class OtherEngine {
     /// Stops the worker cleanly, so that it leaves a snapshot of everything it has read.
     func stop() throws {
         worker.requestStop()
-        try wait(for: "the other engine to stop") { worker.ending != nil }
-        guard case .stopped? = worker.ending else { throw Missing("an orderly stop, not \(worker.ending as Any)") }
+        try wait(for: "the older engine to stop") { worker.ending != nil }
+        guard case .stopped? = worker.ending else {
+            throw Missing("expected a clean stop, got \(worker.ending as Any)")
+        }
     }
 
     var isAtWork: Bool { worker.status.phase == .running }

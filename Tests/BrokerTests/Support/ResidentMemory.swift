@@ -14,7 +14,7 @@ struct ResidentMemory {
                 let number = line.split(whereSeparator: { $0 == " " || $0 == "\t" }).dropFirst().first.flatMap({
                     Int($0)
                 })
-            else { throw Missing("\(name) in the status of process \(process)") }
+            else { throw Missing("no \(name) in the status of process \(process)") }
             return number << 10
         }
         (now, most) = (try bytes("VmRSS"), try bytes("VmHWM"))

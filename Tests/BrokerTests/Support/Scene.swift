@@ -150,7 +150,7 @@ final class Scene {
         var last: [TopicPartition: Int64] = [:]
         try wait(
             for: "everything to be committed", seconds: seconds,
-            context: "ends \(ends)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
+            context: "end offsets \(ends)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
         ) {
             try meanwhile()
             guard let committed = positions.committed(all) else { return false }

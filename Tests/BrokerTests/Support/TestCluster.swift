@@ -8,7 +8,7 @@ import Worker
 enum Kafka {
     static let home = ProcessInfo.processInfo.environment["KAFKA_HOME"].flatMap { $0.isEmpty ? nil : $0 }
     static let howToEnable: String =
-        "no broker: set KAFKA_HOME to a Kafka distribution (4.3.1 is what they are run with; Java 17), then these tests run"
+        "no broker: to run these tests, set KAFKA_HOME to a Kafka distribution (tested with 4.3.1 and Java 17)"
 
     /// The broker that most tests share. The first test that needs it starts it.
     static let shared = Shared()
@@ -64,7 +64,7 @@ final class TestCluster: @unchecked Sendable {
             let path = try folder.write(properties(broker), to: "broker-\(broker).properties")
             let format = try Kafka.tool("kafka-storage.sh", ["format", "-t", id, "-c", path])
             guard format.status == 0 else {
-                throw Missing("a formatted broker: \(format.errorText)\(format.outputText)")
+                throw Missing("cannot format the broker's storage: \(format.errorText)\(format.outputText)")
             }
         }
     }
@@ -201,7 +201,7 @@ final class TestCluster: @unchecked Sendable {
         let admin = try KafkaAdmin(options)
         defer { admin.close() }
         try admin.delete([topic])
-        try wait(for: "the end of \(topic)") { try admin.topics()[topic] == nil }
+        try wait(for: "the deletion of \(topic)") { try admin.topics()[topic] == nil }
     }
 
     func reader() throws -> PartitionReader {
@@ -223,7 +223,7 @@ final class TestCluster: @unchecked Sendable {
                     bind(descriptor, $0, length) != 0 || getsockname(descriptor, $0, &length) != 0
                 }
             }
-            if failed { throw Missing("a free port on loopback") }
+            if failed { throw Missing("cannot find a free loopback port") }
             return Int(UInt16(bigEndian: address.sin_port))
         }
     }

@@ -12,7 +12,7 @@ struct TestDice {
             ?? UInt64.random(in: 1...UInt64.max)
         seed = chosen
         generator = .init(seed: chosen)
-        print("\(name): RFMD_TEST_SEED=\(chosen) repeats its choices")
+        print("\(name): set RFMD_TEST_SEED=\(chosen) to repeat its random choices")
     }
 
     mutating func roll(_ limit: Int) -> Int { Int(generator.next() % UInt64(limit)) }

@@ -15,7 +15,7 @@ extension LogReader {
             }
             return answer != nil
         }
-        guard let answer else { throw Missing("an answer for \(partition)") }
+        guard let answer else { throw Missing("no offsets for \(partition)") }
         return answer
     }
 }
