@@ -49,7 +49,7 @@ def see_who_moved_and_who_pays(place: Place) -> None:
                 leads(visit, selector, count(visit.text(selector)))
         leads(visit, ".stages li:last-child a", count(visit.text(".stages li:last-child b")))
         if visit.page.locator(".band").count():
-            visit.page.get_by_text("Who moved as a table").click()
+            visit.page.get_by_text("Customer movement as a table").click()
             leads(visit, ".as-table .cover", count(visit.text(".as-table .cover")))
             expect(
                 visit.page.locator(".band").count() == visit.page.locator(".as-table .cover").count(),
@@ -119,7 +119,7 @@ def own_trouble(place: Place) -> None:
         visit.open("operations")
         expect("not ready" in visit.text("h1"), f"it begins with {visit.text('h1')!r}")
         said = visit.text(".alerts")
-        for words in ("2 of 6 shards", "15 min behind", "91% of the memory", "140 records", "journalctl -u rfmd"):
+        for words in ("2 of 6 shards", "15 min behind", "usage is at 91%", "140 records", "journalctl -u rfmd"):
             expect(words in said, f"it does not say '{words}'")
         visit.page.locator(".alerts button").first.click()
         visit.page.wait_for_selector(".note:has-text('Copied')")

@@ -70,7 +70,7 @@ def own_figures_stay_when_the_daemon_goes(place: Place) -> None:
         visit.later(10)
         visit.page.wait_for_selector(".banner")
         expect(
-            "These figures stand at" in visit.text("#banner") and visit.page.locator("tbody").count(),
+            "Showing data as of" in visit.text("#banner") and visit.page.locator("tbody").count(),
             "the figures went too",
         )
         visit.usable()
@@ -95,7 +95,7 @@ def own_a_list_waits_for_its_reader(place: Place) -> None:
         visit.later(40)
         visit.page.wait_for_selector(".banner")
         expect(visit.text("tbody .person") == first, "the list moved")
-        visit.page.get_by_text("Show the new one").click()
+        visit.page.get_by_text("Refresh list").click()
         visit.page.wait_for_selector(".banner", state="detached")
         expect(visit.text("tbody .person") != first, "the new list is not shown")
         visit.state("entry")
@@ -133,10 +133,10 @@ def own_signing_in_and_out(place: Place) -> None:
     """By name and password, where people have them; nothing of what one saw is left for the next."""
     with Visit(place, state="people") as visit:
         visit.open("customers", "form.enter")
-        visit.page.get_by_label("Name").fill("mei")
+        visit.page.get_by_label("Username").fill("mei")
         visit.page.get_by_label("Password").fill("wrong")
         visit.page.keyboard.press("Enter")
-        visit.page.wait_for_selector(".enter [role=alert]:has-text('wrong')")
+        visit.page.wait_for_selector(".enter [role=alert]:has-text('Incorrect')")
         visit.page.get_by_label("Password").fill(server.PEOPLE["mei"])
         visit.page.keyboard.press("Enter")
         visit.page.wait_for_selector("main tbody")

@@ -87,18 +87,18 @@ def see_numbers_as_people_type_them(place: Place) -> None:
     """And what is none is told at its field."""
     with Visit(place) as visit:
         visit.open("customers", "main tbody")
-        field = visit.page.get_by_label("Spent in")
+        field = visit.page.get_by_label("Min. spend")
         field.fill("lots")
         field.press("Enter")
         expect(visit.page.locator("#spent-problem").is_visible(), "nothing says that this is no number")
         field.fill("¥ 2,000")
         field.press("Enter")
         visit.answered("spent=2000")
-        visit.page.get_by_label("Spent in").fill("0.1万")
-        visit.page.get_by_label("Spent in").press("Enter")
+        visit.page.get_by_label("Min. spend").fill("0.1万")
+        visit.page.get_by_label("Min. spend").press("Enter")
         visit.answered("spent=1000")
         # Whoever stops typing wants to see them, and may go on.
-        visit.page.get_by_label("Spent in").fill("15")
+        visit.page.get_by_label("Min. spend").fill("15")
         visit.later(10)
         visit.answered("spent=15")
         visit.page.keyboard.type("00")
@@ -133,7 +133,7 @@ def own_strange_names_stay_text(place: Place) -> None:
             visit.page.locator("tbody .person").first.click()
             visit.page.wait_for_selector(".facts")
             expect(visit.text(".crumbs bdi") == name, f"the page shows {visit.text('.crumbs bdi')!r}")
-            links = visit.page.get_by_text("Open in the CRM").all()
+            links = visit.page.get_by_text("Open in CRM").all()
             if name == "..":
                 expect(not links, "an id that is a step in a path leads somewhere else")
                 continue

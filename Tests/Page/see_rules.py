@@ -54,7 +54,7 @@ def own_the_configuration_of_a_draft(place: Place) -> None:
         visit.context.grant_permissions(["clipboard-read", "clipboard-write"])
         visit.open("rules?" + urllib.parse.urlencode({"rung.tier.lost": "recency >= 120"}))
         expect("recency >= 120" in str(visit.page.locator(".draft pre").text_content()), "it is not shown")
-        visit.page.get_by_text("Copy the configuration").click()
+        visit.page.get_by_text("Copy configuration").click()
         visit.page.wait_for_selector(".note:has-text('Copied')")
         copied = str(visit.page.evaluate("navigator.clipboard.readText()"))
         expect(copied.startswith("ladders:") and "recency >= 120" in copied, f"copied is {copied!r}")
@@ -68,10 +68,10 @@ def own_the_configuration_of_a_draft(place: Place) -> None:
 def own_rules_in_words(place: Place) -> None:
     """What has words gets them, the rest stays as it is written; each number has its field."""
     cases = {
-        "orders(90d) >= 5 && recency < 30": "Orders in [90] days: at least [5] orders and since the last order: less than [30] days",
+        "orders(90d) >= 5 && recency < 30": "Orders in [90] days: at least [5] orders and time since last order: less than [30] days",
         "(idle + 1d) * 2 > 60d": "(idle + [1] d ) * [2] > [60] d",
         'tier == "high_value" || !(recency < 7)': "Tier: High value or !(recency < [7])",
-        "since_order > 3 * typical_gap": "Since the last order: more than [3] × the usual gap",
+        "since_order > 3 * typical_gap": "Time since last order: more than [3] × the usual gap",
         "recency < (": "recency < (",
     }
     with Visit(place) as visit:
