@@ -1,4 +1,5 @@
-// Topics that are changed behind the back of a daemon that runs: it stops, and says in one sentence what happened and what to do.
+// Tests changes that are made to topics while the daemon is running. The daemon must exit with one message that
+// explains what happened and what to do.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -17,7 +18,7 @@ extension BrokerTests {
             for input in scene.inputs {
                 try scene.producer().send((0..<1_000).map { _ in generator.next() }, to: input)
             }
-            // librdkafka looks for new partitions every five minutes, unless it is told to do so sooner.
+            // By default librdkafka checks for new partitions only every five minutes.
             let daemon = try scene.start { $0.properties.append(("topic.metadata.refresh.interval.ms", "1000")) }
             try daemon.awaitReady()
             try scene.awaitDrained(daemon)
@@ -49,13 +50,13 @@ extension BrokerTests {
                     : scene.inputs + ["same number"])
         }
 
-        /// A daemon that is behind, and an input whose records do not wait for it.
+        /// The daemon falls behind, and input records are deleted before it has read them.
         @Test func recordsThatAreDeletedBeforeTheyAreReadEndIt() throws {
             let scene = try Scene("lost", partitions: 1)
             var (daemon, generator) = try worked(scene)
             let collector = try JournalCollector(scene)
             daemon.signal(SIGSTOP)
-            // A request that was under way is answered with the first of them, and with no more.
+            // The first record is sent separately, so that a fetch that is already in flight returns only that record.
             let producer = try scene.producer()
             try producer.send([generator.next()], to: scene.inputs[0])
             try producer.send((1..<1_000).map { _ in generator.next() }, to: scene.inputs[0])
@@ -86,7 +87,8 @@ extension BrokerTests {
             #expect(try scene.events().count == before)
         }
 
-        /// Files of another group, and of another input, under the name of the newest snapshot.
+        /// Copies in a snapshot of another group and input, both under its own name and under the name of this group's
+        /// newest snapshot.
         @Test func aSnapshotOfAnotherGroupIsNotUsed() throws {
             let scene = try Scene("own", partitions: 1)
             let other = try Scene("other", partitions: 1)

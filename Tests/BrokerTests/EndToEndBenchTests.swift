@@ -1,4 +1,5 @@
-// `rfmd bench end-to-end` and `latency` with a broker that is there: the daemon beside a raw reader and a plain copy.
+// Runs `rfmd bench end-to-end` and `latency` against a real broker. They compare the daemon with a raw consumer and
+// with a plain topic copy.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -18,7 +19,7 @@ extension BrokerTests {
             for name in ["latency_p50", "latency_p99"] {
                 #expect((figures[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(figures)")
             }
-            // Whoever timed the start too found seconds.
+            // The latency would be several seconds if the measurement included start-up.
             #expect((figures["latency_p50"]?["value"] as? Double ?? .infinity) < 1_000, "\(figures)")
         }
 

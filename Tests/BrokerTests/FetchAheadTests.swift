@@ -1,4 +1,4 @@
-// What a client fetches ahead stays inside the published bounds, whatever number of partitions it has.
+// Checks that a consumer's prefetch stays within the documented limits for any number of partitions.
 import Model
 import Testing
 

@@ -1,4 +1,5 @@
-// A broker refuses a producer's first batch for a partition and stores the second: librdkafka reports both as delivered.
+// Tests the case where a broker rejects a producer's first batch for a partition and stores the second. librdkafka then
+// reports both batches as delivered.
 import Foundation
 import TestSupport
 import Testing
@@ -6,7 +7,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct FirstBatches {
-        /// Several batches of a partition are under way at once only if they have few messages.
+        /// Forces small batches, which is the only way to have several in flight for one partition.
         private let smallBatches = ("batch.num.messages", "1")
 
         private func refusal(of topic: String) -> PlannedFault {

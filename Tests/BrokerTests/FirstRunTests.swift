@@ -1,11 +1,11 @@
-// The commands of README.md, "With Kafka", word for word but for the broker's address and the folder they are run in.
+// Runs the commands in the "With Kafka" section of README.md. Only the broker address and the paths are changed.
 import Foundation
 import TestSupport
 import Testing
 
 extension BrokerTests {
     @Suite struct FirstRun {
-        /// The lines of code of the section.
+        /// Returns the section's code lines.
         private func commands() throws -> [String] {
             let text = try Repository.text("README.md")
             let start = try #require(text.range(of: "\n## With Kafka\n"))
@@ -25,7 +25,7 @@ extension BrokerTests {
                     .replacingOccurrences(of: ".build/release/rfmd", with: binary)
                     .replacingOccurrences(of: "docs/", with: "\(Repository.root.path)/docs/")
             }
-            // The first two start a broker: the test has one.
+            // The first two commands start a broker. They are skipped because the test has its own.
             try #require(commands.count == 6)
             let topic = try Command.run("bash", ["-c", commands[2]])
             #expect(topic.status == 0, "\(topic.outputText)\(topic.errorText)")

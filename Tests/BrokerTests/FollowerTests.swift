@@ -1,4 +1,5 @@
-// The cockpit's follower has the daemon's state, whatever happens to either of them, and never takes a doubt for a difference.
+// Checks that the cockpit's follower converges on the daemon's state after failures of either process, and never
+// reports a false replay mismatch.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -14,7 +15,7 @@ extension BrokerTests {
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
-            // It goes on with the daemon, also over a kill of either.
+            // The cockpit keeps up with the daemon, even after either process is killed.
             try shop.live(days: 20)
             try daemon.kill9()
             let second = try shop.daemon().awaitReady()
@@ -42,14 +43,15 @@ extension BrokerTests {
             try second.awaitNow("running; 2 shards, ")
             try shop.scene.awaitDrained(second)
             try shop.awaitEqual(cockpit)
-            // A slow one may find its journal trimmed, and begins with a snapshot.
+            // A slow follower may find that the journal was trimmed, and then restarts from a snapshot.
             let lost = cockpit.log.split(separator: "\n").filter { $0.contains("cannot follow") }
             #expect(lost.allSatisfy { $0.contains("are gone") }, "\(cockpit.log)")
             try second.stop()
             try cockpit.stop()
         }
 
-        /// Where the journal no longer reaches back to its genesis, a snapshot does; and a new genesis is one to begin from.
+        /// The follower starts from a snapshot if the genesis was trimmed from the journal. After a rebuild it restarts
+        /// from the new genesis.
         @Test func aJournalThatIsTrimmedOrBegunAnewIsFollowed() throws {
             let shop = try FollowedShop("anew")
             let daemon = try shop.daemon().awaitReady()
@@ -69,7 +71,7 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// What the daemon has read may be deleted before the cockpit comes to it.
+        /// Input records that the daemon has processed may be deleted before the cockpit reads them.
         @Test func recordsThatAreGoneAreMadeUpForByASnapshot() throws {
             let shop = try FollowedShop("gone")
             try shop.live(days: 20)
@@ -96,7 +98,8 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// As long as nobody reads a source, orders may wait there, and no answer is of now. The cockpit was started before there was one.
+        /// Orders may be waiting in a source while no intake is reading it, so the time of query results must stop
+        /// advancing. The source is added after the cockpit has started.
         @Test func aSourceThatIsAddedTellsTheTime() throws {
             let shop = try FollowedShop("source")
             shop.clock = "wall"
@@ -122,7 +125,8 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// An upgrade reaches the daemon and its cockpit one after the other.
+        /// The daemon and the cockpit are not upgraded at the same moment, so their engine versions can differ for a
+        /// while.
         @Test func whoIsOfAnotherEngineIsWaitedFor() throws {
             let shop = try FollowedShop("engines")
             try shop.live(days: 20)
@@ -147,7 +151,7 @@ extension BrokerTests {
             try cockpit.stop()
         }
 
-        /// The cockpit was started before there was such an input.
+        /// The input is added after the cockpit has started.
         @Test func anInputThatIsAddedIsFollowed() throws {
             let shop = try FollowedShop("added")
             try shop.live(days: 20)

@@ -1,4 +1,5 @@
-// Two processes in one group: shards move, a zombie is fenced, and a name that is used twice is told.
+// Tests two processes in one consumer group: shards move between them, a zombie is fenced, and a duplicate instance
+// name is reported.
 import Foundation
 import TestSupport
 import Testing
@@ -13,7 +14,7 @@ extension BrokerTests {
                 perSecond: 1_500)
         }
 
-        /// Waits until a daemon has been given as many shards, as its status tells.
+        /// Waits until the daemon's status shows that it is running with `count` shards.
         private func awaitShards(_ count: Int, _ daemon: DaemonProcess) throws {
             try wait(for: "\(count) shards", seconds: 60, context: "\(daemon.status)\n\(daemon.log.suffix(3_000))") {
                 daemon.status.hasPrefix("running; \(count) shards, ")
@@ -31,7 +32,7 @@ extension BrokerTests {
             for round in 0..<TestForm.choose(short: 2, long: 6) {
                 usleep(UInt32(dice.roll(1_000)) * 1_000)
                 try second.kill9()
-                // Every other time it stays away until the group has gone on without it.
+                // In every other iteration, the process stays down until the group has reassigned its shards.
                 if round % 2 == 1 { try awaitShards(4, first) }
                 second = try scene.start { $0.instance = "second" }
                 try awaitShards(2, second)

@@ -1,4 +1,4 @@
-// What a running daemon answers over HTTP: whether it lives and is ready, and its figures.
+// Tests the HTTP endpoints of a running daemon: liveness, readiness and metrics.
 import Foundation
 import TestSupport
 import Testing
@@ -6,7 +6,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Health {
-        /// Figures by their names and labels.
+        /// Parses Prometheus text into values keyed by metric name and labels.
         private func figures(_ text: String) -> [String: Double] {
             var figures: [String: Double] = [:]
             for line in text.split(separator: "\n") where !line.hasPrefix("#") {

@@ -1,4 +1,5 @@
-// `rfmd import --send` beside a running daemon: history joins the customers of the live topic, and calls nobody.
+// Tests `rfmd import --send` alongside a running daemon. Imported orders are merged into the live topic's customers as
+// backfill, and emit no events.
 import Foundation
 import TestSupport
 import Testing
@@ -13,7 +14,7 @@ extension BrokerTests {
                 try Repository.binary(), ["import", file, "--zone", "UTC", "--send", "--config", config] + options)
         }
 
-        /// What a topic of events comes to: each customer's orders, and what they came to.
+        /// Replays an event topic and returns each customer's order count and total spend.
         private func customers(_ scene: Scene, _ topic: String) throws -> [String: String] {
             struct Customer: Decodable {
                 var customerId: String
@@ -39,7 +40,7 @@ extension BrokerTests {
                 uniqueKeysWithValues: all.map { ($0.customerId, "\($0.ordersTotal) \($0.spendTotal)") })
         }
 
-        /// Some of them are forgotten by then, and the export has them all.
+        /// The export contains every order in the topic, including some that have already been rolled up.
         @Test func ordersThatTheTopicToldAreNoNewOnes() throws {
             let scene = try Scene("told", partitions: 1)
             let producer = try scene.producer()
@@ -62,7 +63,8 @@ extension BrokerTests {
             }
         }
 
-        /// Live records name customers by number and guests by address; the export of orders has addresses alone, that of customers numbers for all.
+        /// Live records identify customers by id and guests by email address. The order export has only addresses, and
+        /// the customer export has ids for everyone.
         @Test(arguments: [false, true]) func everybodyOfAShopIsOneCustomer(hasCustomers: Bool) throws {
             let scene = try Scene("shop", partitions: 2)
             let lines = try Repository.text("Tests/IntakeTests/Topics/shopify/records.ndjson").split(separator: "\n")
@@ -101,8 +103,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// She had an account once, and buys as a guest today. What the shop says of her old orders later is hers too, also where it names the
-        /// account, or nobody.
+        /// The customer once had an account and now buys as a guest. Later updates to their old orders must go to the
+        /// same customer, whether they name the old account or no customer at all.
         @Test func oldOrdersStayWithWhomTheImportGaveThemTo() throws {
             let scene = try Scene("owners", partitions: 2)
             let change: (inout Scene.Options) -> Void = {
@@ -143,7 +145,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// Inputs are in the order of their names, and one that is read directly would delete what is as old as history is.
+        /// Inputs are sorted by name, which must not affect where the import writes. An input that is read directly
+        /// would delete records as old as the imported ones.
         @Test func historyGoesToTheIntakesTopicWhateverOthersAreCalled() throws {
             let scene = try Scene(
                 "mixed", inputs: ["hooks", "till"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
@@ -157,7 +160,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// Both count their orders and customers from the same numbers.
+        /// The two shops use the same order ids and customer ids.
         @Test func eachOfTwoShopsHasItsOwnHistory() throws {
             let shops = ["de", "fr"]
             let scene = try Scene("shops", inputs: shops.map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
@@ -226,7 +229,7 @@ extension BrokerTests {
                     sent.status == 0 && sent.outputText.contains("40 events are sent to '\(events)'"),
                     "\(sent.errorText)")
             }
-            // Everybody is one customer, where his state is.
+            // Each customer appears once, so imported orders went to the shard that holds the customer's state.
             try daemon.awaitStatus(" 40 customers, lag 0; records 84,")
             try daemon.stop()
             #expect(daemon.log.contains("stopped records=84 ") && daemon.log.contains(" skipped=0 rejected=0 "))
@@ -237,7 +240,7 @@ extension BrokerTests {
             }
             #expect(told.isEmpty)
             if !hasIntake { return }
-            // What nobody has read yet may name customers otherwise.
+            // The import must wait for the intake, because unread records may identify customers differently.
             try producer.send([NewRecord("21", purchase("21", "live-21", "10.00", now))], to: scene.inputs[0])
             let early = try send(orders, config)
             #expect(

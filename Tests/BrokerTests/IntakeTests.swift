@@ -1,4 +1,5 @@
-// The intake: what any source holds becomes events exactly once, and nobody is judged before what waits in a source was counted.
+// Tests the intake. Source records become events exactly once, and no customer is evaluated before the records that are
+// waiting in a source have been counted.
 import Foundation
 import TestSupport
 import Testing
@@ -8,7 +9,7 @@ extension BrokerTests {
     @Suite struct Intakes {
         private func now() -> String { ISO8601DateFormatter().string(from: Date()) }
 
-        /// A scene whose inputs go through the intake.
+        /// Creates a scene for inputs that go through the intake.
         private func scene(_ label: String, partitions: Int32 = 3, ladders: [String] = []) throws -> Scene {
             try Scene(label, partitions: partitions, ladders: ladders)
         }
@@ -18,7 +19,7 @@ extension BrokerTests {
             options.more += "\npartitions: \(scene.partitions)"
         }
 
-        /// Ids of the events that the intake wrote, in the order of each partition.
+        /// Returns the ids of the events that the intake wrote, in offset order within each partition.
         private func made(_ scene: Scene) throws -> [String] {
             try scene.read(scene.outputs.events).compactMap { record in
                 record.valueText.range(of: "\"event_id\":\"").map {
@@ -81,7 +82,7 @@ extension BrokerTests {
             #expect(audit.counts.accepted == UInt64(count))
         }
 
-        /// Two processes, one intake: when the one that has it is gone, the other goes on.
+        /// Only one of two processes runs the intake. When it is killed, the other takes over.
         @Test func theIntakeMovesToAnotherProcess() throws {
             let scene = try scene("two-intakes", partitions: 2)
             let change: (String) -> (inout Scene.Options) -> Void = { name in
@@ -106,7 +107,8 @@ extension BrokerTests {
             #expect(ids.count == 20_000 && Set(ids).count == 20_000)
         }
 
-        /// What cannot be used is a letter with the place where it first stood. Test records, tombstones and further partitions are no trouble.
+        /// An invalid record becomes a dead letter that has the source's topic and offset. Tombstones and added
+        /// partitions are handled normally.
         @Test func lettersNameTheSourceAndNewPartitionsAreRead() throws {
             let scene = try scene("odd-records", partitions: 2)
             let producer = try scene.producer()
@@ -144,7 +146,8 @@ extension BrokerTests {
             #expect(daemon.log.contains("see the dead-letter topic worker=intake not_json=1 too_far_in_future=1"))
         }
 
-        /// Kafka forgets a group seven days after its last member left. What the intake and the shards had read stays read.
+        /// Kafka deletes a group's offsets seven days after its last member leaves. The intake and the shards must
+        /// still resume where they stopped.
         @Test func aBreakOfWeeksLosesNothing() throws {
             let scene = try scene("off-for-weeks", partitions: 2)
             let producer = try scene.producer()
@@ -174,7 +177,8 @@ extension BrokerTests {
             #expect(audit.counts.accepted == 800)
         }
 
-        /// Events of another group are other customers, and without its events the intake's memory is worth nothing.
+        /// The daemon refuses to use another group's intake topics, which describe other customers. It also refuses to
+        /// start if the events topic was deleted, because the intake's state is useless without it.
         @Test func foreignAndForgottenEventsAreRefused() throws {
             let scene = try scene("belongings", partitions: 2)
             let producer = try scene.producer()
@@ -199,7 +203,7 @@ extension BrokerTests {
             try again.awaitLog("was deleted, and '\(scene.outputs.intake)' says")
         }
 
-        /// Kafka does so seven days after the last member left.
+        /// Deletes consumer groups, as Kafka does seven days after the last member leaves.
         private func forgetGroups(_ scene: Scene, _ groups: [String]) throws {
             for group in groups {
                 let arguments = ["--bootstrap-server", scene.cluster.bootstrap, "--delete", "--group", group]
@@ -209,7 +213,7 @@ extension BrokerTests {
             }
         }
 
-        /// Whoever did not ask for the intake is told what his records need it for, in the log and in the dead letters.
+        /// If records need the intake and it is not enabled, both the log and the dead letters explain why.
         @Test func recordsThatNeedTheIntakeSaySo() throws {
             let scene = try Scene("needs", partitions: 1)
             let producer = try scene.producer()
@@ -228,8 +232,8 @@ extension BrokerTests {
             #expect(letter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
         }
 
-        /// An input that shards could read only in part: with `intake: true` and its dead letters sent again, everything counts once. So it does after
-        /// a break of weeks.
+        /// The shards can read only some of an input's records. After switching to `intake: true` and replaying the
+        /// dead letters, every record is counted once. This also holds if the group's offsets have expired.
         @Test(arguments: [false, true]) func aDirectInputIsTakenOverWhereShardsLeftOff(isForgotten: Bool) throws {
             let shops = ["north", "south"].map { "taken-over.\($0)-\(UUID().uuidString.prefix(6))" }
             let scene = try Scene("taken-over", inputs: shops, partitions: 2)
@@ -260,7 +264,8 @@ extension BrokerTests {
             try daemon.stop()
             #expect(try made(scene).sorted() == (5..<10).map { "e\($0)" })
 
-            // Shards would read the first shop from where they once left off, and count what the intake had read since.
+            // Switching back is refused. The shards would resume the first input at their old offsets, and count the
+            // records that the intake has read since then a second time.
             let back = try scene.start {
                 $0.inputYAML = "  - { topic: \(shops[0]) }\n  - { topic: \(shops[1]), intake: true }"
                 $0.more += "\npartitions: \(scene.partitions)"
@@ -268,7 +273,7 @@ extension BrokerTests {
             try back.awaitLog("went through the intake before")
         }
 
-        /// A payment, its refund, and the word that this failed: on the way from the intake to the shard it stays one order.
+        /// A payment, its refund and a notification that the refund failed must all reach the shard as the same order.
         @Test func moneyThatIsThereAgainCountsAgain() throws {
             let scene = try scene("there-again", partitions: 1, ladders: ["worth"])
             let producer = try scene.producer()
@@ -304,7 +309,8 @@ extension BrokerTests {
             #expect(changes.map { $0.valueText.contains("\"to\":\"whole\"") } == [true, false, true])
         }
 
-        /// By the wall clock, with a ladder that says who was silent for so many seconds.
+        /// Returns options that use the wall clock and add a ladder on which a customer goes cold after `seconds` of
+        /// inactivity.
         private func withPulse(_ scene: Scene, _ seconds: Int) -> (inout Scene.Options) -> Void {
             { options in
                 throughIntake(scene, &options)
@@ -320,8 +326,8 @@ extension BrokerTests {
             }
         }
 
-        /// As a replay of dead letters leaves one that was killed: what the intake writes behind it is hidden, and its sources are read to their
-        /// ends all the same.
+        /// A killed dead-letter replay can leave a transaction open. It hides the events that the intake writes after
+        /// it, even though the intake has read its sources to the end.
         @Test func nobodyIsWarnedWhileAnOpenTransactionHidesEvents() throws {
             let scene = try scene("hidden", partitions: 1, ladders: ["pulse"])
             let producer = try scene.producer()
@@ -343,7 +349,8 @@ extension BrokerTests {
             #expect(try scene.events().filter(isCold).count == 1)
         }
 
-        /// Shards take the intake's word that all was read until an instant.
+        /// The shards trust the intake's watermark, so it must not pass a record in a partition that the intake has not
+        /// discovered yet.
         @Test func timeDoesNotPassARecordInANewPartition() throws {
             let scene = try scene("grown", partitions: 1, ladders: ["pulse"])
             let daemon = try scene.start(withPulse(scene, 10)).awaitReady()
@@ -366,7 +373,8 @@ extension BrokerTests {
             #expect(instants.allSatisfy { $0 <= storedAt }, "\(instants), and the record was there at \(storedAt)")
         }
 
-        /// The daemon was off while an order came. Nobody is warned of the silence that this order ended.
+        /// An order arrives while the daemon is down. After the restart it is counted before any timer fires, so the
+        /// customer is not wrongly reported as inactive.
         @Test func anOrderThatWaitedInASourceIsCountedBeforeAnybodyIsWarned() throws {
             let scene = try scene("off-for-a-night", partitions: 2, ladders: ["pulse"])
             let producer = try scene.producer()
@@ -381,7 +389,7 @@ extension BrokerTests {
             try producer.send([NewRecord("c1", click("c1", "e2", last))], to: scene.inputs[0])
             try #require(Date().timeIntervalSince(began) < 14, "the machine is too slow for this test")
             Thread.sleep(until: began.addingTimeInterval(16))
-            // The first click is more than 15 s ago, the second is not.
+            // The first click is now more than 15 s old, but the second is not.
             let after = try scene.start(wall).awaitReady()
             try scene.awaitEvents("c1 to be cold", after) { $0.contains { $0.valueText.contains("\"to\":\"cold\"") } }
             try after.stop()
@@ -395,7 +403,8 @@ extension BrokerTests {
     }
 }
 
-/// Clicks e0, e1, … without a key, spread over a topic's partitions, sent from a thread of its own.
+/// Sends clicks with the ids e0, e1, … from a background thread. They have no key, so they are spread over the topic's
+/// partitions.
 private final class Sending: @unchecked Sendable {
     private let lock = NSLock()
     private var isOver = false

@@ -1,4 +1,5 @@
-// kill -9 at random moments: what a reader sees is what an uninterrupted run would have sent.
+// Kills the daemon with SIGKILL at random times, and checks that consumers see the same output as from an uninterrupted
+// run.
 import Foundation
 import Model
 import TestSupport
@@ -10,8 +11,8 @@ extension BrokerTests {
         private static let fromSnapshot = "from=\"snapshot of batch"
         private static let mostKills = 40
 
-        /// Kills a daemon `times` while `load` goes on: before it is ready, just after, and in the middle of its work. On a slow machine more often,
-        /// until it has come back from a snapshot.
+        /// Starts and kills a daemon `times` times under load: before it is ready, just after, and while it is
+        /// processing. On a slow machine it continues until one recovery has started from a snapshot.
         private func killAgainAndAgain(
             _ scene: Scene, times: Int, _ dice: inout TestDice, _ change: (inout Scene.Options) -> Void
         ) throws -> (collector: JournalCollector, log: String) {
@@ -24,7 +25,7 @@ extension BrokerTests {
                     try daemon.awaitReady()
                     if collector == nil { collector = try JournalCollector(scene) }
                 }
-                // The moment of the crash, not a wait for anything.
+                // This sleep picks the moment of the crash. It does not wait for anything.
                 usleep(UInt32(dice.roll(1_500)) * 1_000)
                 try daemon.kill9()
                 log += daemon.log
@@ -60,7 +61,7 @@ extension BrokerTests {
             #expect(difference(with, without) == nil, "seed \(dice.seed)")
         }
 
-        /// Wall clock, two inputs, and deadlines that fall due all the time.
+        /// Uses the wall clock, two inputs, and timers that fire constantly.
         @Test func killsWithTwoInputsByTheWallClock() throws {
             var dice = TestDice("killsWithTwoInputsByTheWallClock")
             let scene = try Scene(
@@ -83,7 +84,7 @@ extension BrokerTests {
         }
     }
 
-    /// A ladder and a warning that silence of seconds moves.
+    /// A ladder and a warning that react to a few seconds of inactivity.
     static let pulse = """
         ladders:
           - name: pulse

@@ -1,4 +1,5 @@
-// The limits of a shard's state, met by a real daemon: what is refused is kept whole, the rest goes on, a restart changes nothing.
+// Drives a real daemon to a shard's state limits. Rejected records are dead-lettered intact, other records are still
+// processed, and a restart does not change the result.
 import Codec
 import Foundation
 import Model
@@ -8,11 +9,12 @@ import Worker
 
 extension BrokerTests {
     @Suite struct StateLimit {
-        /// 2025-01-01.
+        /// 2025-01-01, in milliseconds since the epoch.
         private static let start: Int64 = 1_735_689_600_000
         private static let limits = "limits: { customers_per_shard: 6000, bytes_per_shard: 1MiB }"
 
-        /// Every customer buys once: the last hundred are too many. 6000 of them fill the budget but for some two thousand places.
+        /// Returns one purchase for each of 6100 customers, which is 100 more than the limit. The first 6000 use up the
+        /// byte limit except for about two thousand entries.
         private static func round(_ number: Int) -> [NewRecord] {
             (0..<6_100).map { customer in
                 let at = start + Int64(number * 6_100 + customer) * 1_000
@@ -35,7 +37,8 @@ extension BrokerTests {
 
             let second = try scene.start { $0.more = StateLimit.limits }.awaitReady()
             let end = StateLimit.start + 90_000_000
-            // They know him, and take nothing: a click, and a refund of what was bought.
+            // These records are for known customers and need no extra memory: a click, and a refund of an earlier
+            // purchase.
             let harmless = (0..<200).flatMap { customer in
                 let at = CivilTime.text(end + Int64(customer))
                 let refund =

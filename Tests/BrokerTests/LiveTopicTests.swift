@@ -1,4 +1,5 @@
-// `rfmd validate --topic` and `rfmd replay --topic`: what a live topic would become, without a trace in Kafka.
+// Tests `rfmd validate --topic` and `rfmd replay --topic`, which show the result of processing a live topic without
+// changing anything in Kafka.
 import Foundation
 import TestSupport
 import Testing
@@ -11,7 +12,7 @@ extension BrokerTests {
             let folder: TemporaryFolder
             let configuration: String
 
-            /// `inputs` are those of the configuration, by the names of the scene's topics.
+            /// `inputs` takes the scene's topic names and returns the YAML for the configuration's inputs.
             init(_ label: String, _ inputs: ([String]) -> String) throws {
                 let name = "\(label)-\(UUID().uuidString.prefix(6).lowercased())"
                 scene = try Scene(label, inputs: ["\(name).orders", "\(name).clicks"], partitions: 3)
@@ -24,17 +25,18 @@ extension BrokerTests {
                 try Command.run(try Repository.binary(), arguments + ["--config", configuration])
             }
 
-            /// All that a command could leave behind in Kafka.
+            /// Lists the topics and consumer groups, which are all that a command could leave behind in Kafka.
             func traces() throws -> [String] {
                 let server = ["--bootstrap-server", scene.cluster.bootstrap, "--list"]
                 return try ["kafka-topics.sh", "kafka-consumer-groups.sh"].map {
-                    // Kafka makes its own topic for whoever asks first.
+                    // Kafka creates its offsets topic on first use, so that topic is ignored.
                     try Kafka.tool($0, server).outputText.replacing("__consumer_offsets\n", with: "")
                 }
             }
         }
 
-        /// One clock for all: whoever clicked meanwhile was not silent, though his clicks are in another topic.
+        /// All inputs share one clock. A customer who clicked is not inactive, even though the clicks are in another
+        /// topic.
         @Test func topicsAreReplayedInTheOrderOfTheirEvents() throws {
             let shop = try Shop("replayed") { $0.map { "  - topic: \($0)" }.joined(separator: "\n") }
             let producer = try shop.scene.producer()
@@ -65,7 +67,7 @@ extension BrokerTests {
                     $0.contains("\"orders_total\":4,\"spend_total\":\"40.00\"")
                         && $0.contains("\"last_event\":\"2025-02-28T09:00:00.000Z\"")
                 }, "\(customers)")
-            // In files as in topics: by the inputs' names, in whatever order they are given.
+            // Files give the same result as topics. They are matched to inputs by name, in any argument order.
             var files: [String] = []
             for (number, topic) in shop.scene.inputs.enumerated() {
                 let lines = try shop.scene.read(topic).filter { $0.key != Array("order-1".utf8) }.map(\.valueText)
@@ -85,7 +87,7 @@ extension BrokerTests {
             line.range(of: "\"occurred_at\":\"").map { line[$0.upperBound...].prefix(20) } ?? ""
         }
 
-        /// Who came to which rung, and when.
+        /// Returns the customer, time and new rung of each rung change.
         private func changes(_ command: Command) -> [String] {
             command.outputText.split(separator: "\n").compactMap { line in
                 line.firstMatch(of: /"subject":"(\w+)","time":"([^"]*)".*"to":"(\w+)"/).map {

@@ -1,4 +1,4 @@
-// What a producer makes of refusals: a message is too large only if it was refused alone.
+// Tests how a producer adapts to size rejections. A message counts as too large only if it was rejected on its own.
 import CRDKafka
 import Testing
 
@@ -9,7 +9,8 @@ import Testing
         sizes.enumerated().map { .init(number: $0.offset, bytes: $0.element, byClient: byClient) }
     }
 
-    /// Brokers refuse a whole batch: smaller ones are tried until what is refused was alone.
+    /// Brokers reject whole batches, so the producer tries smaller ones until the rejected message is alone in its
+    /// batch.
     @Test func batchesShrinkUntilOneMessageIsToBlame() {
         var room = MessageRoom(messageBytes: 1 << 20, batchBytes: 1_000_000)
         #expect(room.learn(from: MessageRoomTests.refused([1_100, 1_100, 200_000])) == [])
@@ -21,7 +22,8 @@ import Testing
         #expect(room.learn(from: MessageRoomTests.refused([0, 0])) == [0, 1])
     }
 
-    /// What librdkafka refuses by its own setting the broker may take: it counts what is left of a batch after compression.
+    /// A broker may accept a message that librdkafka rejects locally, because the broker measures the batch after
+    /// compression.
     @Test func roomIsMadeForLargeMessages() {
         var room = MessageRoom(messageBytes: 1_000, batchBytes: 1_000_000)
         #expect(room.batchBytes == 1_000)
@@ -33,7 +35,7 @@ import Testing
 }
 
 @Suite struct LibraryLogTests {
-    /// Seen at sound starts, of librdkafka 2.0.2.
+    /// librdkafka 2.0.2 logs the first three of these errors during a normal start.
     @Test(
         arguments: [
             (RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS, ": retrying", 6),

@@ -1,4 +1,4 @@
-// Brokers that go away: rfmd waits, says so, and goes on.
+// Tests broker outages. rfmd must wait, report that it is waiting, and then resume.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -15,17 +15,19 @@ extension BrokerTests {
                 count: count, perSecond: 3_000)
         }
 
-        /// Under load; `afterwards`, when all of it is committed.
+        /// Injects `fault` under load, and calls `afterwards` once all of the load is committed.
         private func run(
             _ scene: Scene, _ fault: (DaemonProcess) throws -> Void,
             afterwards: (DaemonProcess) throws -> Void = { _ in }
         ) throws {
             let load = try load(scene, seed: 5)
-            // The default, longer than a killed broker needs to come back. These brokers look for such transactions each second, and hit the hole of
-            // docs/development/decisions/0010 more often than others.
+            // Use the default transaction timeout, which is longer than a killed broker needs to restart. The test
+            // brokers check for timed-out transactions every second, so they hit the gap described in
+            // docs/development/decisions/0010 more often than other brokers.
             let daemon = try scene.start {
                 $0.properties.removeAll { $0.0 == "transaction.timeout.ms" }
-                // The daemon may be back before the collector is, and must not trim what that has not read.
+                // The daemon may reconnect before the collector does, and must not trim journal records that the
+                // collector has not read yet.
                 $0.snapshotsKept = 30
             }.awaitReady()
             let collector = try JournalCollector(scene)
@@ -39,8 +41,9 @@ extension BrokerTests {
             #expect(audit.counts.consumed == UInt64(try scene.inputs.flatMap { try scene.read($0) }.count))
         }
 
-        /// One broker that is stopped and started, and one that dies, and then none at the start. It dies between two transactions:
-        /// what happens to one that is open then is Kafka's (docs/development/decisions/0010).
+        /// The only broker is first restarted cleanly, then killed, and finally down when the daemon starts. It is
+        /// killed between transactions, because the outcome of an open transaction would depend on Kafka
+        /// (docs/development/decisions/0010).
         @Test func theOnlyBrokerGoesAway() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
@@ -74,8 +77,8 @@ extension BrokerTests {
             #expect(late.log.contains("'\(scene.outputs.journal)'"), "\(late.log)")
             #expect(late.log.contains("have one replica"))
 
-            // A broker that goes away under a daemon that has nothing in hand does not hold up its stop, nor its last snapshot: not even if
-            // one shard has passed an aborted transaction since its last batch.
+            // If the daemon has no pending records, losing the broker must not block its shutdown or its final
+            // snapshot. This holds even if a shard has skipped an aborted transaction since its last batch.
             let shop = try TestProducer(cluster.bootstrap, transactionalID: "\(scene.name)-shop")
             try shop.begin()
             try shop.send([lastPurchase("nobody")], to: scene.inputs[0], partition: 0)
@@ -107,8 +110,9 @@ extension BrokerTests {
             try daemon.awaitNow("running; 2 shards")
         }
 
-        /// The journal ends with an open transaction: the recovery waits for its end, and a stop does not. In case it is its own, which
-        /// nobody else will end, it aborts one of its own there, of which nobody sees anything.
+        /// The journal ends with an open transaction. Recovery waits for it to finish, but a shutdown does not. The
+        /// transaction could be the daemon's own, which nothing else would end, so the daemon aborts a transaction of
+        /// its own in that partition. Consumers see nothing of this.
         @Test func aStopDuringARecoveryIsOrderly() throws {
             let scene = try Scene("recovering")
             try scene.start().awaitReady().stop()

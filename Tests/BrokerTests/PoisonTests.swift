@@ -1,5 +1,5 @@
-// Records that are made to break a reader, and ones larger than a fetch: each is in the dead-letter topic whole, or counted, and the stream
-// goes on.
+// Tests records that are crafted to break a parser, and records that are larger than a fetch. Each one is either
+// counted or dead-lettered intact, and processing continues.
 import Codec
 import Foundation
 import TestSupport
@@ -15,7 +15,7 @@ extension BrokerTests {
             parts.flatMap { ($0 as? String).map { Array($0.utf8) } ?? ($0 as? [UInt8]) ?? [] }
         }
 
-        /// A purchase of c1 whose amount is this text, as it stands.
+        /// Returns a purchase by c1 with `text` inserted verbatim as its amount.
         private static func amount(_ text: String) -> [UInt8] {
             bytes(
                 "{\"type\":\"purchase\",\"event_id\":\"e\",\"customer_id\":\"c1\",\"amount\":\(text),\"occurred_at\":\"\(at)\"}"
@@ -36,7 +36,8 @@ extension BrokerTests {
                 (.notJSON, bytes(deep)), (.notJSON, bytes(deep, shut)), (.notJSON, with(bytes(deep, shut))),
                 (.notJSON, bytes(deeper)), (.notJSON, with(bytes(deeper, "1", String(repeating: "}", count: 50_000)))),
                 (.notJSON, []), (.notJSON, [0]), (.notJSON, [0xFF, 0xFE, 0x7B, 0x00]),
-                // Bytes that are no UTF-8: alone, overlong, a surrogate, behind Unicode's end.
+                // Invalid UTF-8: a lone continuation byte, an overlong form, a surrogate, and a code point beyond
+                // Unicode's range.
                 (.notJSON, with(bytes("\"", [0x80] as [UInt8], "\""))),
                 (.notJSON, with(bytes("\"", [0xC0, 0xAF] as [UInt8], "\""))),
                 (.notJSON, with(bytes("\"", [0xED, 0xA0, 0x80] as [UInt8], "\""))),
@@ -56,10 +57,10 @@ extension BrokerTests {
                 try producer.send(
                     NewRecord(key: Array("c1".utf8), value: value, timestamp: Poison.noon), to: scene.inputs[0])
             }
-            // A key that is no UTF-8 is no customer, whatever the record says.
+            // A key that is not valid UTF-8 matches no customer, whatever the value contains.
             let other = Poison.bytes(purchase("c1", "e", "1", Poison.at))
             try producer.send(NewRecord(key: [0xFF], value: other, timestamp: Poison.noon), to: scene.inputs[0])
-            // And what nobody thought of.
+            // Random bytes cover cases that the list misses.
             var dice = TestDice("poisonIsKeptWholeAndStopsNothing")
             let noise = (0..<500).map { _ in (0...dice.roll(400)).map { _ in UInt8(dice.roll(256)) } }
             for value in noise {
@@ -85,13 +86,14 @@ extension BrokerTests {
             #expect(try scene.read(scene.name + ".tier").count == 1)
         }
 
-        /// Larger than what is fetched at once, and larger than what a client takes as an answer unless it is told otherwise.
+        /// The records are larger than the fetch size, and larger than the response size that a client accepts unless
+        /// that limit is raised.
         @Test func hugeRecordsAreReadAndRejectedOnesKeptWhole() throws {
             let scene = try Scene("large", partitions: 1, creates: false)
             try scene.cluster.create(
                 scene.inputs, partitions: 1, configuration: [("max.message.bytes", "19000000"), ("retention.ms", "-1")])
             var dice = RandomSource(seed: 7)
-            // Random text, so that it does not shrink.
+            // The text is random so that it compresses poorly.
             func noise(_ count: Int) -> String {
                 String(decoding: (0..<count).map { _ in UInt8(dice.int(97...122)) }, as: UTF8.self)
             }

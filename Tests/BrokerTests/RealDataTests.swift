@@ -1,4 +1,4 @@
-// Real shops through real Kafka: the same decisions as `rfmd replay` makes of the same events.
+// Sends a real shop's data through Kafka, and checks that the daemon makes the same decisions as `rfmd replay`.
 import Foundation
 import TestSupport
 import Testing
@@ -9,7 +9,8 @@ private let dataFolder = ProcessInfo.processInfo.environment["RFMD_TEST_DATA"].f
 extension BrokerTests {
     @Suite(.enabled(if: dataFolder != nil, "no data: set RFMD_TEST_DATA to a folder with cdnow/CDNOW_master.txt.xz"))
     struct RealData {
-        /// CDNOW by date: customer id, date, CDs, dollars.
+        /// Returns the CDNOW purchases sorted by date. The file's columns are customer id, date, number of CDs, and
+        /// dollars.
         private func cdnow() throws -> [(customer: String, json: String, time: Int64)] {
             let text = try Command.run("xz", ["-dc", "\(dataFolder ?? "")/cdnow/CDNOW_master.txt.xz"]).outputText
             var rows: [(customer: String, date: String, amount: String)] = []
@@ -56,7 +57,7 @@ extension BrokerTests {
             let daemon = try scene.start().awaitReady()
             let collector = try JournalCollector(scene)
             try scene.awaitDrained(daemon)
-            // Deadlines of the last records may still be due then: they fire some at a time.
+            // Some timers may still be due after the last record, because only a limited number fire in each slice.
             try scene.awaitEvents("as many events as the replay has", daemon) { $0.count >= expected.count }
             try daemon.stop()
             let actual = try scene.events()

@@ -1,10 +1,10 @@
-// That a record has no headers is told from bytes that stand as Kafka's format has them, and from nothing else.
+// Checks that a record is treated as having no headers only when its bytes exactly match Kafka's record format.
 import Testing
 
 @testable import KafkaTransport
 
 @Suite struct RecordLayoutTests {
-    /// A record of format 2 from its key on, and where its key and its value stand in it.
+    /// The bytes of a record in format v2, starting at its key, and the ranges of its key and value.
     private struct Laid {
         var bytes: [UInt8]
         var key: Range<Int>
@@ -45,12 +45,13 @@ import Testing
 
     @Test(arguments: lengths) func aRecordWithHeaders(length: Int) {
         let value = [UInt8](repeating: 0x7B, count: length)
-        // One header; and so many that their number takes two bytes, of which the lower seven bits are 0.
+        // The first record has one header. The second has a header count that takes two bytes, with the low seven bits
+        // all 0.
         #expect(!Laid(key: [0x63], value: value, headers: [2, 2, 0x61, 1]).hasNoHeaders)
         #expect(!Laid(key: [0x63], value: value, headers: [0x80, 1]).hasNoHeaders)
     }
 
-    /// Before format 2 the length had four bytes, the highest first, and what follows a value is the next record.
+    /// Before format v2, the length was four big-endian bytes, and the value was followed directly by the next record.
     @Test(arguments: [0, 1, 64, 200, 8_192, 1_048_576]) func anOlderFormat(length: Int) {
         var laid = Laid(key: [0x63], value: [UInt8](repeating: 0x7B, count: length), headers: [0])
         let old = (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * $0)) }
@@ -59,7 +60,7 @@ import Testing
         #expect(!laid.hasNoHeaders)
     }
 
-    /// Whatever stands between a key and its value, if it is not exactly that length.
+    /// The bytes between the key and the value must encode exactly the value's length.
     @Test func anythingElseBetween() {
         let value = [UInt8](repeating: 0x7B, count: 200)
         let right = Laid(key: [0x63], value: value, headers: [0])

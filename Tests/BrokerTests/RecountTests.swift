@@ -1,4 +1,4 @@
-// `rfmd recount`: whoever finds that his mapping was wrong counts anew, and nobody hears of the past again.
+// Tests `rfmd recount`, which recomputes the state after a mapping was fixed, without emitting past events again.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -15,7 +15,7 @@ extension BrokerTests {
             return NewRecord(key: Array("order-\(number)".utf8), value: Array(json.utf8))
         }
 
-        /// Amounts are taken from one place of the record.
+        /// Returns options with a mapping that reads the amount from the field named by `amount`.
         private func mapped(_ scene: Scene, amount: String, emitFrom: String = "first-start") -> (inout Scene.Options)
             -> Void
         {
@@ -87,7 +87,7 @@ extension BrokerTests {
             #expect(events.contains { $0.valueText.contains("\"23.80\"") }, "\(events.map(\.valueText))")
         }
 
-        /// Who would lose customers hears of it before anything is deleted.
+        /// If a recount would lose customers, the command reports that before it deletes anything.
         @Test func recordsThatAreGoneCannotBeCountedAgain() throws {
             let scene = try Scene("half-gone", partitions: 2)
             let producer = try scene.producer()

@@ -1,4 +1,4 @@
-// What rfmd does not start with, said by name, and the way out.
+// Tests the conditions under which rfmd refuses to start. Each error must name the cause and the fix.
 import Codec
 import Foundation
 import KafkaTransport
@@ -26,7 +26,7 @@ extension BrokerTests {
             try expectRefusal(try scene.start(), naming: [scene.inputs[0], scene.inputs[1], "2", "3", "same number"])
         }
 
-        /// A broker hears of a topic a little after it was made: that is no reason to give up.
+        /// A broker learns of a new topic shortly after it is created, so the daemon retries before it gives up.
         @Test func anInputThatIsMadeAMomentLaterIsFound() throws {
             let scene = try Scene("late", creates: false)
             let daemon = try scene.start()
@@ -55,7 +55,7 @@ extension BrokerTests {
             try expectRefusal(try input.start(), naming: [input.inputs[0], "compacted", "min.compaction.lag.ms"])
         }
 
-        /// What can be seen without a broker is seen before anything is made there.
+        /// Checks that need no broker run before any topic is created.
         @Test func nothingIsMadeForADaemonThatCannotKeepSnapshots() throws {
             let scene = try Scene("folder")
             let file = try scene.folder.write("", to: "file")
@@ -66,7 +66,7 @@ extension BrokerTests {
             #expect(try admin.topics().keys.filter { $0.hasPrefix(scene.name) } == scene.inputs)
         }
 
-        /// A daemon that has worked and stopped.
+        /// Runs a daemon until it has processed some records, and then stops it.
         private func worked(_ label: String, snapshotEvery: String = "1s") throws -> (Scene, JournalCollector) {
             let scene = try Scene(label)
             var generator = EventGenerator(seed: 21, customers: 100, step: 600_000)
@@ -84,11 +84,11 @@ extension BrokerTests {
             let position = try #require(last.positions[scene.inputs[0]])
             let positions = try GroupPositions(scene.cluster.bootstrap, group: scene.group)
             let partition = TopicPartition(topic: scene.inputs[0], partition: 0)
-            // A static member leaves the group only when its session has ended.
+            // A static member leaves the group only when its session times out.
             try wait(for: "the group to be empty") { positions.set(partition, to: 17) }
             let daemon = try scene.start()
             try expectRefusal(daemon, naming: ["\(partition)", "17", "\(position)"])
-            // What it prints is what an operator types.
+            // The command in the error message must work exactly as printed.
             let command = try #require(daemon.log.firstMatch(of: /set it back: (\S+) (.*--execute)/))
             let words = command.2.split(separator: " ").map(String.init)
             var said = ""
@@ -108,7 +108,7 @@ extension BrokerTests {
             try expectRefusal(try scene.start(), naming: ["its journal is empty", "--rebuild"])
         }
 
-        /// The default names make it easy to give two groups one journal.
+        /// With the default topic names, two groups can easily end up with the same journal.
         @Test func twoGroupsDoNotShareAJournal() throws {
             let (scene, collector) = try worked("shared")
             for arguments in [[], ["--rebuild"]] {
@@ -127,7 +127,7 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
         }
 
-        /// Both may write a genesis; then the log decides.
+        /// Both groups may write a genesis. The order in the journal then decides which group owns the shard.
         @Test func ofTwoGroupsThatBeginAtOnceOnlyOneHasAShard() throws {
             let scene = try Scene("atonce")
             var generator = EventGenerator(seed: 24, customers: 100, step: 600_000)
@@ -149,7 +149,7 @@ extension BrokerTests {
 
         @Test func withoutSnapshotsAndGenesisOnlyARebuildGoesOn() throws {
             let (scene, collector) = try worked("rebuild")
-            // More work, until the journal is trimmed behind the second snapshot.
+            // Process more records until the journal is trimmed, which happens after the second snapshot.
             let trimmed = try workUntilTrimmed(scene)
             #expect(trimmed > 0)
             try deleteSnapshots(scene)
@@ -175,7 +175,8 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
         }
 
-        /// Sends little by little until the journals no longer begin with their genesis; returns how many were trimmed.
+        /// Sends small batches until every journal partition's genesis has been trimmed. Returns the number of trimmed
+        /// partitions.
         private func workUntilTrimmed(_ scene: Scene) throws -> Int {
             let daemon = try scene.start().awaitReady()
             let producer = try scene.producer()
@@ -197,7 +198,7 @@ extension BrokerTests {
     }
 }
 
-/// Names of the snapshots that a scene's daemons keep, by shard and batch.
+/// Returns the names of the scene's snapshot files, sorted by shard and batch.
 func snapshots(of scene: Scene) throws -> [String] {
     try FileManager.default.contentsOfDirectory(atPath: scene.folder.url.path).filter { $0.hasSuffix(".snapshot") }
         .sorted()

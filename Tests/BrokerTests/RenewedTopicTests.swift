@@ -1,4 +1,5 @@
-// An input topic that somebody deletes and makes anew: its offsets begin with 0 again, and what it holds must not be mixed with what it held.
+// Tests an input topic that is deleted and recreated. Its offsets restart at 0, and the new records must not be mixed
+// with the old ones.
 import Foundation
 import TestSupport
 import Testing
@@ -10,10 +11,10 @@ extension BrokerTests {
             try scene.cluster.delete(topic ?? scene.inputs[0])
         }
 
-        /// Deletes the only input and makes it anew, with a few records.
+        /// Deletes the only input and recreates it with a few records.
         private func renew(_ scene: Scene) throws {
             try delete(scene)
-            // A broker takes a name again when the topic before is gone.
+            // A broker accepts the name again only when the old topic has been fully deleted.
             try wait(for: "the topic to be made anew", seconds: 30) {
                 do {
                     try scene.cluster.create(scene.inputs, partitions: scene.partitions)
@@ -50,11 +51,13 @@ extension BrokerTests {
             try expectRefusal(try scene.start(arguments: ["--rebuild"]), scene, before)
         }
 
-        /// A client whose topic is gone may never end (librdkafka 2.0.2); the daemon does.
+        /// The daemon must exit even though librdkafka 2.0.2 may hang while destroying a client whose topic was
+        /// deleted.
         @Test func aDaemonWithoutItsInputStops() throws {
             let (scene, daemon, _) = try worked("deleted")
             try delete(scene)
-            // Said by a client that reads it, or, if a batch was still to be committed, by the next life that looks for it.
+            // The consumer that reads the topic reports the error. If a batch was still uncommitted, the worker's next
+            // session reports it when it subscribes.
             try wait(for: "a log that names it", context: daemon.log) {
                 daemon.log.contains("cannot be read") || daemon.log.contains("Subscribed topic not available")
             }
@@ -62,7 +65,8 @@ extension BrokerTests {
             #expect(try daemon.waitForEnd(seconds: 20) == 0)
         }
 
-        /// What it held is gone; what comes after waits for the topic, which is named, and made anew by a start.
+        /// The topic's events are lost, and later events wait for it. The log names the topic, and a restart recreates
+        /// it.
         @Test func anOutputTopicThatIsDeletedIsNamed() throws {
             let (scene, daemon, _) = try worked("output")
             let topic = try #require(scene.outputs.ladders["tier"])

@@ -1,4 +1,5 @@
-// Applied records are freed by librdkafka's thread that fetched them, by the worker if there are too many, and all of them in the end.
+// Checks that applied records are freed by the librdkafka thread that fetched them, or by the worker if too many are
+// queued, and that none are left when the client closes.
 import PortContract
 import Testing
 import Worker
@@ -7,7 +8,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Returned {
-        /// A member of a group of its own that took `count` records and holds them.
+        /// A consumer in its own group that has fetched `count` records and not released them.
         private final class Holder {
             let source: GroupConsumer
             private(set) var held: [RawRecord] = []
@@ -30,7 +31,8 @@ extension BrokerTests {
             deinit { source.close() }
         }
 
-        /// A client that is destroyed while a record of it is held waits for it in vain.
+        /// Closes the consumer and checks that its client is destroyed, which cannot happen while any of its records
+        /// are held.
         private func expectThatItEnds(_ holder: Holder) {
             holder.source.close()
             #expect(holder.source.returned.count == 0)
@@ -40,7 +42,7 @@ extension BrokerTests {
         @Test func theThreadThatFetchedFreesThem() throws {
             let holder = try Holder(Kafka.shared.get(), 500)
             holder.source.release(holder.held[...])
-            // Nothing else is called meanwhile: a fetch is answered within 50 ms.
+            // The loop only waits, so the records must be freed by a fetch response. One arrives within 50 ms.
             let limit = ContinuousClock.now + .seconds(10)
             while holder.source.returned.count > 0 && ContinuousClock.now < limit { holder.source.wait(timeout: 10) }
             #expect(holder.source.returned.broughtBack == 500)
@@ -50,21 +52,22 @@ extension BrokerTests {
         @Test func theRestIsFreedWithTheClient() throws {
             let holder = try Holder(Kafka.shared.get(), 500)
             holder.source.unassign()
-            // No partition is fetched any more, so that no answer frees them: at most that of the fetch which was on its way.
+            // Fetching has stopped, so no response frees the records, except possibly that of a fetch that was already
+            // in flight.
             holder.source.release(holder.held[...])
             expectThatItEnds(holder)
         }
 
         @Test func whatIsReleasedBehindTheEndIsFreedAtOnce() throws {
             let holder = try Holder(Kafka.shared.get(), 500)
-            // Its end waits for what is held, 3 s, and goes on by itself.
+            // Closing waits 3 s for the held records, and then continues in the background.
             holder.source.close()
             #expect(!holder.source.client.hasEnded)
             holder.source.release(holder.held[...])
             #expect(holder.source.returned.count == 0)
         }
 
-        /// No client is told of what is added here: only the bounds and `freeAll` free.
+        /// These queues are not attached to a client, so only their limits and `freeAll` free records.
         @Test func tooManyAreFreedAtOnce() throws {
             let holder = try Holder(Kafka.shared.get(), 500)
             let byCount = ReturnedRecords(records: 150)
@@ -86,7 +89,7 @@ extension BrokerTests {
             expectThatItEnds(holder)
         }
 
-        /// As when leaders move: the broker that fetched them answers no more fetches.
+        /// Simulates a leader change, after which the broker that served the records sends no more fetch responses.
         @Test func thoseOfAnotherBrokerMakeRoom() throws {
             let holder = try Holder(Kafka.shared.get(), 500)
             let returned = ReturnedRecords(records: 300)

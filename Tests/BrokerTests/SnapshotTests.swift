@@ -1,4 +1,4 @@
-// Snapshots that are missing or damaged: the same outputs all the same.
+// Checks that missing or corrupt snapshots do not change the output.
 import Foundation
 import TestSupport
 import Testing

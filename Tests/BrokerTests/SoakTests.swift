@@ -1,4 +1,4 @@
-// A daemon that works for long with a state that does not change in size takes no more memory at the end than after warming up.
+// Checks that a long-running daemon whose state has a constant size uses no more memory at the end than after warm-up.
 import Foundation
 import Model
 import TestSupport
@@ -7,24 +7,26 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Soak {
-        /// Customers take turns, and kinds of events too: with this number everybody does everything.
+        /// Customers and event types both rotate. With this count, every customer gets every type of event.
         private static let customers = 2_001
-        /// ms between two events: 90 days pass in a twelfth of the shortest run, so that orders leave the longest window from there on.
+        /// The time between two events, in ms. It makes 90 days pass in a twelfth of the shortest run, after which
+        /// orders start to leave the longest window.
         private static let step: Int64 = 230_000
         private static let blocks = 12
 
-        /// `make soak EVENTS=…`; what `make test` runs is short.
+        /// The number of events, set by `make soak EVENTS=…`. `make test` uses the short default.
         private static let events =
             ProcessInfo.processInfo.environment["RFMD_SOAK_EVENTS"].flatMap { Int($0) } ?? 420_000
 
-        /// It ends with 2025, for a time that is ahead of its record's is rejected.
+        /// Event time ends with 2025, because an event whose time is ahead of its Kafka timestamp is rejected.
         private static let start = 1_767_225_600_000 - Int64(events) * step
 
-        /// What may be more after twice as many events. An allocator's free memory comes and goes by a few MB; a leak of one byte in ten
-        /// events is found in a long run, of one small block an event in the short one.
+        /// The allowed growth in bytes after twice as many events. The allocator's free memory varies by a few MB. A
+        /// long run detects a leak of one byte per ten events, and the short run detects one small allocation per
+        /// event.
         private static let tolerance = 12 << 20
 
-        /// Purchases, refunds, clicks, duplicates, and some that cannot be used, over all customers in turn.
+        /// Returns a purchase, refund, click, duplicate or invalid record, cycling through all customers.
         private static func record(_ number: Int) -> NewRecord {
             let customer = "c\(number &* 7_919 % customers)"
             let at = start + Int64(number) * step
@@ -61,7 +63,8 @@ extension BrokerTests {
             try daemon.stop()
             let told = resident.map { String($0 >> 10) }.joined(separator: " ")
             print("soak: \(events) events; resident KiB after each twelfth: \(told); most \(most >> 10)")
-            // The half that comes after warming up against the half before it, each by its middle.
+            // Compare the median of the last third of the run with that of the middle third. The first third is
+            // warm-up.
             let warm = Array(resident[4..<8]).sorted()[2]
             let end = Array(resident[8..<12]).sorted()[2]
             #expect(end - warm < Soak.tolerance, "KiB after each twelfth of \(events) events: \(told)")

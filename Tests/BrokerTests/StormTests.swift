@@ -1,4 +1,4 @@
-// Members that come and go all the time: the group is dealt out anew again and again, under load.
+// Tests a rebalance storm, in which members keep joining and leaving the group under load.
 import Foundation
 import TestSupport
 import Testing
@@ -24,7 +24,7 @@ extension BrokerTests {
             let began = Date()
             let guests = TestForm.choose(short: 6, long: 20)
             for _ in 0..<guests {
-                // It takes shards away from the daemons, reads nothing, and leaves.
+                // The extra member takes shards from the daemons, reads nothing, and leaves.
                 let guest = try GroupMember(scene.cluster.bootstrap, group: scene.group, topics: scene.inputs)
                 try guest.awaitAssignment()
                 guest.leave()

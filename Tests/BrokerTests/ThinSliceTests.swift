@@ -1,4 +1,4 @@
-// The whole way once: a record in, the right events out, in their place and form.
+// Tests the whole pipeline: an input record produces the expected events, in the right partition and format.
 import Foundation
 import TestSupport
 import Testing
@@ -41,7 +41,7 @@ extension BrokerTests {
             #expect(try scene.read(scene.outputs.warnings).isEmpty)
         }
 
-        /// A client that shares no code with librdkafka sees the same committed records.
+        /// Checks that a client that shares no code with librdkafka sees the same committed records.
         @Test func javasConsumerSeesTheSame() throws {
             let scene = try Scene("java")
             var generator = EventGenerator(seed: 3, customers: 50, step: 3_600_000)

@@ -1,4 +1,5 @@
-// What the wall clock does: history that calls nobody, silence that is an event, and an input that cannot be read to its end.
+// Tests wall-clock behaviour: backfill emits no events, timers fire without input, and an open transaction can block an
+// input.
 import Foundation
 import Testing
 import Worker
@@ -33,7 +34,7 @@ extension BrokerTests {
             try scene.awaitDrained(daemon)
             try daemon.stop()
             let events = try scene.events()
-            // The second order of "old1" makes him active; he was counted before.
+            // The backfilled order of "old1" was counted, so their second order makes them active.
             #expect(Set(events.map { String(decoding: $0.key ?? [], as: UTF8.self) }) == ["old1", "live"])
             try Auditor(scene).run(collector)
         }
@@ -59,7 +60,7 @@ extension BrokerTests {
                 let formatter = ISO8601DateFormatter()
                 formatter.formatOptions = [.withInternetDateTime, .withFractionalSeconds]
                 let due = try #require((object["time"] as? String).flatMap(formatter.date))
-                // The topic's timestamps are those of the broker.
+                // The broker sets this topic's timestamps.
                 worst = max(worst, try #require(event.timestamp) - Int64(due.timeIntervalSince1970 * 1_000))
             }
             try Auditor(scene).run(collector)
@@ -67,12 +68,13 @@ extension BrokerTests {
             print(
                 "deadlinesFireWithinASecondWithoutInput: the latest came \(worst) ms after its instant, a plain transaction took up to \(plain) ms"
             )
-            // An event may come just behind a transaction, and is seen with the next, and both write to more partitions than a plain one: a
-            // broker that takes so long for that is overloaded itself.
+            // An event may just miss one transaction and have to wait for the next, and both write to more partitions
+            // than a plain transaction. The limit scales with the plain one to allow for an overloaded broker.
             #expect(worst > 0 && worst <= max(1_000, 8 * plain))
         }
 
-        /// ms, of twenty behind the first, in which a client learns whom to ask.
+        /// Returns the longest duration of twenty plain transactions, in ms. An initial transaction is not timed,
+        /// because the client is still discovering the brokers.
         private func slowestPlainTransaction(_ scene: Scene) throws -> Int64 {
             let producer = try TestProducer(scene.cluster.bootstrap, transactionalID: "\(scene.name)-plain")
             var slowest: Int64 = 0
@@ -106,7 +108,7 @@ extension BrokerTests {
             try open.send([NewRecord("inside", click("inside", "e", now()))], to: scene.inputs[0], partition: 0)
             try producer.send([NewRecord("behind", click("behind", "e", now()))], to: scene.inputs[0], partition: 0)
             try producer.send([NewRecord("second", click("second", "e", now()))], to: scene.inputs[0], partition: 1)
-            // The other shard's customer goes cold: three seconds have passed, on its clock.
+            // The other shard's customer goes cold, which shows that its clock has advanced by three seconds.
             try scene.awaitEvents("the other shard to go on", daemon) { events in
                 events.contains {
                     $0.valueText.contains("\"subject\":\"second\"") && $0.valueText.contains("\"to\":\"cold\"")

@@ -1,4 +1,4 @@
-// Memory that librdkafka reads from is not written to before all its messages were reported.
+// Checks that a buffer that librdkafka reads from is not reused until all of its messages have a delivery report.
 import Model
 import Testing
 
@@ -10,13 +10,13 @@ import Testing
         #expect(runs.keep(UnsafeRawBufferPointer(start: nil, count: 0), messages: 1).bytes.baseAddress != nil)
         runs.forget(0)
         var dice = SplitMix64(seed: 7)
-        // Runs that are kept, each filled with its own byte, and how many of its messages are out.
+        // The buffers in use. Each is filled with its own byte value, and has a count of messages in flight.
         var kept: [Int: (byte: UInt8, bytes: UnsafeRawBufferPointer, messages: Int)] = [:]
         var mostBlocks = 0
         for number in 0..<20_000 {
             if kept.count < 8 && dice.next() % 2 == 0 {
                 let byte = UInt8(truncatingIfNeeded: number)
-                // Now and then one that is larger than a usual block.
+                // Occasionally store a buffer that is larger than the default block.
                 let length = dice.next() % 1_000 == 0 ? 17 << 20 : Int(dice.next() % 400)
                 let messages = 1 + Int(dice.next() % 4)
                 let (block, bytes) = [UInt8](repeating: byte, count: length).withUnsafeBytes {
@@ -35,7 +35,8 @@ import Testing
         #expect(mostBlocks <= 8, "blocks are used again")
     }
 
-    /// Reports may come late, for many runs at once: their memory does not stay for ever.
+    /// Delivery reports for many buffers can arrive late and all at once. Their memory must not be retained
+    /// indefinitely.
     @Test func whatManyLateReportsFreeIsGivenBack() {
         let runs = UnreportedRuns()
         let run = [UInt8](repeating: 1, count: 100_000)

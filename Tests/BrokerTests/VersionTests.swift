@@ -1,4 +1,4 @@
-// A change of the configuration between two runs, and what it may not ask for.
+// Tests configuration changes by restart and by reload, including changes that must be rejected.
 import Codec
 import Foundation
 import TestSupport
@@ -53,7 +53,7 @@ extension BrokerTests {
             #expect(installs.count == 2)
             #expect(installs.allSatisfy { $0.ranges.allSatisfy(\.isEmpty) })
 
-            // An input that is added begins at its log start.
+            // A new input is read from its log start offset.
             try scene.cluster.create([added], partitions: scene.partitions, configuration: [("retention.ms", "-1")])
             try producer.send(
                 (0..<50).map {
@@ -66,7 +66,8 @@ extension BrokerTests {
                 $0.more = Versions.second
                 $0.inputYAML = both
             }.awaitReady()
-            // A member with other inputs is a new one, and the group waits for the old one first.
+            // A member with different inputs joins as a new member, so the group first waits for the old one to time
+            // out.
             #expect(three.log.contains("waiting for the group: it keeps the share of a member that ended"))
             try scene.awaitDrained(three, inputs: scene.inputs + [added])
             try three.stop()
@@ -90,7 +91,7 @@ extension BrokerTests {
             #expect(five.log.contains("money.currency cannot change from USD to JPY"), "\(five.log)")
         }
 
-        /// By the same process, which reads on meanwhile.
+        /// A reload activates new rules in the running process, which keeps consuming.
         @Test func aReloadPutsNewRulesInForce() throws {
             let scene = try Scene("reload")
             let producer = try scene.producer()
@@ -121,7 +122,7 @@ extension BrokerTests {
             #expect(changes.count == 50)
             #expect(changes.allSatisfy { $0.valueText.contains("\"cause\":{\"kind\":\"version\"") })
 
-            // A ladder whose topic is not there yet.
+            // Add a ladder whose topic does not exist yet.
             let name = "vip_\(UUID().uuidString.prefix(6).lowercased())"
             let third =
                 Versions.second
@@ -148,7 +149,8 @@ extension BrokerTests {
             }
             #expect(daemon.log.contains(#/rfmd\.yaml:\d+:\d+: error: warnings/#), "\(daemon.log.suffix(2_000))")
 
-            // The rules of before are at work, also behind a recovery: they are those of a start.
+            // The previous rules stay active. They also survive a recovery, just like rules that were loaded at
+            // start-up.
             try send(50..<80)
             try scene.awaitEvents("gold customers", daemon) { wins($0) == 80 }
             #expect(try daemon.reload(yaml(third)) == nil)
@@ -165,7 +167,7 @@ extension BrokerTests {
             #expect(audit.counts.accepted == 90)
         }
 
-        /// His last record is older than the first start, and nothing came since.
+        /// Each customer's only record is older than the daemon's first start, so it is backfill.
         @Test func whoIsKnownFromHistoryHearsOfNewRules() throws {
             let scene = try Scene("history")
             try scene.producer().send(
@@ -188,7 +190,8 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        /// It was killed before its first snapshot: what it had read is applied again, and is in the old currency.
+        /// The daemon is killed before its first snapshot, so its records must be replayed, and they are in the old
+        /// currency.
         @Test func anotherCurrencyIsRefusedBeforeAnythingFlows() throws {
             let scene = try Scene("currency", partitions: 1)
             let order = purchase("c1", "e1", "20.00", "2025-02-01T00:00:00Z")
