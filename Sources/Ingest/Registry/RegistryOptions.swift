@@ -27,9 +27,11 @@ package struct RegistryOptions: Sendable {
         let found = parts(
             url, [CURLUPART_SCHEME, CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY, CURLUPART_FRAGMENT])
         guard let scheme = found[0], ["http", "https"].contains(scheme) else {
-            return "is no address such as https://registry.example:8081"
+            return "is not a URL such as https://registry.example:8081"
         }
-        if found[1] != nil || found[2] != nil { return "names a user: write username and password beside it" }
+        if found[1] != nil || found[2] != nil {
+            return "must not contain credentials: set username and password separately"
+        }
         if found[3] != nil || found[4] != nil { return "must end with its path: no '?' and no '#'" }
         return nil
     }

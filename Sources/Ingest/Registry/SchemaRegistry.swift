@@ -93,7 +93,7 @@ package final class SchemaRegistry: SchemaSource {
         switch answer.status {
         case 200:
             guard let page = RegistryPage(answer.body.bytes) else {
-                throw failed("it answers, and not with a schema: is this the address of a registry?")
+                throw failed("the response is not a schema: is this the URL of a registry?")
             }
             isRegistry = true
             return page
@@ -102,12 +102,12 @@ package final class SchemaRegistry: SchemaSource {
             // body what is missing, and a file server that stands in for one at least has the directory.
             if !isRegistry && !RegistryPage.saysUnknown(answer.body.bytes) {
                 guard try self.answer("/schemas/ids/").status != 404 else {
-                    throw failed("there is no registry at this address (Apicurio's ends with /apis/ccompat/v7)")
+                    throw failed("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
                 }
             }
             return nil
-        case 401, 403: throw failed("it refuses username and password (HTTP status \(answer.status))")
-        default: throw failed("it answers with HTTP status \(answer.status)")
+        case 401, 403: throw failed("the username and password were rejected (HTTP status \(answer.status))")
+        default: throw failed("unexpected HTTP status \(answer.status)")
         }
     }
 
@@ -121,7 +121,7 @@ package final class SchemaRegistry: SchemaSource {
                 client.ask(options.url + path)
             }
             switch client.wait(SchemaRegistry.mostWait, clock: clock) {
-            case .pending: throw NoAnswer(message: "no answer yet")
+            case .pending: throw NoAnswer(message: "no response yet")
             case .failure(let message): throw failed(message)
             case .answer(let status, let body): answers[asked] = (status, body)
             }

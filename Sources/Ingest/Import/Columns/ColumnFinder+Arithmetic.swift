@@ -33,19 +33,19 @@ extension ColumnFinder {
         } else if let quantity = columns.quantity {
             guard isOfOnePiece(amount, quantity) else { return }
             throw Refusal(
-                "\(table.name): '\(names[amount].text)' is the same for a product, however many were bought. If it is the price of one: "
-                    + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If of all: --amount \(quoted(amount))"
+                "\(table.name): '\(names[amount].text)' is the same for a product, however many were bought. If it is the unit price: "
+                    + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total: --amount \(quoted(amount))"
             )
         } else if !choices.lacks(.quantity), let price = price(beside: amount) {
             let (grows, stays) = growth(of: price, with: amount) ?? (0, 0)
             guard grows != stays else {
                 throw Refusal(
-                    "\(table.name): '\(names[amount].text)', such as '\(looks[amount].example)', may count pieces. If so: --amount "
+                    "\(table.name): '\(names[amount].text)', such as '\(looks[amount].example)', may be a quantity. If so: --amount "
                         + "\(quoted(price)) --quantity \(quoted(amount)). If it is money: --amount \(quoted(amount))")
             }
             columns.amount = grows > stays ? .column(price) : .product(price: price, quantity: amount)
             columns.quantity = amount
-            columns.reasons[price] = "'\(names[amount].text)' counts pieces"
+            columns.reasons[price] = "'\(names[amount].text)' is the quantity"
         }
     }
 
@@ -220,10 +220,11 @@ extension ColumnFinder {
                 && !rises(price, with: $0)
         }
         guard count != nil && chosen(.amount) == nil || isOfOne else { return }
-        let way = count.map { "If '\(names[$0].text)' says how many: --quantity \(quoted($0))" }
+        let way = count.map { "If '\(names[$0].text)' is the quantity: --quantity \(quoted($0))" }
         throw Refusal(
-            "\(table.name): '\(name.text)', such as '\(looks[price].example)', may be the price of one. "
-                + "\(way ?? "If a column says how many: --quantity COLUMN"). If each row is one: --quantity none")
+            "\(table.name): '\(name.text)', such as '\(looks[price].example)', may be a unit price. "
+                + "\(way ?? "If a column holds the quantity: --quantity COLUMN"). If each row is a single item: --quantity none"
+        )
     }
 
     /// Returns true if the price rises with the count. It is then a total, such as the price of a whole stay rather

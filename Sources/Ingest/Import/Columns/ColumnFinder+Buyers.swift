@@ -28,15 +28,15 @@ extension ColumnFinder {
         // Names do not compete with ids or email addresses, because a row that has only a name is a guest.
         let asGood = rivals.filter { looks[$0].isEmail || looks[taken].isWord }
         if !choices.isNamedOnce, let (rival, count, all) = namesMost(of: asGood, beside: columns) {
-            return (rival, "'\(own)' names nobody for \(count) of \(all) orders, and '\(names[rival].text)' does")
+            return (rival, "'\(own)' has no customer for \(count) of \(all) orders, but '\(names[rival].text)' has one")
         }
         if let key = columns.key, let other = columns.customers.dropFirst().first, spreads(key, over: taken),
             isOfOneValue(other, by: key), looks[other].filled == looks[other].rows
         {
-            return (other, "the rows of one order have one '\(names[other].text)', and each another '\(own)'")
+            return (other, "the rows of an order have the same '\(names[other].text)' but differ in '\(own)'")
         }
         if let rival = equal(to: taken, beside: columns) {
-            return (rival, "'\(own)' and '\(names[rival].text)' do not agree in which rows are of one customer")
+            return (rival, "'\(own)' and '\(names[rival].text)' disagree on which rows belong to the same customer")
         }
         for rival in rivals where !names[rival].has(.other) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
@@ -54,7 +54,7 @@ extension ColumnFinder {
                 !isCustomer || !isOfAnybody(rival) || looks[taken].values.count == 1,
                 spreads(taken, over: rival) || isCustomer && !names[taken].has(.number) && spreads(rival, over: taken)
             {
-                return (rival, "'\(own)' and '\(names[rival].text)' do not agree in which rows are of one customer")
+                return (rival, "'\(own)' and '\(names[rival].text)' disagree on which rows belong to the same customer")
             }
         }
         return nil
@@ -82,7 +82,7 @@ extension ColumnFinder {
             columns.fullName == nil, case .product(let price, _) = columns.amount, looks[price].values.count > 1,
             isOfOneValue(price, by: taken)
         else { return nil }
-        return "may name what was sold, for each has a price of its own"
+        return "may be the product, because each value has its own price"
     }
 
     /// Returns the rival that identifies most orders for which the chosen columns are empty, with the number of such
@@ -141,7 +141,7 @@ extension ColumnFinder {
         if let masked = names.indices.first(where: {
             looks[$0].isMasked && names[$0].hasAny([.customer, .email, .phone])
         }) {
-            return ", for '\(names[masked].text)' is masked, as in '\(looks[masked].example)'"
+            return "; '\(names[masked].text)' is masked, as in '\(looks[masked].example)'"
         }
         let (known, full) = (
             people, names.indices.filter { looks[$0].filled * 2 > looks[$0].rows && !looks[$0].isTime }

@@ -29,7 +29,7 @@ extension ColumnFinder {
         (columns.key, columns.id) = orderNumbers(time: time) { isBorneOut($0, groupings) }
         if columns.key == nil, !choices.lacks(.order), let found = try numberByValues(visits, beside: columns) {
             columns.key = found
-            columns.reasons[found] = "the rows with one of them have one customer and one day"
+            columns.reasons[found] = "rows with the same value have the same customer and day"
         }
         guard let key = columns.key else { return }
         let rows = visits.grouped(by: key)

@@ -58,13 +58,13 @@ extension ColumnFinder {
                 })
             {
                 columns.returned = column
-                columns.reasons[column] = "it has a sum just where the status says that something went back"
+                columns.reasons[column] = "it has an amount exactly where the status reports a refund"
                 return
             }
             guard let row = rows.first(where: { parts[$0] == sums[$0] }) else { continue }
             throw Refusal(
-                "\(table.name): '\(names[column].text)' has a sum for some orders, and all of it for the one in row "
-                    + "\(table.sampleNumbers[row]). If that is what went back: --refunded \(quoted(column)). If not: --refunded none"
+                "\(table.name): '\(names[column].text)' has an amount for some orders, and it equals the order total in row "
+                    + "\(table.sampleNumbers[row]). If it is the refunded amount: --refunded \(quoted(column)). If not: --refunded none"
             )
         }
     }

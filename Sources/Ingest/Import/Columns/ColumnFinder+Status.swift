@@ -31,7 +31,7 @@ extension ColumnFinder {
             }
             if column == named, columns.chosenStatus == nil {
                 columns.statuses.append(column)
-                columns.reasons[column] = "--no-sales names its words"
+                columns.reasons[column] = "it has the statuses in --no-sales"
                 continue
             }
             if names[column].hasAny([.shipping, .other, .aside, .customer, .tax]) { continue }
@@ -89,7 +89,7 @@ extension ColumnFinder {
             let column = names.indices.first(where: tellsPayments)
         {
             columns.statuses.append(column)
-            columns.reasons[column] = "it says of some that they were paid"
+            columns.reasons[column] = "it marks some orders as paid"
         }
         columns.impact = names.firstIndex { $0.plain == "balance impact" }
         findOwed(&columns)
@@ -337,8 +337,8 @@ extension ColumnFinder {
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
-                + "Say which of these are no sales, with commas between them: --no-sales \(list(unknown)). If they count, name them beside the "
+                + "List those that are not sales, separated by commas: --no-sales \(list(unknown)). If they count, list them with the "
                 + "others: --sales \(list(sales + unknown))"
-                + (others.isEmpty ? "" : ". \(list(others)) count only if they are named there too"))
+                + (others.isEmpty ? "" : ". \(list(others)) count only if they are listed there too"))
     }
 }

@@ -24,7 +24,7 @@ extension ColumnFinder {
         let (time, scores) = (columns.times[0], timeScores)
         if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
-                "\(table.name): '\(names[time].text)' has dates, such as '\(looks[time].example)': do the names in row \(table.headerRow) stand above "
+                "\(table.name): '\(names[time].text)' has dates, such as '\(looks[time].example)': do the headers in row \(table.headerRow) line up with "
                     + "their columns? If it says when an order was placed: --time \(quoted(time))")
         }
         let isPlain =

@@ -27,9 +27,9 @@ struct ColumnFinder {
 
     func find() throws(Refusal) -> Finding {
         if table.isOfOffers {
-            return .none(.things, "by its name it has offers or abandoned baskets, which nobody bought")
+            return .none(.things, "its name suggests quotes or abandoned baskets, which are not sales")
         }
-        if table.sample.isEmpty { return .none(.things, "it names its columns, and has no rows below them") }
+        if table.sample.isEmpty { return .none(.things, "it has a header but no rows") }
         let times = try orderTimes()
         let key = orderNumbers(time: times.first).key
         if chosen(.order) == nil, let reason = summary(key, times) { return .none(.customers, reason) }
@@ -42,19 +42,19 @@ struct ColumnFinder {
         let found = Result(catching: self.amount)
         let amount = isBeside ? try? found.get() : try found.get()
         if table.isOfReturns, let key, names[key].has(.order), !tellsParts(beside: key) {
-            return .none(.returns(key: key), "it names orders that went back: import it together with the orders")
+            return .none(.returns(key: key), "it lists returned orders: import it together with the orders")
         }
         guard let amount, !times.isEmpty, !customers.isEmpty else {
             let lacksAmount = if case .success(let amount) = found { amount == nil } else { !hasMoney }
             let missing = [
-                customers.isEmpty ? "who bought (--buyer COLUMN says it\(possibleBuyers))" : nil,
-                times.isEmpty ? "when\(unreadTime)" : nil,
-                lacksAmount ? "how much was paid (--amount COLUMN says it\(possibleAmounts))" : nil,
+                customers.isEmpty ? "the customer (use --buyer COLUMN\(possibleBuyers))" : nil,
+                times.isEmpty ? "the order date\(unreadTime)" : nil,
+                lacksAmount ? "the amount (use --amount COLUMN\(possibleAmounts))" : nil,
             ].compactMap { $0 }
             let all = names.map(\.text).filter { !$0.isEmpty }.prefix(40).joined(separator: ", ")
             return .none(
                 other(key, customers),
-                "no column is found for \(missing.joined(separator: ", nor for ")). Row \(table.headerRow) names \(all)"
+                "no column was found for \(missing.joined(separator: ", nor for ")). The headers in row \(table.headerRow) are \(all)"
             )
         }
         // Every table must have the `--buyer` column. If one table identified customers differently, one person would
@@ -153,7 +153,7 @@ struct ColumnFinder {
         if key.map({ names[$0].hasAny([.order, .invoice, .deal]) }) == true { return nil }
         if let time = times.first, names[time].has(.joined) {
             return
-                "it has one row for each customer and none for each order: '\(names[time].text)' says since when somebody is one. Take the orders "
+                "it has one row for each customer and none for each order: '\(names[time].text)' is the sign-up date. Use the orders "
                 + "export of the same shop"
         }
         let sums = zip(names, looks).filter {
@@ -166,8 +166,8 @@ struct ColumnFinder {
             return nil
         }
         return
-            "it has one row for each customer and none for each order: \(sums.joined(separator: " and ")) say what a customer came to, "
-            + "and not when. Take the orders export of the same shop"
+            "it has one row for each customer and none for each order: the values in \(sums.joined(separator: " and ")) are lifetime totals "
+            + "without dates. Use the orders export of the same shop"
     }
 
     private func other(_ key: Int?, _ customers: [Int]) -> Other {

@@ -51,9 +51,9 @@ struct TableProof {
 
     private func cutRefusal(_ column: Int, _ example: (text: String, row: Int)) -> Refusal {
         Refusal(
-            "\(table.name): a spreadsheet cut the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
-                + "\(example.row): different ones look the same now, and nothing brings the rest back. In the original, save the column "
-                + "as text, or export anew and import that file without opening it in a spreadsheet. If another column has whole ones: "
+            "\(table.name): a spreadsheet truncated the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
+                + "\(example.row): different numbers now look the same, and the lost digits cannot be recovered. In the original, save the column "
+                + "as text, or export again and import that file without opening it in a spreadsheet. If another column has intact numbers: "
                 + (columns.customers.contains(column) ? "--buyer COLUMN" : "--order COLUMN"))
     }
 
@@ -61,9 +61,9 @@ struct TableProof {
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
         if table.form == "XLSX", choices.dates == nil, let (text, row, column) = dates.leftOver {
             throw Refusal(
-                "\(table.name): a spreadsheet took days for months in '\(table.columns[column].text)': those that it could read that way are "
-                    + "dates, and '\(text)' in row \(row) stayed a text. Export anew, and import that file without opening it in a spreadsheet; if "
-                    + "they are right all the same, say so: --dates dmy or --dates mdy")
+                "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': the values that it could read that way became "
+                    + "dates, and '\(text)' in row \(row) remained text. Export again and import that file without opening it in a spreadsheet. If "
+                    + "the dates are correct after all, confirm it with --dates dmy or --dates mdy")
         }
         guard let unclear = dates.unclear else { return nil }
         if let order = choices.dates ?? dates.order ?? learned { return order }
@@ -71,7 +71,7 @@ struct TableProof {
         let name = table.columns[unclear.column].text
         throw Refusal(
             "\(table.name): days and months cannot be told apart in '\(name)': '\(unclear.text)' in row \(unclear.row) may be read both "
-                + "ways, and no other date settles it. Say which stands first: --dates dmy (the day) or --dates mdy (the month)"
+                + "ways, and no other date settles it. Say which comes first: --dates dmy (the day) or --dates mdy (the month)"
         )
     }
 
@@ -89,8 +89,8 @@ struct TableProof {
                 signs[column] = unclear.text.contains(",") ? 0x2E : 0x2C
             } else if let unclear = proof.unclear {
                 throw Refusal(
-                    "\(table.name): '\(unclear.text)' in '\(table.columns[column].text)', row \(unclear.row), may be a thousand and more, or "
-                        + "one and a bit, and no other amount settles it. Say what stands before the cents: --decimal , or --decimal ."
+                    "\(table.name): '\(unclear.text)' in '\(table.columns[column].text)', row \(unclear.row), may have a thousands separator or "
+                        + "a decimal separator, and no other amount settles it. Specify the decimal separator: --decimal , or --decimal ."
                 )
             }
         }

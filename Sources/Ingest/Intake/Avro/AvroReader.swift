@@ -17,7 +17,7 @@ package final class AvroReader {
         var walk = AvroWalk(schema: schema, bytes: bytes, text: text)
         try walk.value(schema.root, depth: 1)
         if walk.at != bytes.count {
-            throw AvroFailure("\(bytes.count - walk.at) bytes are left behind it")
+            throw AvroFailure("\(bytes.count - walk.at) bytes remain after the value")
         }
     }
 }
@@ -68,7 +68,9 @@ private struct AvroWalk {
 
     mutating func value(_ number: Int, depth: Int) throws(AvroFailure) {
         let type = types + number
-        if text.count > mostText { throw AvroFailure("too much for \(bytes.count) bytes") }
+        if text.count > mostText {
+            throw AvroFailure("the decoded value is too large for \(bytes.count) bytes of input")
+        }
         switch type.pointee.form {
         case .null: text.append(contentsOf: "null")
         case .boolean: text.append(contentsOf: try take(1)[0] == 0 ? "false" : "true")
@@ -165,7 +167,7 @@ extension AvroWalk {
         let choice = try long()
         let choices = type.pointee.parts
         guard choice >= 0, choice < choices.count else {
-            throw AvroFailure("there is no choice \(choice) among \(choices.count)")
+            throw AvroFailure("union or enum index \(choice) is out of range for \(choices.count) choices")
         }
         return choices.lowerBound + Int(choice)
     }
@@ -175,7 +177,7 @@ extension AvroWalk {
 
 extension AvroWalk {
     private mutating func take(_ count: Int) throws(AvroFailure) -> UnsafeRawBufferPointer {
-        guard count <= bytes.count - at else { throw AvroFailure("the bytes end in the middle of it") }
+        guard count <= bytes.count - at else { throw AvroFailure("the value is truncated") }
         defer { at += count }
         return UnsafeRawBufferPointer(rebasing: bytes[at..<at + count])
     }
@@ -197,7 +199,7 @@ extension AvroWalk {
     private mutating func whole(_ type: TypePointer) throws(AvroFailure) -> Int64 {
         let value = try long()
         guard type.pointee.isLong || Int32(exactly: value) != nil else {
-            throw AvroFailure("\(value) is more than an int holds")
+            throw AvroFailure("\(value) does not fit in an int")
         }
         return value
     }
@@ -221,7 +223,7 @@ extension AvroWalk {
             if byte < 0x80 { return Int64(bitPattern: value >> 1) ^ -Int64(bitPattern: value & 1) }
             shift += 7
         }
-        throw AvroFailure("the bytes end in the middle of it")
+        throw AvroFailure("the value is truncated")
     }
 }
 
@@ -239,7 +241,7 @@ extension AvroWalk {
 
     private func string(_ value: UnsafeRawBufferPointer) throws(AvroFailure) {
         guard AvroWalk.isASCII(value) || String(validating: value, as: UTF8.self) != nil else {
-            throw AvroFailure("it is no text of UTF-8")
+            throw AvroFailure("the string is not valid UTF-8")
         }
         text.appendJSON(value)
     }

@@ -66,7 +66,7 @@ struct AvroSchema {
         for text in schema.references + [schema.text] {
             let read = ByteBuffer(capacity: text.utf8.count)
             read.append(text: text)
-            guard let tree = document.read(read.bytes) else { throw AvroFailure("the schema is no JSON") }
+            guard let tree = document.read(read.bytes) else { throw AvroFailure("the schema is not valid JSON") }
             root = try type(tree, "")
             withExtendedLifetime(read) {}
         }
@@ -126,7 +126,7 @@ struct AvroSchema {
             return add(AvroSchema.meaning(of: AvroType(form: form, isLong: form == .long), tree))
         }
         guard let number = numbers[AvroSchema.full(name, space)] ?? numbers[name] else {
-            throw AvroFailure("the schema names '\(name)' and does not say what it is")
+            throw AvroFailure("the schema uses the undefined type '\(name)'")
         }
         return number
     }
@@ -168,7 +168,7 @@ struct AvroSchema {
         let (number, _) = try define(AvroType(form: .enumeration), tree, space)
         var symbols: [Part] = []
         for symbol in tree.elements("symbols") {
-            guard let name = symbol.text else { throw AvroFailure("a symbol of the schema is no text") }
+            guard let name = symbol.text else { throw AvroFailure("an enum symbol in the schema is not a string") }
             symbols.append(Part(name: keep(name)))
         }
         types[number].parts = keep(symbols)
@@ -185,7 +185,7 @@ struct AvroSchema {
     private mutating func collection(
         _ form: Form, _ item: Node?, _ space: String
     ) throws(AvroFailure) -> Int {
-        guard let item else { throw AvroFailure("an array or map of the schema does not say what is in it") }
+        guard let item else { throw AvroFailure("an array or map in the schema has no 'items' or 'values'") }
         let number = try type(item, space)
         return add(AvroType(form: form, parts: keep([Part(type: number)])))
     }

@@ -38,7 +38,7 @@ final class PrefixedValue {
             text.removeAll()
             do throws(AvroFailure) { try reader.json(rest, into: text) } catch {
                 return .rejected(
-                    PrefixedValue.rejection(.notOfSchema, id, "a value that was written by it: \(error.message)"))
+                    PrefixedValue.rejection(.notOfSchema, id, "a value that matches this schema: \(error.message)"))
             }
             return .json(text.bytes)
         case .json: return .json(rest)
@@ -71,7 +71,8 @@ final class PrefixedValue {
             reader = .unusable(
                 PrefixedValue.rejection(
                     .unknownSchema, id,
-                    "schema_registry: { url: … } in the configuration, for it says how to read the value"))
+                    "schema_registry: { url: … } in the configuration, because the schema is needed to decode the value"
+                ))
         // Do not cache this result, because the schema may be registered later.
         case .unknown?: return .unusable(PrefixedValue.rejection(.unknownSchema, id, nil))
         case .unreachable(let reason)?:
@@ -89,9 +90,9 @@ final class PrefixedValue {
         case "JSON": return .json
         case "AVRO":
             do throws(AvroFailure) { return .avro(try AvroReader(schema)) } catch {
-                return .unusable(rejection(.notOfSchema, id, "a schema of Avro: \(error.message)"))
+                return .unusable(rejection(.notOfSchema, id, "a valid Avro schema: \(error.message)"))
             }
-        default: return .unusable(rejection(.notOfSchema, id, "Avro or JSON, and it is for \(schema.type)"))
+        default: return .unusable(rejection(.notOfSchema, id, "Avro or JSON, but the schema type is \(schema.type)"))
         }
     }
 

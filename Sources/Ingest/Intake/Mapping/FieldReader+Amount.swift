@@ -21,14 +21,14 @@ extension FieldReader {
             switch source {
             case .at(let path, _):
                 guard let scalar = scalar(path) else { continue }
-                guard scalar.kind == .text else { throw wrong(rule, .currency, "a currency's code, such as EUR") }
+                guard scalar.kind == .text else { throw wrong(rule, .currency, "a currency code, such as EUR") }
                 text = String(decoding: scalar.bytes.trimmed, as: UTF8.self)
             case .constant(let constant): text = constant
             default: continue
             }
             let codes = CurrencySigns.currencies(text) ?? []
             guard let code = codes.count == 1 ? codes[0] : codes.first(where: { $0 == money.currency }) else {
-                throw wrong(rule, .currency, "a currency's code, such as EUR")
+                throw wrong(rule, .currency, "a currency code, such as EUR")
             }
             return try known(code)
         }
@@ -118,10 +118,10 @@ extension FieldReader {
                 // Connectors encode decimals as base64, which only a schema could confirm.
                 let hint =
                     PackedText.bytes(ofBase64: bytes) == nil
-                    ? "" : "; if these are the bytes of a decimal, say its scale: { at: …, scale: 2 }"
-                throw wrong(rule, field, "an amount such as 12.50, and this is '\(shown)'\(hint)")
+                    ? "" : "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }"
+                throw wrong(rule, field, "an amount such as 12.50, but found '\(shown)'\(hint)")
             case .ambiguous:
-                throw wrong(rule, field, "an amount, and '\(shown)' may be two: say decimal: \",\" or decimal: \".\"")
+                throw wrong(rule, field, "an amount, but '\(shown)' is ambiguous: set decimal: \",\" or decimal: \".\"")
             case .tooLarge: throw Rejection(.amountOutOfRange, field: field.name)
             }
         }
@@ -133,7 +133,7 @@ extension FieldReader {
             }
             currency = try known(code)
         } else if let code = currency.code, !text.currencies.contains(code) {
-            throw wrong(rule, field, "an amount in \(code), and it says \(text.currencies[0])")
+            throw wrong(rule, field, "an amount in \(code), but found \(text.currencies[0])")
         }
         return text.number
     }
@@ -189,7 +189,7 @@ extension FieldReader {
         var sum = Decimal(coefficient: 0, scale: 0)
         guard let (holders, name) = path.parent else {
             for found in view.all(path, in: item) {
-                guard let scalar = view.scalar(found) else { throw wrong(rule, field, "a number each") }
+                guard let scalar = view.scalar(found) else { throw wrong(rule, field, "a number in every element") }
                 let part = try number(scalar, reading, rule, field, &currency)
                 guard let whole = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
                 sum = whole
@@ -199,14 +199,18 @@ extension FieldReader {
         let found = view.all(holders, in: item)
         if found.isEmpty { return view.hasElements(holders, in: item) ? sum : nil }
         for holder in found {
-            guard let value = view.member(name, of: holder) else { throw wrong(rule, field, "a number each") }
+            guard let value = view.member(name, of: holder) else {
+                throw wrong(rule, field, "a number in every element")
+            }
             guard let scalar = view.scalar(value) else {
                 if value.node.isNull { continue }
-                throw wrong(rule, field, "a number each")
+                throw wrong(rule, field, "a number in every element")
             }
             var part = try number(scalar, reading, rule, field, &currency)
             if let times, let count = view.member(times, of: holder).flatMap(view.scalar) {
-                guard let count = try? Decimal(count.bytes) else { throw wrong(rule, field, "a number of them each") }
+                guard let count = try? Decimal(count.bytes) else {
+                    throw wrong(rule, field, "a numeric quantity in every element")
+                }
                 guard let product = part.multiplied(by: count.withoutNoise) else {
                     throw Rejection(.amountOutOfRange, field: field.name)
                 }

@@ -120,7 +120,7 @@ final class FieldReader {
             throw Rejection(
                 .wrongField, field: Field.status.name,
                 expected:
-                    "a status that is in 'counts', 'gone' or 'pending', and this is '\(shown)': say in the input's fields which it is, as by "
+                    "a status that is in 'counts', 'gone' or 'pending', but found '\(shown)': add it to one of them in the input's fields, for example "
                     + "status: { at: \(unnamed.place.text), counts: ['\(shown)'] }")
         }
         guard let whenNothing else { throw missing(rule, .status) }
@@ -203,13 +203,13 @@ final class FieldReader {
         if scalar.kind == .text, case .decimal = scalar.meaning {
             // Oracle and other databases store numeric ids as decimals, which arrive as bytes.
             guard let number = binary(scalar, reading)?.value, let whole = try? number.minorUnits(exponent: 0) else {
-                throw wrong(rule, field, "a text or a whole number")
+                throw wrong(rule, field, "a string or an integer")
             }
             texts.appendDecimal(whole)
         } else if scalar.kind == .number, text.contains(where: { $0 == 0x2E || $0 | 0x20 == 0x65 }) {
             // A number such as 7.4e12 is an integer too.
             guard let number = try? Decimal(text), let whole = try? number.minorUnits(exponent: 0) else {
-                throw wrong(rule, field, "a text or a whole number")
+                throw wrong(rule, field, "a string or an integer")
             }
             texts.appendDecimal(whole)
         } else if reading.isLowercased {
@@ -283,7 +283,7 @@ final class FieldReader {
             (scale, isLocal) = (written, isWithoutZone && (reading.isLocal || reading.zone != nil))
         }
         if scalar.kind != .text && scale == nil {
-            throw wrong(rule, field, "a time as a text; of a number say its unit: { at: …, unit: ms }")
+            throw wrong(rule, field, "a time as a string; for a number, set its unit: { at: …, unit: ms }")
         }
         let day = CivilTime.millisecondsPerDay
         if reading.isLocalUnlessTold, scalar.meaning == .plain, !view.hasTypes, scale != .seconds { isLocal = true }
@@ -291,7 +291,7 @@ final class FieldReader {
             if instant.magnitude <= UInt64(day) { return nil }
             if instant >= 0 && instant < 31 * day {
                 throw wrong(
-                    rule, field, "a time in '\(scale.rawValue)', and this would be in January 1970: is its unit right?")
+                    rule, field, "a time in '\(scale.rawValue)', but this would be in January 1970: is its unit right?")
             }
             guard isLocal, let zone = reading.zone, instant.magnitude < UInt64(Limits.latestTime) else {
                 return instant
@@ -303,7 +303,7 @@ final class FieldReader {
             throw wrong(
                 rule, field,
                 "a time such as 2026-11-23T10:00:00Z"
-                    + (isNumber ? "; if this is a number since 1970, say its unit: { at: …, unit: s }" : ""))
+                    + (isNumber ? "; if this is a number since 1970, set its unit: { at: …, unit: s }" : ""))
         }
         let instant = try instant(written, reading, rule, field)
         // The zero values are 1970, 1900, and the year 1 that Go and .NET use.
@@ -320,7 +320,8 @@ final class FieldReader {
         case .local(let local):
             // Debezium uses this form for columns without a time zone, and treats them as UTC.
             guard let zone = reading.zone ?? (view.hasSchema ? .utc : nil) else {
-                throw wrong(rule, field, "a time with its zone; or say in which it is: zone: Europe/Berlin")
+                throw wrong(
+                    rule, field, "a time with a time zone, or a zone in the mapping, such as zone: Europe/Berlin")
             }
             return zone.instant(ofLocal: local)
         }
@@ -343,7 +344,7 @@ final class FieldReader {
         for place in rule.sources(field).flatMap(\.places).map(\.text) where !places.contains(place) {
             places.append(place)
         }
-        return places.isEmpty ? ", and no place is named" : " (at \(places.joined(separator: " or ")))"
+        return places.isEmpty ? ", but the mapping has no path for it" : " (at \(places.joined(separator: " or ")))"
     }
 }
 

@@ -46,7 +46,7 @@ extension RecordMapper {
                 throw Rejection(
                     .missingField, field: Field.customerID.name,
                     expected:
-                        "\(RecordMapper.unknownOrder) '\(name)', of which no record was read in the inputs of the shop '\(mapping.shop)'"
+                        "\(RecordMapper.unknownOrder) '\(name)', but that order has not been seen in the inputs of the shop '\(mapping.shop)'"
                 )
             }
             if sources.contains(where: { if case .nobody = $0 { true } else { false } }) { return nil }

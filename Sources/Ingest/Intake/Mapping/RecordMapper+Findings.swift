@@ -26,7 +26,7 @@ extension RecordMapper {
         package var unread: [String] = []
     }
 
-    private static let byOrder = "whoever ordered it"
+    private static let byOrder = "an earlier record of the order"
 
     /// The explanations for the most recently read record, whose bytes must still be valid. Empty if the record was not
     /// a JSON document.
@@ -129,7 +129,7 @@ extension RecordMapper {
     private func number(of path: RecordPath, _ times: Name) -> String {
         let holders = path.parent.map { view.all($0.path, in: fields.item) } ?? []
         let isThere = holders.contains { view.member(times, of: $0) != nil }
-        return isThere ? ", each times its number" : ", each once: none has a member for 'times'"
+        return isThere ? ", each times its quantity" : ", each counted once: no element has the member named in 'times'"
     }
 
     private func holdsValue(_ path: RecordPath, _ field: Field) -> Bool {

@@ -124,7 +124,9 @@ package final class RecordMapper {
             if view.isTooMuch {
                 throw Rejection(
                     .notJSON,
-                    expected: "at most \(Limits.documentsPerRecord) texts to look into, in what the mapping names")
+                    expected:
+                        "at most \(Limits.documentsPerRecord) strings to parse as embedded documents along the mapping's paths"
+                )
             }
             for order in ordered {
                 owners.remember(

@@ -93,7 +93,9 @@ extension RecordPath {
                 let text = String(decoding: bytes, as: UTF8.self)
                 throw Problem(
                     offset: 0,
-                    message: "'\(text)' is no place: it begins with '/', or is record/…, header/NAME, key or timestamp")
+                    message:
+                        "'\(text)' is not a valid path: it must start with '/', or be record/…, header/NAME, key or timestamp"
+                )
             }
         }
 
@@ -148,7 +150,7 @@ extension RecordPath {
                 else { throw Problem(offset: at, message: "expected a condition such as [kind=refund]") }
                 if let slash = bytes[at..<sign].firstIndex(of: UInt8(ascii: "/")) {
                     throw Problem(
-                        offset: slash, message: "a condition is about a member of its own: a name without '/'")
+                        offset: slash, message: "a condition must test a direct member: use a name without '/'")
                 }
                 let value = String(decoding: bytes[(sign + 1)..<end], as: UTF8.self)
                 filters.append(
@@ -157,7 +159,7 @@ extension RecordPath {
                 at = end + 1
             }
             if at < bytes.count, bytes[at] != UInt8(ascii: "/") {
-                throw Problem(offset: at, message: "expected '/' behind the condition")
+                throw Problem(offset: at, message: "expected '/' after the condition")
             }
             return filters
         }

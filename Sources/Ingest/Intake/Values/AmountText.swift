@@ -14,7 +14,7 @@ package struct AmountText: Equatable {
         case tooLarge
     }
 
-    /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `decimalPlaces` receives the
+    /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `digits` receives the
     /// currencies that the text may refer to, and returns the number of decimal places that applies.
     package init(
         _ text: UnsafeRawBufferPointer, decimalSign: UInt8?, digits: (_ currencies: [String]) -> Int? = { _ in nil }
