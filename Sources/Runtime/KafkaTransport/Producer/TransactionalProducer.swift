@@ -284,7 +284,7 @@ package final class TransactionalProducer: TransactionSink {
     package func abortGivenUp() throws(TransportFailure) { if needsClient { try replaceClient() } }
 
     private func replaceClient() throws(TransportFailure) {
-        if isGivenUp() { throw .abort("given up") }
+        if isGivenUp() { throw .abort("cancelled") }
         client = try makeClient(room)
         needsClient = false
         listen()

@@ -228,7 +228,7 @@ final class IntakeAssignment {
         let lost =
             position < range.first
             ? "the records \(position) to \(range.first - 1) of \(partition) were deleted before the intake had read them: raise its retention.ms"
-            : "\(partition) ends at \(range.end), but was read up to \(position): it was deleted and made anew, or lost records"
+            : "\(partition) ends at \(range.end), but was read up to \(position): it was deleted and recreated, or lost records"
         throw .refused("\(lost). 'rfmd run --rebuild' accepts the loss and continues with the remaining records")
     }
 

@@ -61,7 +61,7 @@ final class IntakeWriter: TransactionWriter {
                 }
             case .again: break
             }
-            if isGivenUp() { throw .abort("given up") }
+            if isGivenUp() { throw .abort("cancelled") }
         }
     }
 

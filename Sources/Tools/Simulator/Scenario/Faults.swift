@@ -96,7 +96,7 @@ final class Faults {
                 }
             case .refused(let text):
                 world.statistics.refusals += 1
-                let isRenewed = mustRefuse && text.contains("was deleted and made anew")
+                let isRenewed = mustRefuse && text.contains("was deleted and recreated")
                 let isLoss =
                     text.contains("cannot be recovered")
                     || text.contains("were deleted before the intake had read them")
