@@ -1,0 +1,329 @@
+// Tests the data structures that hold the engine's state: the entry store, the index, the wheel and the table.
+import CMemory
+import Model
+import Rules
+import TestSupport
+import Testing
+
+@testable import Engine
+
+@Suite struct StateStructureTests {
+    /// The store's blocks never overlap, and released blocks coalesce.
+    @Test(arguments: 0..<4)
+    func storeGivesOutDisjointBlocks(seed: Int) {
+        var random = RandomSource(seed: UInt64(seed))
+        var store = EntryStore()
+        defer { store.deallocate() }
+        var taken: [(block: UInt32, order: Int)] = []
+        var owner: [UInt32: UInt32] = [:]
+        for step in 0..<4_000 {
+            if taken.isEmpty || random.int(0...99) < 55 {
+                let order = random.one(in: 20) ? random.int(0...EntryStore.largestOrder) : random.int(0...4)
+                let block = store.allocate(order: order)
+                #expect(block % (1 << UInt32(order)) == 0, "seed \(seed), step \(step)")
+                for index in block..<block + (1 << UInt32(order)) {
+                    if let other = owner.updateValue(block, forKey: index) {
+                        Issue.record(
+                            "seed \(seed), step \(step): entry \(index) is in the blocks \(other) and \(block)")
+                        return
+                    }
+                }
+                store.write(block, order: order)
+                taken.append((block, order))
+            } else {
+                let (block, order) = taken.remove(at: random.int(0...taken.count - 1))
+                #expect(store.holds(block, order: order), "seed \(seed), step \(step): a block was written by another")
+                for index in block..<block + (1 << UInt32(order)) { owner[index] = nil }
+                store.release(block, order: order)
+            }
+        }
+        for (block, order) in taken { store.release(block, order: order) }
+        let bytes = store.bytes
+        let whole = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder
+        for _ in 0..<whole { _ = store.allocate(order: EntryStore.largestOrder) }
+        #expect(store.bytes == bytes, "seed \(seed): blocks were not joined")
+    }
+
+    /// Every ordinal is found by its own hash and by no other, even if many hashes agree in the bits that select a
+    /// bucket.
+    @Test(arguments: [UInt64.max, 0xFFFF_FFFF, 0x3F, 0x7_0000_0007])
+    func indexFindsWhatWasInserted(mask: UInt64) {
+        var random = RandomSource(seed: mask)
+        var index = HashIndex()
+        defer { index.deallocate() }
+        var hashes: [UInt64] = []
+        // Use fewer hashes if most of them collide, because each is compared with all the others.
+        for ordinal in 0..<(mask & 0xFFFF_FFFF <= 0x3F ? 3_000 : 60_000) {
+            let hash = UInt64(bitPattern: random.int64(.min ... .max)) & mask
+            hashes.append(hash)
+            index.insert(hash, ordinal) { hashes[$0] }
+            let earlier = random.int(0...ordinal)
+            #expect(index.candidates(hashes[earlier]).contains(earlier))
+        }
+        var further = 0
+        for (ordinal, hash) in hashes.enumerated() {
+            let candidates = Array(index.candidates(hash))
+            #expect(candidates.count { $0 == ordinal } == 1)
+            // All candidates have the same tag.
+            #expect(candidates.allSatisfy { hashes[$0] & 0xFFFF_0000 == hash & 0xFFFF_0000 })
+            switch index.nearest(hash) {
+            case .ordinal(let nearest): #expect(nearest == candidates.first)
+            case .nobody: Issue.record("\(ordinal) is there")
+            case .further: further += 1
+            }
+            let unknown = ~hash
+            if case .nobody = index.nearest(unknown) { #expect(!index.candidates(unknown).contains { _ in true }) }
+        }
+        // If all hashes share one tag, every bucket has a match, so no probe has to continue into the overflow.
+        #expect(further * 5 < hashes.count && (further > 0) == (mask & 0xFFFF_0000 != 0))
+        #expect(index.bytes < 40 * hashes.count + 100_000)
+    }
+
+    @Test func orderIsTheSmallestThatHolds() {
+        for count in 1...Limits.entriesPerCustomer + Limits.warnings {
+            let order = EntryStore.order(for: count)
+            #expect(EntryStore.capacity(order: order) >= count)
+            #expect(order == 0 || EntryStore.capacity(order: order - 1) < count)
+        }
+    }
+
+    @Test func rowIsOneCacheLine() {
+        #expect(MemoryLayout<CustomerRow>.stride == 64)
+    }
+
+    @Test func packedInstantsKeepWhatTheyAreGiven() {
+        let origin = PackedInstant.origin
+        for instant in [origin + 1, Limits.earliestTime, -1, 0, 1, Limits.latestTime, origin + 1 << 48 - 2] {
+            #expect(PackedInstant.holds(instant))
+            #expect(PackedInstant(instant).instant == instant)
+            #expect(PackedInstant(deadline: instant).deadline == instant)
+        }
+        for mark in [CustomerRow.never, CustomerRow.isDue] {
+            #expect(PackedInstant(deadline: mark).deadline == mark)
+        }
+        #expect(!PackedInstant.holds(origin))
+        #expect(!PackedInstant.holds(origin + 1 << 48 - 1))
+    }
+
+    /// Compares the wheel with a plain list. After each clock move, both must report the same customers as due.
+    @Test(arguments: 0..<4)
+    func wheelAgreesWithAList(seed: Int) {
+        var random = RandomSource(seed: UInt64(seed))
+        var table = CustomerTable(seed: 1)
+        var wheel = DeadlineWheel()
+        defer {
+            table.deallocate()
+            wheel.deallocate()
+        }
+        let customers = 200
+        for number in 0..<customers {
+            Array("c\(number)".utf8).withUnsafeBytes { id in
+                let row = table.row(table.add(id, hash: table.hash(id)))
+                (row.pointee.due, row.pointee.queued) = (CustomerRow.never, CustomerRow.never)
+            }
+        }
+        wheel.grow(toHold: customers)
+        var clock: Int64 = seed % 2 == 0 ? 1_770_000_000_000 : Limits.earliestTime
+        for step in 0..<1_500 {
+            let ordinal = random.int(0...customers - 1)
+            let row = table.row(ordinal)
+            row.pointee.due =
+                random.one(in: 9)
+                ? CustomerRow.never : clock + 1 + (random.int64(0...Int64.max) >> random.int64(16...62))
+            wheel.update(ordinal, table.rows)
+            guard random.one(in: 2) else { continue }
+            clock += random.pick([0, 1, 63, 64, 4_096, 86_400_000, random.int64(0...1 << 40)])
+            wheel.collect(upTo: clock, table.rows)
+            var found: [Int] = []
+            var next = wheel.due.next(from: 0)
+            while let one = next {
+                if table.row(one).pointee.due <= clock { found.append(one) }
+                next = wheel.due.next(from: one + 1)
+            }
+            let expected = (0..<customers).filter { table.row($0).pointee.due <= clock }
+            #expect(found == expected, "seed \(seed), step \(step)")
+            for one in found {
+                let row = table.row(one)
+                row.pointee.due = random.one(in: 3) ? CustomerRow.never : clock + random.int64(1...1 << 36)
+                wheel.update(one, table.rows)
+            }
+        }
+    }
+
+    /// If the clock advances evenly and timers are spread evenly, no step reschedules more than a small share of
+    /// customers.
+    @Test func noPileIsMovedAtOnce() {
+        let customers = 50_000
+        var table = CustomerTable(seed: 1)
+        var wheel = DeadlineWheel()
+        defer {
+            table.deallocate()
+            wheel.deallocate()
+        }
+        var clock: Int64 = 1_770_000_000_000
+        wheel.collect(upTo: clock, table.rows)
+        wheel.grow(toHold: customers)
+        var random = RandomSource(seed: 1)
+        let days: Int64 = 60
+        for number in 0..<customers {
+            Array("c\(number)".utf8).withUnsafeBytes { id in
+                let row = table.row(table.add(id, hash: table.hash(id)))
+                row.pointee.due = clock + 1 + random.int64(0...days * 86_400_000 - 1)
+                row.pointee.queued = CustomerRow.never
+                wheel.update(number, table.rows)
+            }
+        }
+        let steps: Int64 = 2_000
+        var most = 0
+        for _ in 0..<steps {
+            clock += days * 86_400_000 / steps
+            let before = wheel.filings
+            wheel.collect(upTo: clock, table.rows)
+            most = max(most, wheel.filings - before)
+        }
+        #expect(wheel.due.count == customers)
+        // A perfectly even spread would be 1/2000 of the customers for each wheel level that they pass through.
+        #expect(most < customers / 100, "\(most) of \(customers) were moved at once")
+    }
+
+    /// The pages for click activity are handed out for prefaulting only after the first click.
+    @Test func pagesOfClicksAreGivenOutWhenThereAreAny() {
+        let customers = 2_000_000
+        var table = CustomerTable(seed: 1)
+        defer { table.deallocate() }
+        table.reserve(customers)
+        func taken() -> Int {
+            var pages: [UnsafeRawBufferPointer] = []
+            table.takePages(.usual, into: &pages)
+            return pages.reduce(0) { $0 + $1.count }
+        }
+        #expect(taken() >= customers * MemoryLayout<CustomerRow>.stride)
+        #expect(taken() == 0)
+        table.startActivity(customers / 2, Activity(sum0: 1, sum1: 1, at: 0))
+        #expect(taken() >= customers * MemoryLayout<Activity>.stride)
+        #expect(taken() == 0)
+    }
+
+    /// The pages that an array will grow into, or has skipped, are handed out for prefaulting exactly once. They are
+    /// whole huge pages at the addresses where the values will be stored.
+    @Test func pagesAheadAreGivenOutOnce() {
+        let (huge, stride) = (2 << 20, MemoryLayout<Entry>.stride)
+        var array = SegmentedArray<Entry>(shift: 18)
+        defer { array.deallocate() }
+        var taken: [UnsafeRawBufferPointer] = []
+        array.takePages(MemoryAhead.Lead(divisor: 16, most: 16 << 20), into: &taken)
+        #expect(taken.isEmpty, "a small array takes nothing ahead")
+        var count = 0
+        while array.bytes < 200 << 20 {
+            count += count == 4_000_000 ? 1_000_000 : 10_000
+            array.grow(toHold: count)
+            array[count - 1] = Entry(.order, key: UInt64(count), time: 0, value: 0)
+            let before = taken.count
+            array.takePages(MemoryAhead.Lead(divisor: 16, most: 16 << 20), into: &taken)
+            for pages in taken[before...] {
+                #expect(pages.count > 0 && pages.count % huge == 0)
+                #expect(UInt(bitPattern: pages.baseAddress) % UInt(huge) == 0)
+                let digest = Digest(of: pages)
+                for _ in 0..<2 { rfmd_pages_touch(pages.baseAddress, pages.count) }
+                #expect(Digest(of: pages) == digest, "touching changed a byte")
+            }
+        }
+        let ahead = taken.reduce(0) { $0 + $1.count }
+        #expect(ahead >= array.bytes && ahead < array.bytes + 20 << 20)
+        let starts = Set(taken.flatMap { pages in (0..<pages.count / huge).map { pages.baseAddress! + $0 * huge } })
+        #expect(starts.count * huge == ahead, "none is given out twice")
+        // All pages belong to the array, and the values written earlier are intact.
+        array.grow(toHold: count + (20 << 20) / stride)
+        let own = Set(
+            Swift.stride(from: 0, to: array.reach, by: 1_000).map { UInt(bitPattern: array.pointer($0)) / UInt(huge) })
+        #expect(starts.allSatisfy { own.contains(UInt(bitPattern: $0) / UInt(huge)) })
+        for written in Swift.stride(from: 10_000, through: count, by: 10_000)
+        where written <= 4_000_000 || written >= 5_000_000 {
+            #expect(array[written - 1].key == UInt64(written))
+        }
+    }
+
+    /// A view stays valid when its array outgrows its segment directory.
+    @Test func aViewStaysWhenItsArrayGrows() {
+        var array = SegmentedArray<UInt64>(shift: 2)
+        defer { array.deallocate() }
+        array.grow(toHold: 100)
+        for place in 0..<100 { array[place] = UInt64(place) }
+        let view = array.view()
+        defer { view.endView() }
+        array.grow(toHold: 10_000)
+        for place in 100..<10_000 { array[place] = UInt64(place) }
+        array[3] = 33
+        #expect((0..<100).allSatisfy { view[$0] == ($0 == 3 ? 33 : UInt64($0)) })
+    }
+
+    /// An index that is built in bulk finds the same customers as one built incrementally. It can keep growing, and it
+    /// detects duplicate ids.
+    @Test(arguments: [0, 1, 5, 6, 1_000, 20_001]) func placedCustomersAreFound(count: Int) {
+        var table = CustomerTable(seed: 3)
+        defer { table.deallocate() }
+        func id(_ number: Int) -> [UInt8] {
+            number % 7 == 0 ? Array("a customer with a long id, number \(number)".utf8) : Array("c\(number)".utf8)
+        }
+        table.reserve(count)
+        for number in (0..<count).reversed() { id(number).withUnsafeBytes { table.place($0, at: number) } }
+        let areIndexed = table.indexAll()
+        #expect(areIndexed)
+        for number in count..<count + 1_000 {
+            let ordinal = id(number).withUnsafeBytes { table.add($0, hash: table.hash($0)) }
+            #expect(ordinal == number)
+        }
+        for number in 0..<count + 1_000 {
+            id(number).withUnsafeBytes { #expect(table.find($0, hash: table.hash($0)) == number) }
+        }
+        var double = CustomerTable(seed: 3)
+        defer { double.deallocate() }
+        double.reserve(count + 2)
+        for number in 0..<count + 2 { id(min(number, count)).withUnsafeBytes { double.place($0, at: number) } }
+        let haveIDsOfTheirOwn = double.indexAll()
+        #expect(!haveIDsOfTheirOwn)
+    }
+
+    /// Each customer is found only by their exact id bytes, regardless of insertion order and of how the index grew.
+    @Test func tableFindsByBytes() {
+        var table = CustomerTable(seed: 3)
+        defer { table.deallocate() }
+        let ids: [[UInt8]] =
+            (0..<20_000).map { Array("customer-\($0)".utf8) } + [
+                [0x61], [0x61, 0], [0x61, 0, 0], Array(repeating: 0x61, count: 255),
+            ]
+        for id in ids { id.withUnsafeBytes { id in _ = table.add(id, hash: table.hash(id)) } }
+        for (ordinal, id) in ids.enumerated() {
+            id.withUnsafeBytes { id in #expect(table.find(id, hash: table.hash(id)) == ordinal) }
+        }
+        Array("nobody".utf8).withUnsafeBytes { id in #expect(table.find(id, hash: table.hash(id)) == nil) }
+    }
+}
+
+extension CustomerTable {
+    /// Builds the index the way a restore does. Returns false if two customers have the same id.
+    fileprivate mutating func indexAll() -> Bool {
+        let index = RestoredIndex(expected: count)
+        index.add((0..<count).map { PlacedCustomer(hash: ids.hash(of: $0), ordinal: UInt32($0)) }, ids)
+        if index.hasTwins { return false }
+        use(index.take())
+        return true
+    }
+}
+
+extension EntryStore {
+    /// Fills a block with a pattern that identifies it.
+    fileprivate func write(_ block: UInt32, order: Int) {
+        places(of: block, order: order).initialize(repeating: UInt64(block) << 8 | UInt64(order))
+    }
+
+    fileprivate func holds(_ block: UInt32, order: Int) -> Bool {
+        places(of: block, order: order).allSatisfy { $0 == UInt64(block) << 8 | UInt64(order) }
+    }
+
+    private func places(of block: UInt32, order: Int) -> UnsafeMutableBufferPointer<UInt64> {
+        let count = MemoryLayout<PackedEntry>.stride << order / MemoryLayout<UInt64>.stride
+        let memory = UnsafeMutableRawPointer(whole(block))
+        return UnsafeMutableBufferPointer(start: memory.assumingMemoryBound(to: UInt64.self), count: count)
+    }
+}
