@@ -86,7 +86,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
         let decoded = Array(purchase(field, json).utf8).withUnsafeBytes { decoder.decode($0) }
         guard case .rejected(let rejection) = decoded else {
-            Issue.record("\(field) was taken")
+            Issue.record("the invalid \(field) was not rejected")
             return
         }
         #expect(rejection.reason == .wrongField && rejection.message == "\(field): expected \(expected)")

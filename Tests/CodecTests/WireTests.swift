@@ -53,7 +53,8 @@ import Testing
         #expect(!back.follows(.zero))
         for length in 0..<bytes.count {
             #expect(
-                Array(bytes[..<length]).withUnsafeBytes { JournalRecord($0) } == nil, "seed \(seed), cut at \(length)")
+                Array(bytes[..<length]).withUnsafeBytes { JournalRecord($0) } == nil,
+                "seed \(seed), truncated at \(length)")
         }
         #expect((bytes + [0]).withUnsafeBytes { JournalRecord($0) } == nil)
         for _ in 0..<200 {

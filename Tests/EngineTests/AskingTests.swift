@@ -100,7 +100,7 @@ import Testing
             #expect(changes[0] == changes[1], "seed \(seed), step \(step)")
             let digests = engines.map { $0.stateDigest() }
             guard digests[0] == digests[1] else {
-                Issue.record("seed \(seed), step \(step): the engine that was asked has another state")
+                Issue.record("seed \(seed), step \(step): querying changed the engine's state")
                 return
             }
         }

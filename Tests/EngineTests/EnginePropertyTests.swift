@@ -103,7 +103,7 @@ import Testing
             let changes = try engine.takeChanges()
             #expect(
                 try copy.takeChanges() == changes,
-                "seed \(seed), step \(step): a restored engine decides otherwise: \(what)")
+                "seed \(seed), step \(step): the restored engine decided differently: \(what)")
             for id in ids {
                 let expected = shoppers[id]?.takeChanges() ?? []
                 let found = changes.filter { $0.customer == id }

@@ -64,8 +64,8 @@ import Testing
             Entry(.click, key: 1, time: now, value: 1),
         ]
         for (number, other) in others.enumerated() {
-            #expect(EntryStoreTests.packed([one, other]) == nil, "number \(number)")
-            #expect(EntryStoreTests.packed([other, one]) == nil, "number \(number)")
+            #expect(EntryStoreTests.packed([one, other]) == nil, "case \(number)")
+            #expect(EntryStoreTests.packed([other, one]) == nil, "case \(number)")
         }
     }
 

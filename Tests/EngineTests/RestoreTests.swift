@@ -13,7 +13,7 @@ import Testing
             return try Ruleset(
                 ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings, zone: .utc, currencyExponent: 2,
                 halfLives: [7 * 86_400_000, 28 * 86_400_000])
-        } catch { preconditionFailure("the preset is refused: \(error)") }
+        } catch { preconditionFailure("the preset is invalid: \(error)") }
     }()
 
     private static func engine(customers: Int) -> Engine {
@@ -52,9 +52,9 @@ import Testing
         RestoreTests.replace(&chunks[0], at: 0, with: UInt32(Limits.customersPerShard - 1))
         let engine = Engine(rules: RestoreTests.rules, key: 7)
         try header.withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }
-        #expect(engine.stateBytes < 1 << 20, "one more header, and \(engine.stateBytes) bytes")
+        #expect(engine.stateBytes < 1 << 20, "\(engine.stateBytes) bytes after the header alone")
         try chunks[0].withUnsafeBytes { try engine.restoreCustomers($0) }
-        #expect(engine.stateBytes < 1 << 20, "one customer, and \(engine.stateBytes) bytes")
+        #expect(engine.stateBytes < 1 << 20, "\(engine.stateBytes) bytes after one customer")
         #expect(throws: Engine.DamagedState.self) { try engine.finishRestore() }
     }
 
@@ -119,7 +119,7 @@ import Testing
             for number in 0..<150_001 {
                 Event(kind: .click, customer: "c\(number)", id: "f", occurredAt: 1_770_000_000_001).apply(to: engine)
             }
-            #expect(engine.customerCount == 152_001, "one is new")
+            #expect(engine.customerCount == 152_001, "exactly one customer is new")
         }
         #expect(restored.stateDigest() == engine.stateDigest())
     }
@@ -162,15 +162,15 @@ import Testing
             change(&changed)
             #expect(throws: Engine.DamagedState.self, what) { try restore(changed) }
         }
-        expectRefused("a part that there is not") { $0[partsAt] |= 16 }
+        expectRefused("an unknown part flag") { $0[partsAt] |= 16 }
         expectRefused("an earlier epoch") {
             $0[epochAt] -= 1
             // Add 2^34 ms to the offset from the epoch, so that the timestamp stays the same.
             $0[restAt + 4] += 4
         }
-        expectRefused("a day that there is not") { $0[restAt + 4] |= 0x30 }
+        expectRefused("an invalid day distance") { $0[restAt + 4] |= 0x30 }
         let entry = Entry(.order, key: 1, time: time, value: 500)
-        expectRefused("a whole entry that can be packed") {
+        expectRefused("an unpacked entry that could be packed") {
             $0.removeLast(16)
             $0[partsAt] &= 7
             $0[epochAt] = 0
@@ -186,16 +186,16 @@ import Testing
             return changed + withUnsafeBytes(of: large, Array.init)
         }
         try restore(large { _ in })
-        expectRefused("an epoch of whole entries") {
+        expectRefused("an epoch on unpacked entries") {
             $0 = large { _ in }
             $0[epochAt] = 1
         }
-        expectRefused("a flag that a refund does not have") {
+        expectRefused("a flag that is invalid for a refund") {
             $0 = large { $0 = Entry(.pendingRefund, key: 1, time: time, value: 1, flags: .open) }
         }
-        expectRefused("more than there can be") { $0 = large { $0.value = .max } }
-        expectRefused("less than there can be") { $0 = large { $0.value = -.max } }
-        expectRefused("a time that no order has") {
+        expectRefused("an amount above the maximum") { $0 = large { $0.value = .max } }
+        expectRefused("an amount below the minimum") { $0 = large { $0.value = -.max } }
+        expectRefused("an order time that is out of range") {
             $0 = large { $0 = Entry(.order, key: 1, time: Limits.latestTime + 1, value: 1 << 40) }
         }
         expectRefused("a first event after the last one") { $0[16] += 1 }
@@ -212,10 +212,12 @@ import Testing
         try restore(header)
         var noClock = header
         for place in 0..<9 { noClock[place] = 0 }
-        #expect(throws: Engine.DamagedState.self, "a customer, and no clock") { try restore(noClock) }
+        #expect(throws: Engine.DamagedState.self, "a customer without a clock") { try restore(noClock) }
         var manyVersions = header
         RestoreTests.replace(&manyVersions, at: 13, with: UInt64.max)
-        #expect(throws: Engine.DamagedState.self, "the next version has no number") { try restore(manyVersions) }
+        #expect(throws: Engine.DamagedState.self, "the next version number would overflow") {
+            try restore(manyVersions)
+        }
     }
 
     /// An engine that is discarded in the middle of a restore or a snapshot frees all its memory.

@@ -133,7 +133,9 @@ final class Script {
         func line(_ name: String, _ rule: CompiledRule?, _ values: EffectConditions) throws -> String {
             guard let rule else { return values.isEmpty ? "\(name) null" : "\(name) has conditions without a rule" }
             let texts = rule.conditionTexts
-            guard texts.count == values.count else { throw Mistake(line: "\(name): other conditions than the rule's") }
+            guard texts.count == values.count else {
+                throw Mistake(line: "\(name): the conditions do not match the rule's")
+            }
             let told = zip(texts, values).map { text, condition in
                 let sides = [condition.value, condition.threshold].map { $0.map(String.init) ?? "null" }
                 return "\(text) [\(sides.joined(separator: " ")) \(condition.holds ? "yes" : "no")]"

@@ -12,6 +12,6 @@ import Testing
         if Repository.updates {
             try actual.write(to: Repository.root.appending(path: path), atomically: true, encoding: .utf8)
         }
-        #expect(actual == text, "read the difference, then: UPDATE=1 swift test --filter ScriptTests")
+        #expect(actual == text, "review the difference, then run: UPDATE=1 swift test --filter ScriptTests")
     }
 }

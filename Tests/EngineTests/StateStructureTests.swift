@@ -32,7 +32,7 @@ import Testing
                 taken.append((block, order))
             } else {
                 let (block, order) = taken.remove(at: random.int(0...taken.count - 1))
-                #expect(store.holds(block, order: order), "seed \(seed), step \(step): a block was written by another")
+                #expect(store.holds(block, order: order), "seed \(seed), step \(step): a block was overwritten")
                 for index in block..<block + (1 << UInt32(order)) { owner[index] = nil }
                 store.release(block, order: order)
             }
@@ -41,7 +41,7 @@ import Testing
         let bytes = store.bytes
         let whole = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder
         for _ in 0..<whole { _ = store.allocate(order: EntryStore.largestOrder) }
-        #expect(store.bytes == bytes, "seed \(seed): blocks were not joined")
+        #expect(store.bytes == bytes, "seed \(seed): blocks did not coalesce")
     }
 
     /// Every ordinal is found by its own hash and by no other, even if many hashes agree in the bits that select a
@@ -68,7 +68,7 @@ import Testing
             #expect(candidates.allSatisfy { hashes[$0] & 0xFFFF_0000 == hash & 0xFFFF_0000 })
             switch index.nearest(hash) {
             case .ordinal(let nearest): #expect(nearest == candidates.first)
-            case .nobody: Issue.record("\(ordinal) is there")
+            case .nobody: Issue.record("ordinal \(ordinal) was inserted but not found")
             case .further: further += 1
             }
             let unknown = ~hash
@@ -212,7 +212,7 @@ import Testing
         defer { array.deallocate() }
         var taken: [UnsafeRawBufferPointer] = []
         array.takePages(MemoryAhead.Lead(divisor: 16, most: 16 << 20), into: &taken)
-        #expect(taken.isEmpty, "a small array takes nothing ahead")
+        #expect(taken.isEmpty, "a small array must not prefault pages")
         var count = 0
         while array.bytes < 200 << 20 {
             count += count == 4_000_000 ? 1_000_000 : 10_000
@@ -231,7 +231,7 @@ import Testing
         let ahead = taken.reduce(0) { $0 + $1.count }
         #expect(ahead >= array.bytes && ahead < array.bytes + 20 << 20)
         let starts = Set(taken.flatMap { pages in (0..<pages.count / huge).map { pages.baseAddress! + $0 * huge } })
-        #expect(starts.count * huge == ahead, "none is given out twice")
+        #expect(starts.count * huge == ahead, "a page was handed out twice")
         // All pages belong to the array, and the values written earlier are intact.
         array.grow(toHold: count + (20 << 20) / stride)
         let own = Set(

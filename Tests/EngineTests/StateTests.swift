@@ -163,7 +163,7 @@ import Testing
         for length in stride(from: 0, to: bytes.count, by: 7) {
             let copy = Engine(rules: engine.rules, key: 7)
             try copy.restoreHeader(header.bytes, oldRules: nil)
-            #expect(throws: Engine.DamagedState.self, "cut at \(length)") {
+            #expect(throws: Engine.DamagedState.self, "truncated at \(length)") {
                 try Array(bytes[..<length]).withUnsafeBytes { try copy.restoreCustomers($0) }
                 try copy.finishRestore()
             }

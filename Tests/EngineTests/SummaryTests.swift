@@ -102,7 +102,7 @@ import Testing
                 most = max(most, Int(knowing.table.row(ordinal).pointee.entryCount))
             }
         }
-        #expect(most > 60, "nobody had many entries: \(most)")
+        #expect(most > 60, "no customer had enough entries: at most \(most)")
     }
 
     /// A block is large enough for its entries, the summary and a two-byte tag for each entry.

@@ -44,7 +44,7 @@ import Testing
                 if expected == .close { continue }
                 if (expected == .yes) != result.holds {
                     Issue.record(
-                        "seed \(seed), zone \(customer.zone.name): '\(rule.text)' is \(result.holds) at \(CivilTime.text(now)) until \(result.until == .max ? "ever" : CivilTime.text(result.until)), and \(expected) at \(CivilTime.text(instant))"
+                        "seed \(seed), zone \(customer.zone.name): '\(rule.text)' is \(result.holds) at \(CivilTime.text(now)) until \(result.until == .max ? "the end of time" : CivilTime.text(result.until)), and \(expected) at \(CivilTime.text(instant))"
                     )
                     return
                 }

@@ -26,7 +26,7 @@ import Testing
     func agreesWithASecondImplementation(block: Int) throws {
         var wide = 0
         for seed in block * 100..<(block + 1) * 100 where try checkCase(UInt64(seed)) { wide += 1 }
-        #expect(wide > 50, "the generator makes too few wide rules to show anything")
+        #expect(wide > 50, "the generator produced too few wide rules for a meaningful test")
     }
 
     /// Checks one case from each predicted change to the next. Returns whether the rule needs wide numbers.
@@ -159,7 +159,7 @@ import Testing
                 let denominator = some.isZero ? WideInteger(1, &arena) : some.isNegative ? -some : some
                 let expected = LongRational(WideTests.digits(numerator), WideTests.digits(denominator)).double
                 let found = WideExact(numerator, denominator).double
-                #expect(abs(found - expected) <= abs(expected) * 1e-13, "\(found), and on paper \(expected)")
+                #expect(abs(found - expected) <= abs(expected) * 1e-13, "found \(found), expected \(expected)")
             }
             var huge = WideInteger(1 << 120, &arena)
             for _ in 0..<4 { huge = .product(huge, huge, &arena) }

@@ -112,7 +112,7 @@ extension Rule {
     package func holds(_ customer: Customer, at instant: Int64) -> Truth {
         do { return try holds(customer, at: instant, as: Rational.self) } catch {
             do { return try holds(customer, at: instant, as: LongRational.self) } catch {
-                preconditionFailure("no number is too large")
+                preconditionFailure("LongRational cannot overflow")
             }
         }
     }
@@ -138,7 +138,7 @@ extension Rule {
             let b: Exact? = try right.exact(customer, at: instant)
             guard let a, let b else { return .no }
             return Rule.holds(symbol, try Exact.compare(a, b)) ? .yes : .no
-        default: preconditionFailure("a value is no condition")
+        default: preconditionFailure("expected a condition, found a value")
         }
     }
 
@@ -189,7 +189,7 @@ extension Rule {
             case "*": return try Exact.multiply(a, b)
             default: return try Exact.divide(a, b)
             }
-        default: preconditionFailure("a condition is no value")
+        default: preconditionFailure("expected a value, found a condition")
         }
     }
 
@@ -213,7 +213,7 @@ extension Rule {
         case "typical_gap":
             guard let first = customer.first, let last = customer.last, customer.orders.count >= 2 else { return nil }
             return Exact(Int128(last - first), Int128(customer.orders.count - 1))
-        default: preconditionFailure("no feature: \(name)")
+        default: preconditionFailure("unknown feature: \(name)")
         }
     }
 
@@ -241,7 +241,7 @@ extension Rule {
             case "*": return a * b
             default: return b == 0 ? nil : a / b
             }
-        default: preconditionFailure("a condition is no value")
+        default: preconditionFailure("expected a value, found a condition")
         }
     }
 }
