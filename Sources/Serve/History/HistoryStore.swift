@@ -167,10 +167,14 @@ extension HistoryStore.State {
                 .number(change.kind.rawValue), .number(subject), .number(from), .number(to),
                 .number(change.cause.rawValue), .number(try number(ofCustomer: change.customer)))
             next += 1
-            if change.kind == .rung {
+            let moved: Int64
+            switch change.kind {
+            case .rung:
                 flows[Flow(day: change.day, ladder: subject, from: from, to: to), default: 0] += 1
+                moved = change.cause == .version ? 1 : 0
+            case .raised, .resolved:
+                moved = 0
             }
-            let moved: Int64 = change.cause == .version && change.kind == .rung ? 1 : 0
             let known = versions[change.version] ?? (change.at, 0)
             versions[change.version] = (min(known.at, change.at), known.customers + moved)
         }

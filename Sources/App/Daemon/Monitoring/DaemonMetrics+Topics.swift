@@ -95,9 +95,12 @@ extension DaemonMetrics {
         var emitted = Series("sink", "type")
         for (change, count) in totals.sent.events {
             emitted.add(count, to: DaemonMetrics.sink, change.type)
-            if change.kind == .warningRaised { warnings.add(count, to: change.to) }
-            if change.kind == .rungChanged && change.name == WorkerStatus.tierLadder {
+            switch change.kind {
+            case .rungChanged:
+                guard change.name == WorkerStatus.tierLadder else { break }
                 changes.add(count, to: change.from.isEmpty ? DaemonMetrics.none : change.from, change.to)
+            case .warningRaised: warnings.add(count, to: change.to)
+            case .warningResolved: break
             }
         }
         var errors = Series("sink", "reason")

@@ -142,11 +142,12 @@ extension Cockpit {
                     json.object {
                         json.instant("at", change.at)
                         json.text("customer_id", String(decoding: change.customer, as: UTF8.self))
-                        if change.kind == .rung {
+                        switch change.kind {
+                        case .rung:
                             json.text("ladder", change.subject)
                             json.text("from", change.from)
                             json.text("to", change.to)
-                        } else {
+                        case .raised, .resolved:
                             json.text("warning", change.subject)
                             json.text("severity", severities[change.subject])
                             json.flag("resolved", change.kind == .resolved)
