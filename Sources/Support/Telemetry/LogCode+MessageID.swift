@@ -13,9 +13,6 @@ extension LogCode {
     /// The released messages whose text contains names or numbers. They have no single id that could be frozen, so
     /// rewording one of them changes its ids. Do not add to this set.
     private static let identifiedByText: Set<LogCode> = [
-        .scramUnsupported,
-        .rungUnreachable,
-        .snapshotFolderUnwritable,
         .topicSingleReplica,
         .topicMinInsyncReplicas,
         .topicUncleanElection,
