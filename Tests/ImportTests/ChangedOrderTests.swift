@@ -1,4 +1,4 @@
-// Orders that changed after they were paid: canceled, given back in part, reduced, and tests that never were orders.
+// Tests the import of orders that were cancelled, partly refunded or discounted, and of test orders.
 import Import
 import Testing
 
@@ -10,7 +10,7 @@ struct ChangedOrderTests {
         return try Importer.read([MemoryFile(text)], choices)
     }
 
-    /// An earlier export may have told it as paid.
+    /// The cancellation must be emitted, because an earlier export may have listed the order as paid.
     @Test func aCanceledOrderIsToldAsGone() throws {
         let text = """
             order_id,email,created_at,total,status
@@ -39,7 +39,7 @@ struct ChangedOrderTests {
         #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).undecided == nil)
     }
 
-    /// Etsy writes 0.00 where nothing went back, others the whole sum.
+    /// For an order without a refund, Etsy writes 0.00 as the adjusted total. Other systems repeat the full amount.
     @Test(arguments: ["0.00", "40.00"]) func whatIsLeftOfAnOrderSaysWhatWentBack(untouched: String) throws {
         let text = """
             Sale Date,Order ID,Buyer User ID,Order Total,Status,Adjusted Order Total
@@ -52,7 +52,8 @@ struct ChangedOrderTests {
     }
 
     @Test(arguments: [
-        // On the row, on each row of the order, in percent, and as a part of one.
+        // A discount may apply to its row or be repeated on each row of the order. It may be money, a percentage or a
+        // fraction.
         ("discount", ["5.00", "0.00", "1.00"], ["u1 36.00", "u2 6.00"]),
         ("order discount", ["5.00", "5.00", "1.00"], ["u1 36.00", "u2 6.00"]),
         ("discount", ["10%", "", "50%"], ["u1 38.00", "u2 3.50"]),

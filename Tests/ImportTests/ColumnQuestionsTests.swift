@@ -1,4 +1,4 @@
-// Tables that may be read in two ways: the user is asked, and each answer that the message names works.
+// Tests ambiguous tables. The import refuses them, and each option that its message suggests must work.
 import FoundationEssentials
 import Import
 import TestSupport
@@ -8,7 +8,7 @@ import Testing
     struct Question: CustomTestStringConvertible, Sendable {
         let testDescription: String
         let table: String
-        /// By the option that the message names: what comes of it.
+        /// The expected orders for each option that the refusal suggests.
         let answers: [String: [String]]
 
         init(_ name: String, _ table: String, _ answers: [String: [String]]) {
@@ -241,7 +241,7 @@ import Testing
 }
 
 extension ImportChoices {
-    /// `--order 'No'`, as a message advises it.
+    /// Applies options as a refusal suggests them, such as `--order 'No'`.
     fileprivate mutating func say(_ advice: String) {
         for option in advice.split(separator: "--") {
             let name = String(option.prefix { $0 != " " })

@@ -1,4 +1,4 @@
-// Tables whose names of columns mislead, or say nothing, and whose values prove what they are.
+// Tests tables with misleading or meaningless headers, whose columns are identified by their values.
 import Import
 import Testing
 

@@ -1,4 +1,4 @@
-// An import that names customers otherwise than the live topic is noticed.
+// Tests that the import detects files that identify customers differently from the live topic.
 import Import
 import Testing
 
@@ -7,7 +7,7 @@ import Testing
         #expect(CustomerNames.difference(["17", "a@x.de"], ["a@x.de", "17", "18"]) == nil)
         #expect(CustomerNames.difference([], ["a@x.de"]) == nil)
         #expect(CustomerNames.difference(["17", "18"], ["21"]) == nil)
-        // Guests have no number.
+        // Guests have no customer number.
         #expect(CustomerNames.difference(["17", "18"], ["21", "a@x.de"]) == nil)
     }
 
@@ -17,7 +17,7 @@ import Testing
         #expect(told.contains("--customers FILE") && told.contains("--buyer COLUMN"))
     }
 
-    /// One guest who is in both says nothing of those who have a number.
+    /// One guest who appears on both sides proves nothing about the customers who have a number.
     @Test func oneGuestProvesNothing() {
         #expect(CustomerNames.difference(["17", "18", "guest@x.de"], ["guest@x.de", "b@x.de", "c@x.de"]) != nil)
     }
@@ -36,7 +36,7 @@ import Testing
         #expect(turned.contains("by number in the files") && turned.contains("by telephone number in the live records"))
     }
 
-    /// A shop's numbers grow, and some have as many digits as a telephone.
+    /// A shop's customer numbers grow over time, and some have as many digits as a phone number.
     @Test func numbersOfOtherLengthsAreNumbers() {
         #expect(CustomerNames.difference(Self.numbers, Set((1...5_000).map(String.init))) == nil)
         let long = { (from: Int) in Set((0..<40).map { "\(from + 32_767 * $0)" }) }

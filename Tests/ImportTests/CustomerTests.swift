@@ -1,4 +1,4 @@
-// Who bought: names that several people have, and cells that name nobody.
+// Tests how the import identifies customers, including names that several people share and cells without a customer.
 import Testing
 
 @testable import Import
@@ -19,7 +19,7 @@ struct CustomerTests {
             ])
     }
 
-    /// Names alone may be all that there is, and then that is said.
+    /// Names may be the only usable identifier. The report then warns that people with the same name are merged.
     @Test func namesCountWhereHardlyAnybodyGaveAnAddress() throws {
         let rows = (1...9).map { "\($0),2025-09-1\($0 % 10),Name\("abcdefghi".dropFirst($0 - 1).first!),,9.00\n" }
         let text = "order no,date,customer,email,total\n" + rows.joined() + "10,2025-09-18,Zoe,zoe@x.de,8.00\n"

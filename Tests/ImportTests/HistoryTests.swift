@@ -1,4 +1,4 @@
-// Exports as people have them: what each folder of Histories says must come of its files.
+// Tests realistic exports. Each folder in Histories holds the exported files and the expected result.
 import Foundation
 import Model
 import TestSupport
@@ -6,7 +6,7 @@ import Testing
 
 @testable import Import
 
-/// `expect.json` of a folder.
+/// The contents of a folder's `expect.json`.
 private struct Expected: Decodable {
     struct Event: Decodable {
         struct Other: Decodable {
@@ -19,7 +19,7 @@ private struct Expected: Decodable {
         var amount: String
         var currency: String
         var occurredAt: String
-        /// As good.
+        /// An alternative that is also accepted.
         var or: Other?
 
         private enum CodingKeys: String, CodingKey {
@@ -35,7 +35,7 @@ private struct Expected: Decodable {
         var spend: [String: String]
     }
 
-    /// A line of the file, or `sheet!row`.
+    /// A line number in the file, or `sheet!row`.
     struct Row: Decodable {
         var text: String
 
@@ -54,7 +54,8 @@ private struct Expected: Decodable {
     var customers: [String: Customer]?
     var refuse: String?
     var messageNames: [String]?
-    /// A text where only another file helps.
+    /// The options that resolve the refusal. If only a different file would help, the JSON has a string and this is
+    /// nil.
     var settledBy: [String: String]?
 
     private enum CodingKeys: String, CodingKey {
@@ -94,7 +95,7 @@ private struct History {
             Expected.self, from: Data(contentsOf: folder.appending(path: "expect.json")))
         files = try expected.files.map { MemoryFile($0, Array(try Data(contentsOf: folder.appending(path: $0)))) }
         choices.zone = expected.options?["zone"]
-        // `EUR, from the sign` need not be said.
+        // A value such as `EUR, from the sign` means that the import must detect the currency without an option.
         if let currency = expected.options?["currency"], currency.count == 3 { choices.currency = currency }
     }
 
@@ -175,7 +176,7 @@ struct HistoryTests {
         var counts: [String: Int] = [:]
         for event in events {
             let rest = units(event["amount"]) - units(event["returned"] ?? "0")
-            // An order of which nothing is left no longer counts.
+            // A fully refunded order no longer counts.
             if rest == 0 && units(event["amount"]) > 0 { continue }
             counts[event["customer_id"] ?? "", default: 0] += 1
             left[event["customer_id"] ?? "", default: [:]][event["currency"] ?? "", default: 0] += rest
@@ -184,7 +185,7 @@ struct HistoryTests {
         #expect(left == customers.mapValues { $0.spend.mapValues { units($0) } })
     }
 
-    /// In hundredths.
+    /// Returns the amount in hundredths, or -1 if it cannot be parsed.
     private func units(_ text: String?) -> Int64 {
         guard let number = text.flatMap({ try? Model.Decimal($0) }) else { return -1 }
         return (try? number.minorUnits(exponent: 2)) ?? -1

@@ -1,4 +1,4 @@
-// A history that is sent beside live records: everybody is one customer, and every order counts once.
+// Tests importing alongside live records. Each person must remain one customer, and each order must count once.
 import Model
 import Testing
 
@@ -31,7 +31,7 @@ struct LiveRecordsTests {
         return records
     }
 
-    /// Whose each order is.
+    /// Returns each order's id followed by its customer's id.
     private func owners(_ importer: Importer) -> [String] {
         importer.events.filter { $0["type"] == "order" }.map { "\($0["order_id"] ?? "") \($0["customer_id"] ?? "")" }
     }
@@ -56,7 +56,7 @@ struct LiveRecordsTests {
         #expect(told == "1 customers are named as in the live records, such as 'ann@x.de' as '7402118864129'\n")
     }
 
-    /// The export of customers has a number for everybody, also for whoever buys as a guest.
+    /// The customer export has a number for everyone, including customers who buy as guests.
     @Test func aGuestStaysAGuestThoughHeHasANumber() throws {
         let customers = "Customer ID,Email\n7402118864129,ann@x.de\n7402118896897,bo@x.de\n"
         let importer = try importer(Self.shop, customers: customers)
@@ -77,7 +77,7 @@ struct LiveRecordsTests {
         #expect(Set(importer.customers) == Set(live.map(\.customer)))
     }
 
-    /// Whoever bought before the live records begin may have a number too.
+    /// Customers who ordered only before the live records begin may have a customer number too.
     @Test func othersOfWhomNoRecordTellsAreRefused() throws {
         let rows = (0..<40).map { "\(1_000 + $0),2025-0\($0 < 20 ? 1 : 9)-14T08:12:31Z,user\($0)@x.de,10.00\n" }
         let live = (20..<40).map { number in
@@ -122,7 +122,7 @@ struct LiveRecordsTests {
             }
             return told
         }
-        // What never counted need not be told as gone.
+        // An order that never counted needs no cancellation event.
         #expect(try told(isCutOff: false) == ["A-1": false, "A-2": true, "A-3": true])
         #expect(try told(isCutOff: true) == ["A-1": true, "A-2": true, "A-3": true, "A-4": true])
     }
@@ -134,7 +134,7 @@ struct LiveRecordsTests {
         #expect(told == "1 orders stand under another name since an earlier import, and stay there\n")
     }
 
-    /// A till that begins at 1 every year: the order of this year must not take the place of the last one's.
+    /// A till restarts its numbering every year. This year's order must not replace last year's order with that number.
     @Test func anOrderOfAnotherYearGetsANameOfItsOwn() throws {
         let file = "order no,date,customer,total\n2,2026-01-20,ann,8.00\n3,2026-01-21,ann,9.00\n"
         for _ in 0..<2 {
@@ -148,7 +148,7 @@ struct LiveRecordsTests {
         }
     }
 
-    /// Nobody knows whether the files have it already.
+    /// Without an export time, the import cannot know whether the files already include the live refund.
     @Test func whatWentBackSinceAnUnknownDayIsAskedFor() throws {
         let file =
             "order no,date,customer,total,refunded\nA-17,2025-09-14,ann,50.00,10.00\nA-18,2025-09-15,ann,9.00,0\n"

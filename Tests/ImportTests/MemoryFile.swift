@@ -1,4 +1,4 @@
-// Files and zones for tests of the import.
+// In-memory files, time zones and shortcuts for the import tests.
 import Foundation
 import Import
 import Model
@@ -21,7 +21,7 @@ final class MemoryFile: ImportFile {
 }
 
 enum SystemZones {
-    /// By Foundation, which reads the same files as the program in another way.
+    /// Loads a zone through Foundation, which reads the same zone files as rfmd with an independent implementation.
     static func load(_ name: String) -> ZoneTable? {
         guard let zone = TimeZone(identifier: name) else { return nil }
         var instant = Date(timeIntervalSince1970: 946_684_800)
@@ -38,7 +38,7 @@ enum SystemZones {
 }
 
 extension Importer {
-    /// On 1 December 2026.
+    /// Imports the files with the current time fixed at 1 December 2026.
     static func read(
         _ files: [MemoryFile], customers: MemoryFile? = nil, _ choices: ImportChoices = ImportChoices(),
         currency: String? = nil
@@ -57,7 +57,7 @@ extension Importer {
     }
 }
 
-/// What a table comes to, in a few words.
+/// Imports a table and returns the result in a form that is easy to compare.
 enum Told {
     static func events(
         _ text: String, currency: String? = "EUR", _ change: (inout ImportChoices) -> Void = { _ in }
@@ -68,7 +68,8 @@ enum Told {
         return try Importer.read([MemoryFile(text)], choices).events
     }
 
-    /// `ann 30.00 -10.00`: who, how much, and what went back of it.
+    /// Returns a string such as `ann 30.00 -10.00` for each order that counts: the customer, the amount and any
+    /// refunded amount.
     static func orders(_ events: [[String: String]]) -> [String] {
         events.filter { $0["type"] == "order" && $0["status"] == "counts" }.map { event in
             let returned = event["returned"].flatMap { $0.hasPrefix("0") ? nil : " -\($0)" } ?? ""

@@ -1,4 +1,4 @@
-// Tables as shops' systems, spreadsheets and people write them, and who bought for how much by them. Each was once counted otherwise.
+// Regression tests for typical tables from shop systems, spreadsheets and people. Each was once imported incorrectly.
 import FoundationEssentials
 import Import
 import TestSupport
@@ -217,7 +217,7 @@ import Testing
         #expect(found == export.orders, "\(found)")
     }
 
-    /// Names of orders are nobody.
+    /// The `Name` column holds order names such as `#1001`, which must not be mistaken for customers.
     @Test func aTableWithoutBuyersIsRefused() {
         let table =
             "Order,Name,Kind,Created At,Status,Amount,Currency\n5001,#1001,sale,2025-09-14 10:00:00 +0200,success,20.00,EUR\n5002,#1002,sale,2025-09-15 10:01:00 +0200,success,26.00,EUR\n"
@@ -232,7 +232,7 @@ import Testing
         #expect(Told.orders(try Told.events(table) { $0.otherStatuses = ["-1", "4"] }) == ["1 201.86"])
     }
 
-    /// Who says which unknown words are no sales keeps the sales that are known.
+    /// Excluding an unknown status with `--no-sales` keeps the statuses that are known to be sales.
     @Test func aWordThatIsNoSaleIsNamedAlone() throws {
         let table =
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
@@ -246,7 +246,7 @@ import Testing
             ])
     }
 
-    /// Letters as Windows writes them in Western and in Central Europe, and as DOS and old Macs did.
+    /// Covers single-byte encodings: Windows code pages here, and those of DOS and old Macs in the next test.
     @Test(arguments: [
         ("Numero ordine;Data;Cliente;Totale", "Nicol\u{f2} Rossi"),
         ("N\u{ba} de pedido;Fecha;Cliente;Importe total", "Jos\u{e9} Mu\u{f1}oz"),
@@ -283,7 +283,7 @@ import Testing
         #expect(orders == ["ann 20.00", "ann 30.00"])
     }
 
-    /// 5 September, read as 9 May, beside the text 09/14/2025.
+    /// The spreadsheet parsed 5 September as 9 May, and left 09/14/2025 in the same column as a string.
     @Test func datesThatASpreadsheetTurnedRoundAreRefused() throws {
         let file = try workbook("mangled.xlsx")
         #expect(throws: Refusal.self) { try Importer.read([file], currency: "EUR") }

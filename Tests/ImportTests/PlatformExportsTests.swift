@@ -1,4 +1,5 @@
-// Columns and words of marketplaces, payment services and books, with invented rows: what is no customer, no amount and no sale among them.
+// Tests the headers and statuses of marketplaces, payment services and accounting systems, with invented rows. Many of
+// them only look like a customer, an amount or a sale.
 import Import
 import Testing
 

@@ -1,4 +1,4 @@
-// Tables that people keep by hand, and who bought for how much by them. Each was once counted otherwise, or refused.
+// Regression tests for tables that people maintain by hand. Each was once imported incorrectly or refused.
 import FoundationEssentials
 import Import
 import TestSupport
@@ -167,7 +167,7 @@ import Testing
         try OrdinaryExportsTests().whoBoughtForHowMuch(export: export)
     }
 
-    /// What was returned, or only offered, is said by the name of the file.
+    /// The file name shows that a table holds returns or quotes.
     @Test func namesOfFilesSayWhatTheirRowsAre() throws {
         let files = [
             ("orders.csv", "Order;Date;Customer;Total\n1;2025-01-03;17;20.00\n2;2025-01-13;18;30.00\n"),
@@ -188,14 +188,14 @@ import Testing
         #expect(Told.orders(try Told.events(table, currency: nil)) == ["ann 1200", "ann 12000"])
     }
 
-    /// Beside the words that the user named, the other column says what was paid.
+    /// `--sales` applies to the column that contains its statuses. The other status column still decides what was paid.
     @Test func namedSalesLeaveOtherColumnsInForce() throws {
         let table =
             "Number,Invoice Date,Partner,Total,Status,Payment Status\nI1,2025-09-14,ann,121.00,Posted,Paid\nI2,2025-09-15,ann,242.00,Posted,Not Paid\nI3,2025-09-16,ann,9.00,,Paid\n"
         #expect(Told.orders(try Told.events(table) { $0.sales = ["Posted"] }) == ["ann 121.00"])
     }
 
-    /// Where the first row has the name, and the others the days.
+    /// Only a customer's first row has the name. The following rows have their own dates.
     @Test func aCustomerMayBeNamedOnce() throws {
         let table = "Order,Date,Customer,Total\n1,2025-01-14,ann,5.00\n2,2025-01-15,,6.00\n3,2025-01-16,bo,7.00\n"
         #expect(try Importer.read([MemoryFile(table)], currency: "EUR").report.contains("--named-once"))
@@ -213,7 +213,7 @@ import Testing
             "\(report)")
     }
 
-    /// What nobody looked at is told, where it may matter.
+    /// The report lists an unread column if it could affect the result.
     @Test func columnsWithUnknownNamesAreTold() throws {
         let table =
             "Nr,Date,Customer,Total,Xyzzy\n1,2025-01-14,ann,5.00,a\n2,2025-01-14,ann,5.00,b\n3,2025-01-14,ann,5.00,a\n"
@@ -222,7 +222,7 @@ import Testing
     }
 
     @Test func shiftJISIsReadInAShortTable() throws {
-        // 注文番号,注文日,顧客,金額 and a name of syllables.
+        // The header 注文番号,注文日,顧客,金額 and a name in kana, both in Shift JIS.
         let header: [UInt8] = [
             0x92, 0x8D, 0x95, 0xB6, 0x94, 0xD4, 0x8D, 0x86, 0x2C, 0x92, 0x8D, 0x95, 0xB6, 0x93, 0xFA, 0x2C, 0x8C, 0xDA,
             0x8B, 0x71,
@@ -235,7 +235,7 @@ import Testing
         #expect(orders == ["さくらタロウ 1200", "さくらタロウ 300"], "\(orders)")
     }
 
-    /// Numbers of orders and customers over several rows name the same for all of them, and amounts are none of each.
+    /// A merged order or customer number applies to all of its rows, but a merged amount is not repeated for each row.
     @Test func mergedNumbersHoldForAllTheirRows() throws {
         let file = Repository.root.appending(path: "Tests/ImportTests/Workbooks/merged-numbers.xlsx")
         let book = MemoryFile("merged-numbers.xlsx", Array(try Data(contentsOf: file)))

@@ -1,4 +1,4 @@
-// What shops, spreadsheets and people do to a table of orders, each in a few rows.
+// Tests the pitfalls that shop systems, spreadsheets and people introduce into order tables, each with a few rows.
 import Import
 import Model
 import TestSupport
@@ -69,7 +69,7 @@ struct TrapTests {
         #expect(told(try read(text)) == ["ann 30.00", "bo 9.00"])
     }
 
-    /// They change neither which column numbers the orders nor the last order above them.
+    /// Subtotal rows must affect neither the choice of the order number column nor the order above them.
     @Test func aSumBelowEachMonthIsNoOrder() throws {
         let text = """
             No,Order number,Date,Customer,Item,Quantity,Total
@@ -101,7 +101,7 @@ struct TrapTests {
         #expect(told(try read(text)) == ["Ann Weber 30.00", "Bo Lind 9.50", "Ann Weber 31.00"])
     }
 
-    /// Each looks like an order: somebody, a day, a sum.
+    /// Each row looks like an order, because it has a customer, a date and an amount.
     @Test(arguments: [
         "Kundennummer;Name;E-Mail;Registriert am;Umsatz\n17;Ann Weber;ann@x.de;14.02.2024;1.234,50 €\n18;Bo Lind;bo@x.de;14.03.2024;59,90 €\n",
         "customer_id,last_purchase,total,orders\n17,2025-09-14,300.00,4\n18,2025-09-15,20.00,1\n",
@@ -118,7 +118,7 @@ struct TrapTests {
         #expect(events.map { $0["order_id"] } == ["R-0", "R-2", "R-3"])
     }
 
-    /// A program that cut a text, or wrote some of it in another encoding.
+    /// Such bytes appear when a program truncates a string or writes part of a file in another encoding.
     @Test(arguments: [[0x81], [0xE5, 0x8C], [0xFF]] as [[UInt8]])
     func bytesThatMeanNothingAreNoEndOfTheFile(bytes: [UInt8]) throws {
         let rows = (1...20).map { "\($0),2025-09-14,K\($0),Käse,30.00\n" }
@@ -181,7 +181,7 @@ struct TrapTests {
         #expect(refusal(text).contains("138****1111"))
     }
 
-    // MARK: What went back
+    // MARK: Refunds and cancellations
 
     @Test func aRowWithAMinusGivesBackWhatItNames() throws {
         let text = """
@@ -227,7 +227,7 @@ struct TrapTests {
         #expect(told(try read(text)) == ["ann 30.00"])
     }
 
-    /// Some of its words are known, and the others are not: it cannot be left aside.
+    /// The column has both known and unknown statuses, so the import cannot ignore it.
     @Test func aColumnThatTellsOfCancellationsIsUnderstoodOrRefused() {
         let rows = ["Xyzzy", "Cancelled", "Plugh"].enumerated().map {
             "\($0.offset),2025-09-14,ann,\($0.element),9.00\n"
@@ -280,7 +280,7 @@ struct TrapTests {
         #expect(events.map { $0["type"] } == ["order", "refund"])
         #expect(events.first?["returned"] == "7.50" && events.last?["amount"] == "7.50")
         #expect(events.last?["event_id"] == "C600102" && events.last?["order_id"] == "600101")
-        // Else the refund would be taken off once more.
+        // Otherwise the refund would be deducted twice.
         #expect((events.first?["updated_at"] ?? "") >= events.last?["occurred_at"] ?? "-")
     }
 
@@ -297,7 +297,7 @@ struct TrapTests {
         ("Bestellungen 2. November 2025.csv", "2025-11-02T23:59:59.999Z"),
         ("Bestellungen 02.11.2025.csv", "2025-11-02T23:59:59.999Z"),
         ("orders 11-23-2025.csv", "2025-11-23T23:59:59.999Z"),
-        // Either may be the day.
+        // Either number could be the day.
         ("orders 11-12-2025.csv", "2025-09-14T10:00:00.000Z"),
         ("Marketing 02 2026.csv", "2025-09-14T10:00:00.000Z"),
     ])
@@ -330,7 +330,7 @@ struct TrapTests {
         #expect(refusal?.message.contains("--customers") == true)
     }
 
-    /// A folder of exports has more than orders. What may hold some, and cannot be read, is refused all the same.
+    /// An export folder contains more than orders. A table that may contain orders but cannot be read is still refused.
     @Test func tablesOfCustomersAndOfProductsAreLeftOut() throws {
         let orders = """
             Order,Date,Email,Total
@@ -354,7 +354,7 @@ struct TrapTests {
                 report.contains(
                     "the numbers of 1 customers whom the orders name otherwise: --customers 'exports/\(name)'")
                     == (name != "p.csv"), "\(report)")
-            // By the clock of the shop.
+            // The dates are in the shop's local time.
             #expect(report.contains("from 2025-09-14 to 2025-10-01\n"))
         }
         let unclear = "Order,Date,Total\n3,2025-09-14,9.00\n"

@@ -1,4 +1,4 @@
-// `rfmd import` as people type it.
+// Tests `rfmd import` from the command line.
 import Foundation
 import TestSupport
 import Testing
@@ -7,7 +7,7 @@ import Testing
     private let orders = "order no,date,customer,total\n1,2025-09-14,ann,30.00\n2,2025-09-15,bo,9.00\n"
 
     private func run(_ arguments: [String], input: String = "") throws -> Command {
-        // What /etc says of this machine's rfmd is no part of a test.
+        // An explicit configuration keeps the test independent of this machine's settings in /etc.
         let folder = try TemporaryFolder()
         let config = try folder.write(
             "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: t } ]\n", to: "rfmd.yaml")
@@ -57,7 +57,7 @@ import Testing
         #expect(result.outputText.contains("Nothing is written: add --output FILE"))
     }
 
-    /// Of two months only the second has a day above 12: it settles the dates of both.
+    /// Only the second of the two files has a day above 12, and that determines the date order of both.
     @Test func aZipOfTablesIsReadAsOneExport() throws {
         let folder = try TemporaryFolder()
         let script = """
@@ -73,7 +73,7 @@ import Testing
             result.outputText.contains("2 orders of 1 customers, from 2025-04-03 to 2025-04-14"), "\(result.errorText)")
     }
 
-    /// What an earlier export told as paid does not count on, though each was imported by itself.
+    /// An order that an earlier export listed as paid stops counting, even though the exports were imported separately.
     @Test func aLaterExportTellsWhatWasCanceled() throws {
         let folder = try TemporaryFolder()
         let header = "order_id,email,created_at,total,currency,status\n"
@@ -128,7 +128,8 @@ import Testing
     }
 }
 
-/// Half a million rows of a real shop. The oracle proves what `rfmd replay` makes of its lines (Tests/Oracle); the import must come to the same.
+/// Imports half a million rows from a real shop. The oracle (Tests/Oracle) verifies the result of `rfmd replay` on the
+/// invoice lines, and the import must produce the same result.
 @Suite(
     .enabled(
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
@@ -161,7 +162,8 @@ struct OnlineRetailTests {
         #expect(different.isEmpty, "\(different.count) differ, first \(different.first.map { "\($0)" } ?? "")")
     }
 
-    /// Without the last event: a few invoices have lines of two minutes, and an order is of one.
+    /// Returns the customer states without `last_event`. The lines of a few invoices span two minutes, whereas an
+    /// imported order has a single time.
     private func states(_ folder: TemporaryFolder, _ name: String) throws -> [String] {
         try String(contentsOf: folder.url(name), encoding: .utf8).split(separator: "\n").map {
             String($0).replacing(#/"last_event":"[^"]*"/#, with: "")

@@ -1,10 +1,11 @@
-// A written time, read and written plainly.
+// Parses a time from a table cell and formats it for comparison.
 import Model
 
 @testable import Import
 
 enum WrittenTimeReading {
-    /// `2025-09-14 20:12`, in UTC if the text names a zone; nil if it is no time.
+    /// Returns a string such as `2025-09-14 20:12`, in UTC if the input has a zone. Returns nil if the input is not a
+    /// time.
     static func text(_ text: String) -> String? {
         var copy = text
         let time = copy.withUTF8 { WrittenTime(UnsafeRawBufferPointer($0)) }

@@ -1,4 +1,4 @@
-// Avro's bytes become the JSON that their schema means, and bytes that are none are refused.
+// Tests that Avro is converted to JSON according to its schema, and that invalid data and schemas are rejected.
 import Model
 import TestSupport
 import Testing
@@ -87,7 +87,7 @@ import Testing
         #expect(text([], 0) == nil)
         #expect(text([1], .min) == nil)
         #expect(text([UInt8](repeating: 1, count: 65), 0) == nil)
-        // Against the short way, which 64 bits go.
+        // Compare the general path with the fast path for 64-bit values.
         var random = RandomSource(seed: 1)
         for _ in 0..<2_000 {
             let value = Int64(bitPattern: random.next()) >> random.int64(0...63)
@@ -97,7 +97,8 @@ import Testing
         }
     }
 
-    /// A namespace goes on inside, a type may name itself and those of other schemas, and defaults are none of the bytes.
+    /// Nested types inherit the namespace, and a type may refer to itself or to types in other schemas. Defaults do not
+    /// affect the encoding.
     @Test func namesAreFound() throws {
         let line =
             #"{"type":"record","name":"Line","namespace":"shop.parts","fields":[{"name":"n","type":"int","default":1}]}"#
@@ -117,7 +118,7 @@ import Testing
     private static let list =
         #"{"type":"record","name":"List","fields":[{"name":"next","type":["null","List"]}]}"#
 
-    /// 2^60 of something, a length below zero, a record that holds itself: no memory, no time, no crash.
+    /// A count of 2^60, a negative length or a record that contains itself must not exhaust memory, hang or crash.
     @Test(
         arguments: [
             ("\"string\"", [6, 0x61], "the bytes end in the middle of it"),

@@ -1,4 +1,4 @@
-// Records of every source through the mapping and the engine: the customers that come of them.
+// Runs the records of every source through the mapping and the engine, and checks the resulting customers.
 import Codec
 import Engine
 import Intake
@@ -16,7 +16,7 @@ import Worker
         money: { currency: EUR, rates: { USD: "1", JPY: "1", GBP: "1", CNY: "1" } }
         """
 
-    /// Orders of which anything is left, and their sum; one unit of every currency is one euro here.
+    /// Returns each customer's expected spend and number of orders that still count. All exchange rates are 1 here.
     private func expected(_ topic: TopicCase) -> [String] {
         topic.customers.compactMap { customer, value in
             let state = value as? [String: Any] ?? [:]
@@ -26,7 +26,8 @@ import Worker
         }.sorted()
     }
 
-    /// Such as `ann: 2 orders, 12345`, of all customers. What is rejected says why instead.
+    /// Returns the reason for each rejected record, followed by a line such as `ann: 2 orders, 12345` for each
+    /// customer.
     static func customers(_ topic: TopicCase) throws -> [String] {
         let configuration = try Configuration.load(
             text: Array(EngineTopicTests.text.utf8), file: "test", isForKafka: false)
@@ -57,7 +58,7 @@ import Worker
     func customersAreWhatTheyBought(name: String) throws {
         let topic = try TopicCase(name)
         let found = try EngineTopicTests.customers(topic).filter { $0.contains(": ") }
-        // Whoever never paid may be known all the same.
+        // The engine may also know customers who never paid.
         let known = Set(topic.customers.keys)
         #expect(
             found.filter { line in known.contains { line.hasPrefix("\($0): ") } }.sorted() == expected(topic), "\(name)"

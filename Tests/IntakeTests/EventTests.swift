@@ -1,4 +1,4 @@
-// Which events a record becomes, whose they are, and how often.
+// Tests how many events a record is mapped to, and their types and customers.
 import Codec
 import Intake
 import Testing
@@ -74,13 +74,13 @@ import Testing
         #expect(try kinds(mapper, #"{"kind":"refund","no":1,"id":5}"#).contains("of the order '1'"))
         #expect(try kinds(mapper, #"{"no":1,"mail":"Ann@x.org","sum":5,"state":20}"#) == "order counts ann@x.org")
         #expect(try kinds(mapper, #"{"kind":"refund","no":1,"id":5}"#) == "refund ann@x.org")
-        // The guest registers, and his order stays one.
+        // The guest registers, but the order keeps its original customer so that it counts only once.
         #expect(
             try kinds(mapper, #"{"no":1,"user":7,"mail":"Ann@x.org","sum":5,"state":20}"#) == "order counts ann@x.org")
         #expect(owners.owners.count == 1)
     }
 
-    /// Sales at a till, and their refunds, until somebody gives his name.
+    /// Anonymous sales at a till and their refunds are skipped until a record gives the order a customer.
     @Test func whatNobodyOrderedIsLeftOutAsFarAsTheMappingSaysSo() throws {
         let sale = #"{"no":1,"sum":5,"state":20}"#
         let refund = #"{"kind":"refund","no":1,"id":5}"#
@@ -122,7 +122,7 @@ import Testing
         }
     }
 
-    /// Whatever the intake writes is what shards read, and says the same.
+    /// Shards must be able to decode every event that the intake writes, with the same customer and time.
     @Test(arguments: try TopicCase.names)
     func whatIsWrittenIsRead(name: String) throws {
         let topic = try TopicCase(name)
@@ -136,7 +136,7 @@ import Testing
                 case .event:
                     #expect(decoder.event.pointee.customer.elementsEqual(event.customer))
                     #expect(decoder.event.pointee.occurredAt == event.occurredAt)
-                // An order that is not paid yet changes nothing.
+                // An unpaid order changes nothing.
                 case .skipped: #expect(String(decoding: event.json, as: UTF8.self).contains("\"status\":\"pending\""))
                 case .rejected(let rejection): Issue.record("\(name): \(rejection.message)")
                 }

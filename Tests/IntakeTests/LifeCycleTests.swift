@@ -1,4 +1,4 @@
-// Orders that are edited, captured in part, closed and given back, as each system tells that.
+// Tests orders that are edited, partly captured, closed or refunded, in the format of each source system.
 import Testing
 
 @Suite struct LifeCycleTests {

@@ -1,4 +1,4 @@
-// What the mapping's language makes of records, one property of it a test.
+// Tests the mapping language, one feature per test.
 import Codec
 import Intake
 import Testing
@@ -18,7 +18,8 @@ import Testing
         }
     }
 
-    /// One field of the first event that a mapping with these lines makes of a purchase.
+    /// Maps a purchase whose field `name` is read from `source`, and returns that field of the first event. If there is
+    /// no event, returns the reason.
     private func field(
         _ name: String, _ source: String, _ json: String, key: String? = nil, headers: [(String, String)] = [],
         more: String = ""
@@ -79,7 +80,7 @@ import Testing
         #expect(try field("event_id", "{ join: [/shop, /no] }", #"{"no":7}"#) == "o1", "half of it names nothing")
     }
 
-    // MARK: Places
+    // MARK: Paths
 
     @Test func placesLeadEverywhere() throws {
         let json = #"{"a":[{"k":"x","v":1},{"k":"Y","v":2}],"o":{"p":{"v":3}},"a/b":{"c~d":4}}"#
@@ -210,7 +211,7 @@ import Testing
         }
         #expect(try field("amount", "/x", #"{"x":"F2Y="}"#).contains("scale: 2"), "no schema tells it")
         #expect(try field("amount", "{ at: /x, scale: 2 }", #"{"x":"F2Y="}"#) == "59.90")
-        // Ids of Oracle are decimals too: 17850, and the same with its digits beside it.
+        // Oracle's ids are decimals too. Both records encode 17850, and the second carries its own scale.
         #expect(try field("event_id", "/x", record("org.apache.kafka.connect.data.Decimal", "\"Gzyo\"")) == "17850")
         #expect(try field("event_id", "/x", #"{"x":{"scale":0,"value":"Rbo="}}"#) == "17850")
         let times = [

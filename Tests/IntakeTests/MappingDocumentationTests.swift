@@ -1,4 +1,4 @@
-// docs/mapping.md: its example is true, and every format and word of the language is told.
+// Checks that the example in docs/mapping.md is correct, and that every format and mapping key is documented.
 import Foundation
 import Intake
 import Settings
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    /// Each word that a mapping may hold is on the page.
+    /// Every key that a mapping may contain must appear on the page.
     @Test func everyWordIsTold() throws {
         let text = try Repository.text("docs/mapping.md")
         let reader = try Repository.text("Sources/App/Settings/Loader/MappingReader.swift")

@@ -1,17 +1,18 @@
-// What customers have bought, worked out of native events in the plainest way.
+// A deliberately simple reference model that computes each customer's orders from native events.
 import Foundation
 
-/// Orders as the contract has them: happenings add up, a standing takes the place of what was known.
+/// Tracks orders as the event contract defines them. Purchases and refunds accumulate, and an order update replaces the
+/// previous state of its order.
 struct OrderLedger {
     struct Order {
         var amount: Decimal
-        /// Of further purchases, by their events.
+        /// The amounts of further purchases that add to this order, by event id.
         var lines: [String: Decimal] = [:]
         var currency: String
         var isGone = false
         var placed: String
         var updated: String?
-        /// What the last standing says that went back until then; nil if it says nothing of that.
+        /// The refunded amount according to the latest order update, or nil if that update has none.
         var returned: Decimal?
         var refunds: [String: (amount: Decimal?, time: String)] = [:]
 
@@ -64,7 +65,7 @@ struct OrderLedger {
         }
     }
 
-    /// `customer: orders, sum currency, clicks`, sorted.
+    /// A sorted list with a line of the form `customer: orders, sum currency, clicks` for each customer.
     var summary: [String] {
         Set(customers.keys).union(clicks.keys).compactMap { customer -> String? in
             let left = (customers[customer] ?? [:]).values.filter(\.isLeft)

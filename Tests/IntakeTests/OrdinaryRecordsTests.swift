@@ -1,4 +1,4 @@
-// What shops' systems ordinarily write, and who bought what by it. Each was once counted otherwise.
+// Regression tests for typical records from shop systems. Each was once counted incorrectly.
 import Testing
 
 @Suite struct OrdinaryRecordsTests {

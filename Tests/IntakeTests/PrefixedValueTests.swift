@@ -1,11 +1,12 @@
-// Records behind the number of a schema: Avro by what the registry says, JSON as it is, and what becomes of those that cannot be read.
+// Tests records that start with a schema id. Avro is decoded with the registry's schema, JSON is read as it is, and
+// unreadable records are rejected with a reason.
 import Codec
 import Intake
 import TestSupport
 import Testing
 
 @Suite struct PrefixedValueTests {
-    /// Has what a test gives it.
+    /// A schema source that returns the responses that a test sets.
     private final class Schemas: SchemaSource {
         var answers: [UInt32: SchemaAnswer] = [:]
         private(set) var questions = 0
@@ -39,7 +40,7 @@ import Testing
         }
     }
 
-    /// ann, and 2025-09-14T08:12:31.123Z in ms.
+    /// An Avro record of schema 7 that contains `ann` and 2025-09-14T08:12:31.123Z in milliseconds.
     private let ann: [UInt8] = [0, 0, 0, 0, 7, 6, 0x61, 0x6E, 0x6E, 0xA6, 0x98, 0xC3, 0xF4, 0xA8, 0x66]
 
     @Test func aRecordWaitsForTheRegistry() throws {
@@ -55,7 +56,7 @@ import Testing
         #expect(schemas.questions == 2)
     }
 
-    /// Debezium writes what a clock showed as if that had been in London's winter.
+    /// Debezium encodes a local time as if it were UTC.
     @Test(arguments: [("", "2025-09-14T08:12:31.123Z"), ("zone: Asia/Shanghai", "2025-09-14T00:12:31.123Z")])
     func aTimeWithoutAZoneIsThatOfTheInput(zone: String, expected: String) throws {
         let schemas = Schemas()

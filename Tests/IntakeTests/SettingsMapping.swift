@@ -1,4 +1,4 @@
-// From the text of a configuration to the mapping of its first input.
+// Compiles the mapping of the first input in a configuration file.
 import Codec
 import Intake
 import Model

@@ -1,4 +1,4 @@
-// Orders and refunds of one shop may come in topics of their own.
+// Tests a shop whose orders and refunds arrive in separate topics.
 import Intake
 import Testing
 

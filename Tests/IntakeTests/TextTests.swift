@@ -1,4 +1,4 @@
-// Amounts, times, places and patterns as texts, each by itself.
+// Unit tests for parsing amounts, times, record paths and patterns from strings.
 import Model
 import Testing
 

@@ -1,4 +1,4 @@
-// Records as they stand in topics of shops, and what must come of them: one folder of Topics each.
+// Loads the fixtures in Topics. Each folder holds records from a shop's topic and the expected result.
 import Foundation
 import Intake
 import Settings
@@ -6,7 +6,8 @@ import TestSupport
 
 @testable import Daemon
 
-/// `input.yaml` is what a user writes beside the topic, `records.ndjson` has one record a line, `expect.json` says what each becomes.
+/// One fixture. `input.yaml` has the input's settings apart from the topic, `records.ndjson` has one record per line,
+/// and `expect.json` has the expected result for each record.
 struct TopicCase {
     struct Record {
         var key: [UInt8]?
@@ -19,7 +20,7 @@ struct TopicCase {
     let lines: [[String: Any]]
     let customers: [String: Any]
     let mapping: SourceMapping
-    /// What a schema registry would answer.
+    /// The responses that a schema registry would give.
     let schemas: TestSchemas
 
     static var names: [String] {
@@ -41,7 +42,8 @@ struct TopicCase {
         schemas = TestSchemas(folder: Repository.root.appending(path: "\(folder)/registry/schemas/ids"))
     }
 
-    /// Records as lines, each a value, or a header and a value with a tab between them.
+    /// Creates a fixture with one record per line. A line is either a value, or a header and a value separated by a
+    /// tab.
     init(input: String, _ lines: String) throws {
         records = lines.split(separator: "\n").enumerated().map { place, line in
             let parts = line.split(separator: "\t")
@@ -60,7 +62,8 @@ struct TopicCase {
         try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any] ?? [:]
     }
 
-    /// The value is what stands between the first `,"value":` and the last brace, so that numbers keep their digits.
+    /// Parses one line of `records.ndjson`. The value is copied verbatim from between the first `,"value":` and the
+    /// last brace, so that numbers keep all their digits.
     private static func record(_ line: Substring) throws -> Record {
         let object = try object(line)
         var value = (object["value_text"] as? String).map { Array($0.utf8) }
@@ -76,7 +79,7 @@ struct TopicCase {
     }
 }
 
-/// What the configuration makes of an input.
+/// Compiles the settings of one input into its mapping.
 enum TestMapping {
     static func read(
         _ input: String,
@@ -95,7 +98,7 @@ enum TestMapping {
     }
 }
 
-/// The answers of a registry, each in a file.
+/// A schema source that reads each registry response from a file.
 final class TestSchemas: SchemaSource {
     private let folder: URL
 
@@ -107,7 +110,7 @@ final class TestSchemas: SchemaSource {
     }
 }
 
-/// Remembers who ordered what, as the intake does.
+/// Remembers the customer of each order, as the intake does.
 final class TestOwners: OrderOwners {
     private(set) var owners: [String: [UInt8]] = [:]
 
@@ -123,7 +126,7 @@ final class TestOwners: OrderOwners {
 }
 
 extension RecordMapper {
-    /// The events of a record as their JSON, or why there are none.
+    /// Maps a record. Returns its events as JSON, and the outcome, which gives the reason if there are none.
     func texts(_ record: TopicCase.Record, offset: Int64 = 0) -> (events: [String], outcome: Outcome) {
         func borrowed(_ bytes: [UInt8]?) -> UnsafeMutableRawBufferPointer? {
             bytes.map { bytes in
@@ -144,7 +147,7 @@ extension RecordMapper {
                 headers: headers.compactMap { name, value in
                     name.map { (UnsafeRawBufferPointer($0), value.map { UnsafeRawBufferPointer($0) }) }
                 }))
-        // What the intake writes into a header stands in the JSON here.
+        // The intake writes `same_order` as a header. Here it is added to the JSON instead.
         let texts = events.map { event in
             let json = String(decoding: event.json, as: UTF8.self)
             return event.addsToOrder ? json.dropLast() + ",\"same_order\":\"add\"}" : json

@@ -1,10 +1,10 @@
-// Every ready format against records of its source.
+// Tests every built-in format against records from its source system.
 import Foundation
 import Intake
 import Testing
 
 @Suite struct TopicTests {
-    /// Customers as `expect.json` has them in the end.
+    /// Returns the final state of the customers according to `expect.json`.
     private func expected(_ topic: TopicCase) -> [String] {
         topic.customers.compactMap { customer, value in
             let state = value as? [String: Any] ?? [:]
@@ -13,7 +13,7 @@ import Testing
         }.sorted()
     }
 
-    /// An event of `expect.json` as a native one.
+    /// Converts an event from `expect.json` to a native event.
     private func native(_ event: [String: Any], line: Int, known: OrderLedger) -> [String: Any] {
         var event = event
         event["type"] = event["kind"]
@@ -50,7 +50,7 @@ import Testing
         #expect(made.summary == self.expected(topic), "\(name)")
     }
 
-    /// An order is placed when it was placed, whoever tells it.
+    /// Checks that an event has the time at which the order was placed, whichever record reports the order.
     private func checkTimes(_ expected: [String: Any], _ events: [String], _ told: String) throws {
         guard expected["kind"] as? String != "refund" else { return }
         let times = [expected["occurred_at"], (expected["or"] as? [String: Any])?["occurred_at"]]

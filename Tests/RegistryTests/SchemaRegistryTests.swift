@@ -1,4 +1,4 @@
-// Schemas by their number from a registry: kept once they are known, waited for while it is out of reach.
+// Tests fetching schemas by id from a schema registry, including caching and retries while it is unreachable.
 import Foundation
 import Intake
 import TestSupport
@@ -7,7 +7,7 @@ import Testing
 @testable import Registry
 
 @Suite struct SchemaRegistryTests {
-    /// ms; moves when a test says so, and by itself as time does.
+    /// A clock in milliseconds that follows real time. A test can also move it forward.
     private final class Clock {
         var ahead: Int64 = 0
 
@@ -30,7 +30,7 @@ import Testing
             #expect(registry.schema(99) == .unknown)
         }
         #expect(try played.questions() == ["/schemas/ids/7", "/schemas/ids/8", "/schemas/ids/99"])
-        // It may have come meanwhile.
+        // An unknown schema is requested again later, because it may have been registered in the meantime.
         clock.ahead += 61_000
         #expect(registry.schema(99) == .unknown)
         #expect(try played.questions().count == 4)
@@ -56,7 +56,7 @@ import Testing
         let registry = registry(RegistryOptions(url: played.url()))
         let failed = SchemaAnswer.unreachable("schema registry \(played.url()): it answers with HTTP status 503")
         #expect(registry.schema(7) == failed)
-        // Not at once, for a registry that has trouble would have more.
+        // The retry is delayed, to avoid adding load to a registry that is already failing.
         #expect(registry.schema(7) == failed)
         #expect(try played.questions().count == 1)
         clock.ahead += 1_000
@@ -73,7 +73,7 @@ import Testing
         #expect(try played.questions().count == 1)
     }
 
-    /// A port that this test holds, and on which it does not listen.
+    /// Connects to a port that this test has bound but does not listen on.
     @Test func nobodyThere() throws {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
@@ -92,7 +92,7 @@ import Testing
         #expect(message.contains("Failed to connect"), "\(message)")
     }
 
-    /// A file server may stand in for a registry. A wrong address is no reason to reject everything.
+    /// A file server may stand in for a registry. A wrong URL must not cause every record to be rejected.
     @Test func aWrongAddressIsToldFromAnUnknownSchema() throws {
         let played = try PlayedRegistry(["registry/schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--plain"])
         #expect(registry(RegistryOptions(url: played.url() + "/registry")).schema(99) == .unknown)
