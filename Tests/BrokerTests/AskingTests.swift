@@ -83,7 +83,8 @@ extension BrokerTests {
             try wait(for: "a count with a staleness warning", seconds: 60) {
                 let count = try Command.run(
                     try Repository.binary(), ["query", "--count", "--config", daemon.configuration])
-                return count.outputText == "9\n" && count.errorText.contains("the daemon has told nothing since")
+                return count.outputText == "9\n"
+                    && count.errorText.contains("there has been no update from the daemon since")
             }
         }
 

@@ -137,7 +137,7 @@ extension BrokerTests {
                 [NewRecord("c1", purchase("c1", "good", "1", BadInput.at), timestamp: BadInput.noon)],
                 to: scene.inputs[0])
             let daemon = try scene.start().awaitReady()
-            #expect(daemon.log.contains("max.message.bytes"))
+            #expect(daemon.log.contains("code=dead_letter_topic_too_small") && daemon.log.contains("max.message.bytes"))
             try scene.awaitDrained(daemon)
             try daemon.stop()
             let letters = try scene.read(scene.outputs.deadLetters)

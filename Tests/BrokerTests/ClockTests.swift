@@ -82,7 +82,7 @@ extension BrokerTests {
             let jump = PlannedFault(action: .shift, place: "clock", every: 300, milliseconds: 366 * Clocks.day)
             let daemon = try scene.start(options, fault: jump).awaitReady()
             let collector = try JournalCollector(scene)
-            try daemon.awaitLog("clock jumped and is not believed")
+            try daemon.awaitLog("code=clock_jumped")
             // Time keeps advancing at its normal rate. A customer who is idle for 3 s becomes cold, and no customer
             // ages by a year.
             try sendClicks(scene, "late", count: 20)

@@ -243,7 +243,7 @@ extension BrokerTests {
             let attached = try #require(mail.split(separator: "\n\n").last?.split(separator: "\n--").first)
             #expect(Data(base64Encoded: String(attached.replacing("\n", with: ""))) == table)
             let none = try shop.rfmd("query", "--list", "other")
-            #expect(none.status == 64 && none.errorText.contains("there are call-today"))
+            #expect(none.status == 64 && none.errorText.contains("the configured lists are call-today"))
         }
 
         private func ticksAreForOneReason(_ shop: Shop) throws {

@@ -32,7 +32,7 @@ extension BrokerTests {
 
             // The daemon waits and logs the reason. It connects as soon as the broker accepts its password.
             let early = try start(scene, password: try secret(scene, "second-one"))
-            try early.awaitLog("no broker can be reached")
+            try early.awaitLog("code=brokers_unreachable")
             try early.awaitLog("uthentication failed")
             try early.awaitNow("waiting for the brokers")
             #expect(!early.isReady)

@@ -64,7 +64,7 @@ extension BrokerTests {
 
             let list = try shop.dlq(["list"])
             #expect(list.status == 0, "\(list.errorText)")
-            #expect(list.outputText.hasSuffix("21 letters: 20 unknown_currency, 1 not_json; 0 replayed\n"))
+            #expect(list.outputText.hasSuffix("21 dead letters: 20 unknown_currency, 1 not_json; 0 replayed\n"))
             let places = list.outputText.split(separator: "\n").filter { $0.contains("not_json:") }
                 .compactMap { $0.split(separator: " ").first.map(String.init) }
             #expect(places.count == 1)
@@ -75,9 +75,9 @@ extension BrokerTests {
             #expect(try shop.dlq(["show", "--value"] + places).output == Data("{\"broken\u{1B}[2J".utf8))
 
             let dry = try shop.dlq(["replay", "--reason", "unknown_currency", "--dry-run"])
-            #expect(dry.outputText == "20 letters would be sent to an input again\n", "\(dry.errorText)")
+            #expect(dry.outputText == "20 dead letters would be replayed\n", "\(dry.errorText)")
             let replay = try shop.dlq(["replay", "--reason", "unknown_currency"])
-            #expect(replay.status == 0 && replay.outputText == "20 letters sent to an input again\n")
+            #expect(replay.status == 0 && replay.outputText == "20 dead letters replayed\n")
             let again = try shop.dlq(["replay", "--all", "--json"])
             #expect(
                 again.outputText == "{\"replayed\":1,\"dry_run\":false,\"skipped\":{\"replayedBefore\":20}}\n",
@@ -99,7 +99,7 @@ extension BrokerTests {
             // The record that is still invalid becomes a new dead letter.
             #expect(
                 try shop.dlq(["list"]).outputText
-                    .hasSuffix("22 letters: 20 unknown_currency, 2 not_json; 21 replayed\n"))
+                    .hasSuffix("22 dead letters: 20 unknown_currency, 2 not_json; 21 replayed\n"))
         }
 
         /// Each dead letter is sent exactly once, no matter when a replay is killed and the next one takes over.
@@ -150,10 +150,10 @@ extension BrokerTests {
             try shop.drain(1, rate: false)
             let list = try shop.dlq(["list"])
             #expect(list.outputText.contains("\(shop.scene.inputs[0])["), "\(list.outputText)")
-            #expect(list.outputText.hasSuffix("1 letter: 1 unknown_currency; 0 replayed\n"), "\(list.outputText)")
+            #expect(list.outputText.hasSuffix("1 dead letter: 1 unknown_currency; 0 replayed\n"), "\(list.outputText)")
             let place = String(list.outputText.prefix { $0 != " " })
             let replay = try shop.dlq(["replay", place, place])
-            #expect(replay.outputText == "1 letter sent to an input again\n", "\(replay.errorText)")
+            #expect(replay.outputText == "1 dead letter replayed\n", "\(replay.errorText)")
             let records = try shop.scene.read(shop.scene.inputs[0])
             #expect(records.count == 2 && Set(records.map(\.partition)).count == 1)
             #expect(records.last?.headers.map(\.name) == ["rfmd-replayed-from"])
@@ -172,7 +172,7 @@ extension BrokerTests {
             try shop.drain(1, rate: false)
             #expect(try shop.dlq(["list", "--json"]).outputText.contains("\"truncated\":true,\"replayed\":false"))
             let replay = try shop.dlq(["replay", "--input", shop.scene.inputs[0]])
-            #expect(replay.outputText == "1 letter sent to an input again\n", "\(replay.errorText)")
+            #expect(replay.outputText == "1 dead letter replayed\n", "\(replay.errorText)")
             let sent = try shop.scene.read(shop.scene.inputs[0]).filter { $0.header("rfmd-replayed-from") != nil }
             #expect(sent.count == 1 && sent.first?.value == Array(json.utf8))
         }
@@ -195,8 +195,8 @@ extension BrokerTests {
                 ])
             #expect(change.status == 0, "\(change.errorText)")
             let replay = try shop.dlq(["replay", "--all"])
-            #expect(replay.outputText.hasPrefix("0 letters sent"), "\(replay.outputText)")
-            #expect(replay.errorText.contains("its input takes no record of its size"), "\(replay.errorText)")
+            #expect(replay.outputText.hasPrefix("0 dead letters replayed"), "\(replay.outputText)")
+            #expect(replay.errorText.contains("it is too large for the input topic"), "\(replay.errorText)")
             let partitions = (0..<2).map { TopicPartition(topic: letters, partition: $0) }
             #expect(try shop.scene.cluster.reader().openTransactions(in: partitions) == [])
         }
@@ -209,25 +209,27 @@ extension BrokerTests {
             try shop.sell(1)
             try shop.drain(2, rate: false)
             let missing = try shop.dlq(["show", "0:999"])
-            #expect(missing.status == 1 && missing.errorText.contains("there is no letter at 0:999"))
+            #expect(missing.status == 1 && missing.errorText.contains("there is no dead letter at 0:999"))
             for (arguments, part) in [
-                (["replay"], "replay what?"), (["show"], "show which letters?"), (["show", "7"], "'7' is no letter"),
-                (["mend"], "'mend' is none of list, show, replay"),
-                (["list", "--reason", "bad"], "--reason: 'bad' is none of not_json, "),
+                (["replay"], "replay needs dead letter ids"), (["show"], "show needs dead letter ids"),
+                (["show", "7"], "'7' is not a dead letter id"),
+                (["mend"], "'mend' is not one of list, show, replay"),
+                (["list", "--reason", "bad"], "--reason: 'bad' is not one of not_json, "),
                 (["replay", "0:1", "--all"], "not both"), (["list", "--all"], "list has no option --all"),
                 (["show", "0:1", "--dry-run"], "show has no option --dry-run"),
-                (["replay", "--input", "shop.typo"], "'shop.typo' is no input of the configuration"),
+                (["replay", "--input", "shop.typo"], "'shop.typo' is not a configured input"),
             ] {
                 let result = try shop.dlq(arguments)
                 #expect(result.status == 64 && result.errorText.contains(part), "\(arguments): \(result.errorText)")
             }
             let typo = try shop.dlq(["list", "--input", "shop.typo"])
-            #expect(typo.status == 0 && typo.errorText.contains("'shop.typo' is no input of the configuration"))
+            #expect(typo.status == 0 && typo.errorText.contains("'shop.typo' is not a configured input"))
             let other = try shop.folder.write(
                 shop.scene.yaml { $0.inputYAML = "  - { topic: elsewhere }" }, to: "other.yaml")
             let left = try shop.dlq(["replay", "--all"], config: other)
-            #expect(left.status == 0 && left.errorText.contains("is left: its topic is no input"))
-            #expect(left.outputText.hasPrefix("0 letters sent"))
+            #expect(left.status == 0)
+            #expect(left.errorText.contains(/skipped \d+:\d+: its topic is no longer a configured input/))
+            #expect(left.outputText.hasPrefix("0 dead letters replayed"))
         }
     }
 }

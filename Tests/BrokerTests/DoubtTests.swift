@@ -52,7 +52,7 @@ extension BrokerTests {
             ).awaitReady()
             let collector = try JournalCollector(scene)
             try daemon.awaitLog(fault.line)
-            try daemon.awaitLog("the worker recovers from the last commit")
+            try daemon.awaitLog("code=worker_restarting")
             try load.stop()
             try scene.awaitDrained(daemon)
             try daemon.awaitNow("running; 2 shards")

@@ -79,7 +79,7 @@ final class ChaosMember: @unchecked Sendable {
     func startAgainIfFenced() throws -> Bool {
         if process.isRunning { return false }
         let code = try process.waitForEnd()
-        guard code == 1, process.log.contains("the group took another process of the name") else {
+        guard code == 1, process.log.contains("fenced by another process with the instance name") else {
             throw Missing("\(name) exited unexpectedly with \(code)\n\(process.log.suffix(2_000))")
         }
         record.note("\(name): fenced and restarted")
@@ -168,8 +168,8 @@ final class ChaosMember: @unchecked Sendable {
     private static let recoveries = [
         ("from=\"snapshot of batch", "shards recovered from a snapshot"),
         ("from=genesis", "shards recovered from the genesis"),
-        ("the worker recovers from the last commit", "worker restarts within a process"),
-        ("snapshot could not be written", "snapshots that could not be written"),
+        ("code=worker_restarting", "worker restarts within a process"),
+        ("code=snapshot_write_failed", "snapshots that could not be written"),
     ]
 
     /// Sleeps for the duration of a fault, or for the time between two faults.

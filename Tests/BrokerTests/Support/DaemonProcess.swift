@@ -90,7 +90,7 @@ final class DaemonProcess {
         child.signal(SIGTERM)
         let code = try waitForEnd(seconds: seconds)
         if code != 0 { throw Missing("expected exit code 0 after SIGTERM, got \(code); \(lastWords)") }
-        if log.contains("without a last commit") {
+        if log.contains("code=stopped_uncommitted") {
             throw Missing("the daemon stopped without a final commit; \(lastWords)")
         }
     }

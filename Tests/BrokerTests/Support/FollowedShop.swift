@@ -125,7 +125,7 @@ final class FollowedShop {
             answer = try asked()
             return answer == expected
         }
-        if cockpit.log.contains("came out otherwise") {
+        if cockpit.log.contains("code=follower_replay_mismatch") {
             throw Missing("the cockpit logged a replay mismatch: \(cockpit.log)")
         }
     }
