@@ -1,10 +1,10 @@
-// `rfmd bench`: every part measures something, and says what it compares with.
+// Tests that every `rfmd bench` benchmark reports a measurement and the baseline that it is compared with.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct BenchTests {
-    /// Without a broker: what needs one is measured by the BrokerTests.
+    /// Runs `rfmd bench` without a broker. BrokerTests covers the benchmarks that need one.
     private func bench(_ arguments: [String]) throws -> Command {
         try Command.run("env", ["-u", "KAFKA_HOME", try Repository.binary(), "bench"] + arguments)
     }
@@ -21,14 +21,15 @@ import Testing
         }
         #expect(object["engine_customers"]?["value"] as? Int == 2_000)
         #expect(object["deadlines_due"]?["value"] as? Int == 2_000)
-        // A copy that nobody reads was left out by the optimizer once, and took 40 ns.
+        // Checks that the optimiser has not removed the baseline, a copy that is never read. It would then take about
+        // 40 ns.
         let snapshot = try #require(object["snapshot_time"])
         let took = try #require(snapshot["value"] as? Double)
         let ratio = try #require(snapshot["ratio"] as? Double)
         #expect(ratio > 0 && took / ratio > 200e-9)
     }
 
-    /// A state that is large enough for every lane that a load may have.
+    /// The state is large enough for the restore to use all of its background executors.
     @Test func manyComeBack() throws {
         let result = try bench(["restore", "--customers", "60000", "--events", "1000", "--json"])
         #expect(result.status == 0, "\(result.errorText)")

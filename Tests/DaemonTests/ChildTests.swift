@@ -1,10 +1,10 @@
-// Tests leave nothing behind when they are killed.
+// Checks that a killed test run leaves no processes or temporary folders behind.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct ChildTests {
-    /// What the kernel is told when a process is started: to kill it when the tests end.
+    /// Every child process is started with a parent-death signal, so the kernel kills it when the test process exits.
     @Test func whatIsStartedDiesWithTheTests() throws {
         let asked = try Command.run(
             "/usr/bin/python3",
@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test func foldersOfKilledTestsAreRemoved() throws {
-        // A process that has ended: its number is free.
+        // The PID of a process that has exited is no longer in use.
         let ended = try Command.run("/bin/sh", ["-c", "echo $$"])
         let number = ended.outputText.split(separator: "\n")[0]
         let base = FileManager.default.temporaryDirectory

@@ -1,4 +1,4 @@
-// `rfmd cockpit` before any broker has answered: who may come in, and from where.
+// Tests who can sign in to `rfmd cockpit`, and from where, while no broker is reachable.
 import Foundation
 import TestSupport
 import Testing
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    /// Without people nobody is heard from elsewhere: not even the port is open.
+    /// Without users, the cockpit does not even open its port on an address other than loopback.
     @Test func beyondThisMachineOnlyPeopleAreHeard() throws {
         try withCockpit(listen: "0.0.0.0:0") { _, log in
             #expect(log().contains("nobody can reach the cockpit"))

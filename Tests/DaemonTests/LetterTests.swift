@@ -1,4 +1,4 @@
-// Dead letters as they are read back: which headers are rfmd's, and which came with the record.
+// Tests how stored dead letters are parsed, and how rfmd's headers are told apart from those of the original record.
 import Model
 import Testing
 import Worker
@@ -18,7 +18,7 @@ import Worker
         ("topic", "shop.events"), ("partition", "3"), ("offset", "17"), ("timestamp", "5"), ("reason", "not_json"),
     ]
 
-    /// As of a letter that somebody copied, headers and all, to the input again.
+    /// This happens when somebody copies a dead letter back to the input with all of its headers.
     @Test func headersThatCameWithTheRecordSayNothing() throws {
         let copied = [("topic", "old"), ("offset", "1"), ("reason", "limit_bytes"), ("truncated", "true")]
         let letter = try #require(self.letter(copied + LetterTests.own))
@@ -27,7 +27,7 @@ import Worker
         #expect(try #require(self.letter(copied + LetterTests.own + [("truncated", "true")])).isTruncated)
     }
 
-    /// Anybody may write to the topic: a record at such an offset is not looked for.
+    /// Any client can write to the dead-letter topic, so rfmd must not try to fetch a record at an invalid offset.
     @Test(arguments: ["-1", "9223372036854775807", "9223372036854775808", "x"])
     func offsetsThatAreNoneMakeNoLetter(offset: String) {
         #expect(letter([("topic", "t"), ("partition", "0"), ("offset", offset), ("reason", "not_json")]) == nil)

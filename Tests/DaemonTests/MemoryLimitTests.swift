@@ -1,4 +1,4 @@
-// What memory a process may have, as control groups of either version tell it, and what a budget means against it.
+// Tests how the memory limit is read from cgroups v1 and v2, and how the state budget is compared with it.
 import Foundation
 import TestSupport
 import Testing
@@ -26,10 +26,10 @@ import Testing
         let high = "system.slice/rfmd.service/memory.high"
         #expect(try MemoryLimitTests.bytes(service, [own: "\(2 << 30)\n", high: "\(1 << 30)\n"]) == 1 << 30)
         #expect(try MemoryLimitTests.bytes(service, [own: "max\n", high: "max\n"]) == 8 << 30)
-        // One above it may allow less.
+        // A parent cgroup may have a lower limit.
         #expect(
             try MemoryLimitTests.bytes(service, [own: "max\n", "system.slice/memory.max": "\(2 << 30)\n"]) == 2 << 30)
-        // A container sees its own group as the root.
+        // A container sees its own cgroup as the root.
         #expect(try MemoryLimitTests.bytes("0::/\n", ["memory.max": "\(3 << 30)\n"]) == 3 << 30)
         let old = "5:cpu,cpuacct:/x\n4:memory:/user.slice/rfmd\n0::/y\n"
         #expect(

@@ -1,4 +1,5 @@
-// The daemon's figures: in the form that Prometheus wants, and those that its alerts, its dashboard and its manual speak of.
+// Checks that the metrics are in Prometheus's format, and that the alerts, the dashboard and the manual agree with
+// them.
 import Codec
 import Foundation
 import Model
@@ -9,7 +10,7 @@ import Testing
 @testable import Worker
 
 @Suite struct MetricsTests {
-    /// Of a process in which everything has happened once, so that no figure is left out.
+    /// Returns the metrics of a daemon in which everything has happened at least once, so that no metric is omitted.
     static func text(_ change: (inout WorkerStatus) -> Void = { _ in }) -> String {
         var worker = WorkerStatus()
         worker.phase = .running
@@ -42,7 +43,7 @@ import Testing
         return metrics.text
     }
 
-    /// Of a cockpit, likewise.
+    /// The complete metrics of a cockpit.
     static var cockpitText: String {
         var status = FollowerStatus()
         (status.compared, status.differences) = (12, 1)
@@ -55,7 +56,7 @@ import Testing
         return CockpitMetrics(followers: [status], questions: questions, memoryLimit: 1 << 30).text
     }
 
-    /// Names of the samples, without labels.
+    /// Returns the names of the samples, without labels.
     private func names(_ text: String) -> Set<String> {
         Set(
             text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map {
@@ -109,7 +110,7 @@ import Testing
         #expect(ScrapedMetrics(Self.text { $0.shards[1].tiers = nil }).all("tier_customers").isEmpty)
     }
 
-    /// A figure that was renamed would silence an alert for ever.
+    /// Renaming a metric would otherwise silence its alert permanently.
     @Test func alertsAndDashboardSpeakOfFiguresThatThereAre() throws {
         let there = names(Self.text() + Self.cockpitText)
         var count = 0

@@ -1,4 +1,4 @@
-// The program among others: closed and full standard streams, limits of the system, crashes.
+// Tests how the process handles closed or full standard streams, low resource limits and crashes.
 import Foundation
 import TestSupport
 import Testing
@@ -42,7 +42,8 @@ import Testing
             "\(memory.errorText)")
     }
 
-    /// No memory: one line, and the end by a signal; also with what the unit sets.
+    /// Out of memory, the process prints one line and dies from a signal. The second case uses the systemd unit's
+    /// environment.
     @Test(arguments: ["", "SWIFT_BACKTRACE=enable=no"]) func aCrashPrintsNoStackTrace(environment: String) throws {
         let crash = try shell(
             "ulimit -v 200000; \(environment) RFMD bench engine --customers 10000000 --events 10; echo $? >&2")

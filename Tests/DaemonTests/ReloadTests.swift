@@ -1,4 +1,4 @@
-// What of a changed configuration a running daemon takes over, and what it names as wanting a restart.
+// Tests which configuration changes a running daemon applies, and which it reports as requiring a restart.
 import Foundation
 import Settings
 import TestSupport
@@ -50,7 +50,7 @@ import Worker
         #expect(keys.count == 1 && keys[0].hasPrefix(key), "\(keys)")
     }
 
-    /// And where a line stands, or that a default was written out, is no change.
+    /// Moving a line or spelling out a default value does not count as a change.
     @Test func whatDecidesAboutCustomersIsTakenOver() throws {
         let next = try load([
             ("instance: a", "# a word\npreset: four-tier\ninstance: a"),
@@ -67,7 +67,7 @@ import Worker
         #expect(next.version != before.version)
     }
 
-    /// It would be told of the new topic at the start alone.
+    /// The daemon reads custom topic names only at start-up.
     @Test func aNewLadderWithATopicOfItsOwnNameWantsARestart() throws {
         let next = try load([
             ("tier: tiers", "tier: tiers, vip: vips"),

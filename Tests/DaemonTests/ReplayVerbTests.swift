@@ -1,4 +1,5 @@
-// `rfmd replay` as a user runs it: what cannot be read or written is told, and never taken for the end of the input.
+// Runs `rfmd replay` as a user does. Read and write errors must be reported, and never mistaken for the end of the
+// input.
 import Foundation
 import Model
 import TestSupport
@@ -26,7 +27,7 @@ import Testing
         let first = try replay("-", input: text)
         #expect(first.status == 0 && first.errorText.contains("\"consumed\":1,\"accepted\":1,"), "\(first.errorText)")
         for variant in variants { #expect(try replay("-", input: variant).output == first.output) }
-        // Longer than what is read at once.
+        // This line is longer than the read buffer.
         let padded = text.replacing("}\n", with: ",\"more\":\"\(String(repeating: "x", count: 3_000_000))\"}\n")
         let long = try replay("-", input: text + padded + text)
         #expect(
@@ -34,7 +35,7 @@ import Testing
             "\(long.errorText)")
     }
 
-    /// Some editors put a mark before UTF-8.
+    /// Some editors start a UTF-8 file with a byte order mark.
     @Test func aByteOrderMarkIsNoPartOfTheFirstEvent() throws {
         let plain = try replay("-", input: ReplayVerbTests.line)
         let marked = try replay("-", input: "\u{FEFF}" + ReplayVerbTests.line)
@@ -42,7 +43,7 @@ import Testing
         #expect(marked.errorText == plain.errorText, "\(marked.errorText)")
     }
 
-    /// As editors, shells and web pages leave it.
+    /// Editors, shells and web pages produce these variants of a file.
     @Test(arguments: [
         "UTF-16LE", "UTF-16BE", "CR", "blanks", "comma", "key", "object as key", "everything of the console",
     ])
@@ -64,11 +65,11 @@ import Testing
         try Data(bytes).write(to: folder.url("events"))
         let result = try replay(folder.url("events").path)
         #expect(result.status == 0 && result.output == plain.output && !plain.output.isEmpty, "\(result.errorText)")
-        // Keys may be told of before the counts.
+        // Warnings about keys may precede the counts.
         #expect(result.errorText.hasSuffix(plain.errorText) && plain.errorText.contains("\"accepted\":2,"))
     }
 
-    /// Pieces of a text in UTF-16 end in the midst of its characters.
+    /// The file is read in chunks, and a chunk may end in the middle of a character.
     @Test func aLongTextInUTF16IsRead() throws {
         let lines = (0..<20_000).map {
             ReplayVerbTests.line.replacing("c1", with: "𝄞\($0 % 50)").replacing("e1", with: "e\($0)")
@@ -111,7 +112,7 @@ import Testing
         let advice = String(result.errorText.dropFirst(begin.count).dropLast())
         #expect(result.errorText.hasPrefix(begin + remedy))
         #expect(advice.hasSuffix(" \(path) | rfmd replay --config \(configuration) -"), "\(advice)")
-        // As it is typed it does what it says.
+        // The suggested command works exactly as printed.
         guard form == "table" else { return }
         let mended = try Command.run("bash", ["-c", advice.replacing("rfmd ", with: "'\(try Repository.binary())' ")])
         #expect(mended.errorText.contains("\"accepted\":1,"), "\(mended.errorText)")
@@ -149,7 +150,7 @@ import Testing
         #expect(nothing.status == 64 && nothing.errorText.contains("expected FILE...|-"))
     }
 
-    /// Files have no shards, and topics do.
+    /// A replay of a file has no shards, so it accepts a key that the daemon would reject on a topic, and only warns.
     @Test func keysThatATopicWouldRefuseAreTold() throws {
         let click =
             "{\"type\":\"click\",\"event_id\":\"e\",\"customer_id\":\"ben\",\"occurred_at\":\"2026-01-01T00:00:00Z\"}"
@@ -158,7 +159,8 @@ import Testing
         #expect(run.errorText.contains("{\"consumed\":3,\"accepted\":3,"))
     }
 
-    /// Between two orders that were forgotten, what is marked as history is a third one.
+    /// An unknown order dated between two rolled-up orders is normally a duplicate. Marked as backfill, it is a new
+    /// order.
     @Test func whatAnInputCallsHistoryIsIt() throws {
         let configuration = try folder.write(
             "kafka: { bootstrap: b }\ninputs: [{ topic: t, intake: true, backfill: { /src: old } }]\n",
@@ -186,7 +188,7 @@ import Testing
         #expect(empty.status == 1 && empty.errorText.hasSuffix("rfmd replay: there are no records\n"))
     }
 
-    /// /dev/zero never ends its line.
+    /// /dev/zero is a single endless line.
     @Test func aLineWithoutEndFails() throws {
         let zeros = try replay("/dev/zero")
         #expect(zeros.status == 1)
@@ -224,8 +226,7 @@ import Testing
         #expect(result.errorText == "rfmd replay: cannot write '/nonexistent/state': No such file or directory\n")
     }
 
-    /// It is there whole or as it was, and nothing is left beside it.
-    /// As a shell makes of `--state *.ndjson`.
+    /// A shell produces such arguments from `--state *.ndjson`.
     @Test func theStateIsNotWrittenOverTheEvents() throws {
         let events = try folder.write(ReplayVerbTests.line, to: "events")
         let link = folder.url("link").path
@@ -238,6 +239,7 @@ import Testing
         #expect(try String(contentsOfFile: events, encoding: .utf8) == ReplayVerbTests.line)
     }
 
+    /// The state file is either replaced completely or left unchanged, and no temporary file is left beside it.
     @Test func theStateFileIsReplacedWhenItIsWhole() throws {
         let events = try folder.write(ReplayVerbTests.line, to: "events")
         let state = try folder.write("as it was\n", to: "state")
@@ -247,7 +249,7 @@ import Testing
         #expect(try String(contentsOfFile: state, encoding: .utf8).hasPrefix("{\"customer_id\":\"c1\""))
         let left = try FileManager.default.contentsOfDirectory(atPath: folder.url.path)
         #expect(Set(left) == ["rfmd.yaml", "events", "state"])
-        // What is no regular file is written to.
+        // A destination that is not a regular file is written to directly.
         #expect(try replay(events, "--state", "/dev/stderr").errorText.contains("{\"customer_id\":\"c1\""))
         #expect(try replay(events, "--state", "/dev/full").errorText.contains("cannot write to '/dev/full'"))
     }

@@ -1,4 +1,4 @@
-// `rfmd run` and `rfmd demo` before anything flows: what they say while no broker answers, and how soon they stop.
+// Tests `rfmd run` and `rfmd demo` at start-up: their output while no broker responds, and how quickly they stop.
 import Foundation
 import TestSupport
 import Testing
@@ -8,7 +8,7 @@ import Testing
 
     init() throws { folder = try TemporaryFolder() }
 
-    /// A running `rfmd`, and what it writes.
+    /// A running `rfmd` process and its log file.
     private struct Running {
         let child: Child
         let log: URL
@@ -39,7 +39,7 @@ import Testing
             log: log)
     }
 
-    /// Starts `rfmd`, waits until its output holds `text`, and stops it.
+    /// Starts `rfmd`, waits until its output contains `text`, and stops it.
     private func stopped(_ arguments: [String], after text: String, by signal: Int32 = SIGTERM) throws -> (
         output: String, status: Int32, seconds: Double
     ) {
@@ -60,7 +60,7 @@ import Testing
             """, to: "rfmd.yaml")
     }
 
-    /// Nobody listens on port 1.
+    /// Nothing listens on port 1.
     @Test func aRefusedConnectionIsToldAtOnceAndAStopIsHeardAtOnce() throws {
         let began = Date()
         let run = try stopped(
@@ -71,7 +71,8 @@ import Testing
         #expect(run.output.contains("stopping: nothing was begun yet") && run.output.contains("NOTICE stopped"))
     }
 
-    /// As systemd's watchdog sends it: from outside, so that no instruction fails again.
+    /// systemd's watchdog sends SIGABRT from outside, so no faulting instruction raises the signal again after the
+    /// handler returns.
     @Test func anAbortFromOutsideEndsIt() throws {
         let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
         try running.await("no broker can be reached")
@@ -82,7 +83,7 @@ import Testing
         #expect(try running.output().contains("ended by a defect"))
     }
 
-    /// The kernel sends a hangup to what was started in a terminal that goes away.
+    /// When a terminal closes, the kernel sends SIGHUP to the process that was started in it.
     @Test func theEndOfItsTerminalStopsIt() throws {
         let path = try configuration("127.0.0.1:1")
         let log = folder.url("in-terminal")
@@ -99,7 +100,7 @@ import Testing
         try wait(for: "its end", seconds: 20) { try inside.output().contains("NOTICE stopped") }
     }
 
-    /// Elsewhere somebody wants the configuration to be read again, and `rfmd reload` hears what came of it.
+    /// Outside a terminal, SIGHUP requests a configuration reload, and `rfmd reload` receives the result.
     @Test func aHangupEndsNoService() throws {
         let path = try configuration("127.0.0.1:1")
         let service = try start(["run", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
@@ -118,7 +119,7 @@ import Testing
         #expect(cockpit.stop().status == 0)
     }
 
-    /// Many programs end when they get the signal.
+    /// The reload signal would terminate many other programs.
     @Test func aReloadGoesToNobodyElse() throws {
         let other = try start(["60"], of: "/bin/sleep")
         let reload = try Command.run(try Repository.binary(), ["reload", String(other.child.pid)])
@@ -127,7 +128,8 @@ import Testing
         #expect(try Command.run(try Repository.binary(), ["reload", "rfmd"]).status == 64)
     }
 
-    /// Some tools send one to every daemon, as to open its log again. Without a handler each of them ends a process.
+    /// Some tools send such a signal to every daemon, for example to make it reopen its log. Without a handler, each of
+    /// them terminates the process.
     @Test func signalsThatMeanNothingChangeNothing() throws {
         let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
         try running.await("no broker can be reached")
@@ -139,14 +141,14 @@ import Testing
         #expect(try running.output().contains("NOTICE stopped"))
     }
 
-    /// `nohup` ignores it before it starts the program.
+    /// `nohup` ignores SIGHUP before it starts the program.
     @Test func aHangupThatIsIgnoredAtTheStartStopsNothing() throws {
         let running = try start(
             ["-c", "trap '' HUP; exec '\(try Repository.binary())' run --config \(try configuration("127.0.0.1:1"))"],
             of: "/bin/sh")
         try running.await("no broker can be reached")
         running.child.signal(SIGHUP)
-        // It looks for signals ten times a second.
+        // rfmd checks for signals ten times a second.
         usleep(500_000)
         #expect(running.child.process.isRunning)
         try expectAnAnswer(toReloadOf: String(running.child.pid))
@@ -158,7 +160,7 @@ import Testing
         #expect(reload.status == 1 && reload.errorText.contains("rfmd has not begun to work yet"), "\(reload)")
     }
 
-    /// Who sets librdkafka's `debug` sees what it says.
+    /// Setting librdkafka's `debug` property makes its debug output appear in the log.
     @Test func librdkafkasDebugLinesAreShown() throws {
         let path = try folder.write(
             """
@@ -170,7 +172,7 @@ import Testing
         #expect(run.status == 0 && run.output.contains("INFO librdkafka facility="))
     }
 
-    /// A port that takes connections and never answers.
+    /// The port accepts connections but never responds.
     @Test func aBrokerThatDoesNotAnswerHoldsUpNoStop() throws {
         let listener = try Listener()
         let run = try stopped(
@@ -179,7 +181,7 @@ import Testing
         #expect(run.output.contains("NOTICE stopped"))
     }
 
-    /// Before it has joined its group, and in the midst of it.
+    /// Stops the demo both before rfmd has joined its group and while it is processing records.
     @Test(arguments: ["once rfmd has joined", "(by an event)"])
     func theDemoStopsSoonWheneverItIsAsked(text: String) throws {
         let demo = try stopped(["demo", "--duration", "60s"], after: text)
@@ -198,7 +200,7 @@ import Testing
     }
 }
 
-/// Listens on a port of loopback and accepts nothing.
+/// Listens on a loopback port and never calls `accept`.
 private final class Listener {
     private let descriptor: Int32
     let port: UInt16

@@ -1,4 +1,4 @@
-// A state that `rfmd replay` leaves can be asked without Kafka, and the answers are those of its text.
+// Checks that a state saved by `rfmd replay` can be queried without Kafka, and that the results match its NDJSON dump.
 import Foundation
 import TestSupport
 import Testing
@@ -34,7 +34,7 @@ import Testing
         #expect(why.status == 0 && why.outputText.hasPrefix("ann: "), "\(why)")
         let moves = try rfmd("whatif", "--state", state, SavedStateTests.configuration)
         #expect(moves.outputText == "0 of 2 customers would move, and 0 events would be sent\n", "\(moves)")
-        // Nothing but the two files.
+        // The commands leave no other files behind.
         #expect(
             try FileManager.default.contentsOfDirectory(atPath: folder.url.path).sorted() == [
                 "all.ndjson", "all.snapshot",
@@ -56,7 +56,7 @@ import Testing
         #expect(try rfmd("query", "--state", state, "--csv").output.count { $0 == 0x0A } == 100_003)
     }
 
-    /// As a reload would.
+    /// A reload would reject the change too.
     @Test func anotherCurrencyIsRefused() throws {
         let state = try replayed("all.snapshot")
         let text = try String(contentsOfFile: SavedStateTests.configuration, encoding: .utf8)

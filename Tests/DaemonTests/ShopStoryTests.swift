@@ -1,9 +1,10 @@
-// What shops really send, and what is to come of it: small stories through `rfmd replay`.
+// Runs short scenarios of records that real shops send through `rfmd replay`, and checks the resulting customers.
 import Foundation
 import TestSupport
 import Testing
 
-/// Some records, and what is known of customers behind them: orders, spend, lifecycle; "nobody" if there is no such customer.
+/// A list of records and the expected state afterwards. `customers` maps an id to "orders spend lifecycle", or to
+/// "nobody" if the customer must not exist.
 struct Story: Sendable, CustomStringConvertible {
     var name: String
     var input = ""
@@ -13,7 +14,7 @@ struct Story: Sendable, CustomStringConvertible {
     var customers: [String: String]
     var rejected = 0
     var duplicates = 0
-    /// Who was overdue, and since when.
+    /// The expected `overdue` warnings, each as a customer id and a time.
     var raised: [String] = []
 
     var description: String { name }
@@ -25,7 +26,7 @@ private func record(_ type: String, _ event: String, _ customer: String, _ day: 
         "{\"type\":\"\(type)\",\"event_id\":\"\(event)\",\"customer_id\":\"\(customer)\",\"occurred_at\":\"\(time)\"\(more)}"
 }
 
-/// `amount` as it stands in the record: a text in quotes, or a number.
+/// `amount` is raw JSON: either a quoted string or a number.
 private func purchase(
     _ event: String, _ customer: String, _ order: String, _ day: String, _ amount: String, _ currency: String? = nil
 ) -> String {
@@ -48,7 +49,7 @@ private func click(_ event: String, _ customer: String, _ day: String) -> String
 private let euros = "money: { currency: USD, rates: { EUR: \"1.08\", JPY: \"0.007\" } }"
 
 private let stories: [Story] = [
-    // Orders are known for 400 days.
+    // Individual orders are retained for 400 days.
     Story(
         name: "lines of an order that is seven months old are one order", input: "same_order: add",
         records: [click("k1", "bo", "2025-12-01")]
@@ -93,7 +94,7 @@ private let stories: [Story] = [
             purchase("p3", "jon", "8", "2025-03-03", "100.00"), purchase("p4", "jon", "8", "2025-03-05", "100.00"),
         ], customers: ["ida": "1 80.00 new", "jon": "0 0.00 prospect"], duplicates: 3),
 
-    // Money.
+    // Amounts and currencies.
     Story(
         name: "a foreign order that goes back in parts leaves nothing", more: euros,
         records: [purchase("p1", "ida", "7", "2025-03-03", "\"10.00\"", "EUR")]
@@ -140,7 +141,7 @@ private let stories: [Story] = [
             return [call("Completed", ",\"total\":90.0"), call("Refunded", products[customer] ?? "")]
         }, customers: ["ida": "1 69.50 new", "jon": "0 0.00 prospect", "kim": "1 85.00 new"]),
 
-    // Times and names that are none.
+    // Placeholder or implausible timestamps and customer ids.
     Story(
         name: "the zero of a clock is no date",
         records: [
@@ -161,7 +162,7 @@ private let stories: [Story] = [
             purchase("p2", "ida", "8", "2025-03-05", "20.00"),
         ], until: "2025-03-06T10:00:00Z", customers: ["ida": "2 40.00 active", "jon": "nobody"], rejected: 1),
 
-    // The warnings that everybody starts with.
+    // The default warnings.
     Story(
         name: "three orders of one evening are no rhythm",
         records: (0...2).map { purchase("p\($0)", "ida", "\($0)", "2025-03-03T19:0\($0):00Z", "15.00") },

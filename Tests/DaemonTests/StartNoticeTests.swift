@@ -1,11 +1,11 @@
-// How long the service manager waits for a start.
+// Tests how long rfmd makes the service manager wait for start-up.
 import Telemetry
 import Testing
 
 @testable import Daemon
 
 @Suite struct StartNoticeTests {
-    /// A boot waits for every service that it starts.
+    /// The boot waits for every service that it starts.
     @Test func brokersThatStayAwayHoldUpNoBoot() {
         let start = StartNotice(ServiceNotifier())
         start.goOn(at: 0, brokersAreAway: false)

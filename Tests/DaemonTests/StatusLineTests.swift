@@ -1,4 +1,4 @@
-// What a daemon says of itself while it runs and when it stops.
+// Tests the status line of a running daemon, and the totals that it logs when it stops.
 import Codec
 import Testing
 

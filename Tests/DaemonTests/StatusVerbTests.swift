@@ -1,4 +1,4 @@
-// `rfmd status` and `rfmd top` ask a daemon that runs, and say what is missing where none does.
+// Checks that `rfmd status` and `rfmd top` show a running daemon, and explain what to do if they cannot reach one.
 import Foundation
 import TestSupport
 import Testing
@@ -21,7 +21,7 @@ import Worker
             """, to: "rfmd.yaml")
     }
 
-    /// One that nobody has just now.
+    /// Returns a port that is currently free.
     private func port() throws -> Int {
         let script = "import socket; s = socket.socket(); s.bind(('127.0.0.1', 0)); print(s.getsockname()[1])"
         return try #require(Int(try Command.run("python3", ["-c", script]).outputText.dropLast()))
@@ -43,7 +43,7 @@ import Worker
 
     @Test func aRunningDaemonIsShown() throws {
         let config = try configuration("http: { listen: \"127.0.0.1:\(try port())\" }")
-        // No broker answers: it waits, and says so.
+        // No broker responds, so the daemon waits and reports that it is not ready.
         let plain = try String(contentsOfFile: config, encoding: .utf8)
             .replacing(", properties: { sasl.password: { file: /nowhere } }", with: "")
         let running = try folder.write(plain, to: "running.yaml")
@@ -66,7 +66,7 @@ import Worker
         #expect(try top(config).contains("not ready: brokers failed"))
     }
 
-    /// In a terminal of its own; q ends it.
+    /// Runs `rfmd top` in a pseudo-terminal, quits it with `q`, and returns its output.
     private func top(_ config: String) throws -> String {
         let script = """
             import os, pty, select, sys
@@ -93,7 +93,7 @@ import Worker
         return run.outputText
     }
 
-    /// Rates, ages and the shards that are furthest behind.
+    /// Covers rates, ages and the list of the shards with the highest lag.
     @Test func figuresAreWrittenForPeople() {
         let readiness = "[+]loops ok\n[+]brokers ok\ncheck passed\n"
         let first = DaemonView(askedAt: 10, metrics: MetricsTests.text(), readiness: readiness)

@@ -1,4 +1,5 @@
-// The topics that rfmd makes: such as it takes at its next start, whatever the brokers' defaults, and as safe as the brokers allow.
+// Checks that the topics that rfmd creates pass its own checks at the next start, whatever the broker defaults are, and
+// that they are as durable as the brokers allow.
 import KafkaTransport
 import Model
 import Testing
@@ -16,7 +17,7 @@ import Worker
             admin: try KafkaAdmin(ClientOptions(bootstrap: "", group: "g", instance: "i")))
     }
 
-    /// A topic has the brokers' value where its maker gave none.
+    /// A topic inherits the broker default for every setting that its creator leaves out.
     @Test(arguments: ["compact", "compact,delete", "delete"]) func whatIsMadeIsTaken(policy: String) throws {
         let preparation = try TopicPreparationTests.preparation()
         defer { preparation.admin.close() }
@@ -39,7 +40,7 @@ import Worker
         }
         #expect(made("3", "1") == "3 min.insync.replicas=2")
         #expect(made("5", "1") == "5 min.insync.replicas=2")
-        // With fewer replicas it would stand still as soon as one is away, or always.
+        // With fewer replicas, writes would stall as soon as one replica is down, or permanently.
         #expect(made("2", "1") == "-1 " && made("1", "1") == "-1 ")
         #expect(made("3", "2") == "-1 " && made("3", "3") == "-1 ")
         #expect(TopicPreparation.durable(topic, [:]).replicas == nil)

@@ -1,4 +1,5 @@
-// `rfmd validate` as a newcomer runs it: what becomes of his records, what is to be written, and what Kafka needs.
+// Runs `rfmd validate` as a new user does: how it reads sample records, which configuration it suggests, and which
+// topics and ACLs it lists.
 import Foundation
 import TestSupport
 import Testing
@@ -46,7 +47,7 @@ import Testing
         #expect(told.outputText.contains("\n3 records:\n     1  purchase\n"))
     }
 
-    /// What kafka-console-consumer prints with `print.key=true`.
+    /// The sample has the format that kafka-console-consumer prints with `print.key=true`.
     @Test func anInputThatNeedsTheIntakeIsToldWhatToWrite() throws {
         let click =
             "{\"type\":\"click\",\"event_id\":\"e1\",\"customer_id\":\"c7\",\"occurred_at\":\"2026-01-02T10:00:00Z\"}"
@@ -60,11 +61,11 @@ import Testing
             other.outputText.contains("1 have a key that is not their customer: one has the key 'order-1'")
                 && other.outputText.contains("rfmd.yaml:4") && other.outputText.hasSuffix("\n\n    intake: true\n"),
             "\(other.outputText)")
-        // Where it is written there is no more to say; and where all keys are right neither.
+        // There is no advice if the intake is already enabled, or if all keys are correct.
         let mended = try validate("  - topic: t\n    intake: true", "order-1\t\(click)\n")
         #expect(mended.status == 0 && !mended.outputText.contains("intake"), "\(mended.outputText)")
         #expect(!(try validate("  - topic: t", "c7\t\(click)\n").outputText.contains("intake")))
-        // A file without keys tells nothing of them.
+        // Keys cannot be checked in a file that has none.
         #expect(try validate("  - topic: t", click).outputText.contains("The file has no keys."))
     }
 
@@ -142,7 +143,7 @@ import Testing
         #expect(edited.outputText.contains("  skipped   the mapping says so: /order_edit is there\n"))
     }
 
-    /// Each of them is read right once its input has the line.
+    /// Each of these records is read correctly once its input has `intake: true`.
     @Test(arguments: [
         ("native", "\u{0}\u{0}\u{0}\u{0}\u{7}{\"type\":\"click\"}", "a schema registry's serializer wrote them"),
         (
@@ -161,7 +162,7 @@ import Testing
         #expect(mended.outputText.contains("  amount    8.25 "), "\(mended.outputText)")
     }
 
-    /// Cancelled orders would count in silence.
+    /// Cancelled orders would otherwise be counted silently.
     @Test func aStatusThatNobodyLooksAtIsNamedWithItsLine() throws {
         let input = "  - { topic: t, format: jdbc"
         let records = [(1, 30), (2, 40)].map {
@@ -179,7 +180,7 @@ import Testing
         #expect(mended.outputText.hasSuffix("     2  order\n"), "\(mended.outputText)")
     }
 
-    /// What is known to be cancelled needs no advice.
+    /// No advice is needed if the mapping already recognises an order as cancelled.
     @Test func ordersThatDoNotCountAreNoneThatAllDo() throws {
         let order =
             "{\"id\":1,\"financial_status\":\"voided\",\"cancelled_at\":\"2025-09-15T08:12:31Z\",\"customer\":{\"id\":7},\"currency\":\"SEK\","
@@ -190,7 +191,7 @@ import Testing
         #expect(other.outputText.contains("expected EUR (money.currency)") && other.outputText.contains("this is SEK"))
     }
 
-    /// Some shops push several orders at once.
+    /// Some shops push several orders in one record.
     @Test func aRecordMayBeAnArray() throws {
         let record =
             "[{\"tag\":\"101\",\"id\":1,\"who\":7,\"sum\":1250,\"at\":1757837551}]\n[{\"tag\":\"101\",\"id\":2,\"who\":8,\"sum\":100,\"at\":1757837551}]"
@@ -242,7 +243,7 @@ import Testing
             "  shop.tiers             as orders   cleanup.policy=delete\n",
             "  rfm.versions           1           cleanup.policy=compact\n",
         ] { #expect(told.outputText.contains(line), "\(told.outputText)") }
-        // The commands are a shell's: one that only shows its arguments takes the place of Kafka's.
+        // Runs the printed commands in a shell, with kafka-acls.sh replaced by a function that prints its arguments.
         let start = try #require(told.outputText.range(of: "  acls"))
         let script = "kafka-acls.sh() { printf '<%s>' \"$@\"; echo; }\n" + told.outputText[start.lowerBound...]
         let run = try Command.run("bash", ["-euc", script])

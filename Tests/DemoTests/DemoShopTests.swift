@@ -1,4 +1,4 @@
-// The demo's broker, producer and subscriber with each other.
+// Tests the demo's broker, producer and consumer together.
 import CRDKafka
 import Foundation
 import Testing
@@ -8,7 +8,8 @@ import Testing
 @Suite struct DemoShopTests {
     private static let watched = ["rfm.tier-changes", "rfm.churn-warnings"]
 
-    /// Everything in `topic`: partition, offset, key, value and timestamp, read by a client that shares no code with the demo.
+    /// Reads every record of a topic with its partition, offset, key, value and timestamp. It shares no code with the
+    /// demo.
     private struct Reader {
         struct Message: Equatable {
             var partition: Int32
@@ -86,7 +87,7 @@ import Testing
         #expect(shop.sent.events > 100 && shop.sent.ends.reduce(0, +) == Int64(shop.sent.events))
         #expect(shown == [] && shop.changes == DemoChanges())
 
-        // In rfmd's place: a few events into the output topics.
+        // Stands in for rfmd by writing a few events to the output topics.
         let decided = "\"decided_at\":\"2026-02-04T00:00:00.000Z\""
         let events = [
             (

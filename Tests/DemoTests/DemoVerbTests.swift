@@ -1,4 +1,4 @@
-// `rfmd demo` as a user runs it: the whole way through an embedded broker, and a summary that adds up.
+// Runs `rfmd demo` as a user does, end to end through the embedded broker, and checks its summary.
 import Foundation
 import TestSupport
 import Testing
@@ -15,7 +15,7 @@ import Testing
         #expect(summary["warnings", default: 0] > 0)
     }
 
-    /// The shop that it leaves is there to be looked at, with its past.
+    /// With `--stay`, the cockpit shows the demo's shop, including its history.
     @Test func itShowsItsShopInTheCockpit() throws {
         let folder = try TemporaryFolder()
         let log = folder.url("log")

@@ -1,4 +1,4 @@
-// The invented shoppers: the same every time, and worth watching.
+// Checks that the simulated shoppers are deterministic, and that they produce enough events for a demo.
 import Demo
 import Foundation
 import TestSupport
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    /// Through the real decoder and engine: what a demo of 6 s (60 days) shows.
+    /// Runs the records of a 6 s demo (60 simulated days) through the real decoder and engine.
     @Test func tiersChangeAndBothWarningsComeWithinSeconds() throws {
         let records = days(60)
         let folder = try TemporaryFolder()

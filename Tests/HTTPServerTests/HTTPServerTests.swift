@@ -1,4 +1,4 @@
-// The server answers who reads, and tells where it listens.
+// Checks that the HTTP server responds to GET and HEAD requests only, and how it parses and reports its listen address.
 import HTTPServer
 import TestSupport
 import Testing

@@ -1,4 +1,4 @@
-// What rfmd writes is what docs/events.md and docs/schemas say, by a validator that shares no code with it.
+// Checks rfmd's events against docs/events.md and docs/schemas, using a validator that shares no code with rfmd.
 import Codec
 import Foundation
 import TestSupport
@@ -17,7 +17,8 @@ import Testing
               - { name: small }
         """
 
-    /// Every type, by an event and by a deadline where both can be, absent values, and ids that need escaping.
+    /// Records that produce every event type, caused by both a record and a timer where both are possible. They also
+    /// cover absent values and ids that need escaping.
     private static let input = """
         {"type":"click","event_id":"k1","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-01-01T09:00:00Z"}
         {"type":"purchase","event_id":"e1","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-01-01T10:00:00Z","amount":"80.00"}
@@ -26,7 +27,7 @@ import Testing
         {"type":"purchase","event_id":"e9","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-02-25T10:00:00Z","amount":"12"}
         """
 
-    /// What `rfmd replay` writes for it.
+    /// Returns the events that `rfmd replay` emits for `input`.
     private static func replay() throws -> [String] {
         let folder = try TemporaryFolder()
         let result = try Command.run(
@@ -47,7 +48,7 @@ import Testing
 
     private static func validate(_ lines: [String], closed: Bool = false) throws -> [Verdict] {
         let script = Repository.root.appendingPathComponent("Tests/SchemaTests/validate.py").path
-        // Debian's own interpreter is the one that sees Debian's package.
+        // Only Debian's own interpreter can import the Debian package that the script needs.
         let result = try Command.run(
             "/usr/bin/python3", [script, docs.appendingPathComponent("schemas").path] + (closed ? ["closed"] : []),
             input: Data(lines.joined(separator: "\n").utf8))
@@ -78,7 +79,7 @@ import Testing
         for line in try EventSchemaTests.replay() {
             let event = try EventSchemaTests.object(line)
             #expect(event.at("data", "customer_id") as? String == "c\"1\\\n客")
-            // CloudEvents' own texts have no control characters.
+            // CloudEvents attributes must not contain control characters.
             for path in ["subject", "partitionkey"] { #expect(event.at(path) as? String == "c\"1\\%0A客") }
             #expect(event.at("time") as? String == event.at("data", "decided_at") as? String)
         }
@@ -92,7 +93,7 @@ import Testing
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })
     }
 
-    /// Explained in a table: a field that stands in an example alone does not count.
+    /// A field must be explained in a table. Appearing in an example is not enough.
     @Test func theDocumentationExplainsEveryField() throws {
         let text = String(
             decoding: try Data(contentsOf: EventSchemaTests.docs.appendingPathComponent("events.md")), as: UTF8.self)
@@ -118,7 +119,7 @@ import Testing
         #expect(text.contains("\n| `\(reason.name)` | "))
     }
 
-    /// Each line names what is put in the place of what; nil: it is left out.
+    /// Changes that make any event invalid. Each replaces the value at a JSON path, and nil removes the field.
     private static var mistakes: [(path: [String], value: Any?)] {
         [
             (["specversion"], "0.3"), (["specversion"], nil), (["id"], nil), (["id"], "12"), (["source"], "rfmd"),
@@ -204,7 +205,7 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
     }
 
-    /// The JSON blocks of docs/events.md.
+    /// Returns the JSON code blocks of docs/events.md.
     private static func examples() throws -> [String] {
         let text = String(decoding: try Data(contentsOf: docs.appendingPathComponent("events.md")), as: UTF8.self)
         return text.components(separatedBy: "```json\n").dropFirst().compactMap {

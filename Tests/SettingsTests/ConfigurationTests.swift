@@ -1,4 +1,4 @@
-// Configurations with one mistake each, and what is said about it; good ones; environment and secrets.
+// Tests valid configurations, the error messages for invalid ones, environment variables and secrets.
 import CRDKafka
 import Codec
 import Foundation
@@ -9,7 +9,7 @@ import Testing
 
 @testable import Daemon
 
-/// What `rfmd validate` says, with the names of files from their folder.
+/// Returns the problems that `rfmd validate` reports for a file, with the folder removed from file names.
 private func problems(_ path: String) -> String {
     let url = Repository.root.appending(path: path)
     let folder = url.deletingLastPathComponent().path()
@@ -21,7 +21,7 @@ private func problems(_ path: String) -> String {
     }
 }
 
-/// A file that lives as long as `body`.
+/// Calls `body` with the path of a temporary file that contains `text`, and deletes the file afterwards.
 private func withFile<Result>(_ text: String, mode: Int = 0o600, _ body: (String) throws -> Result) throws -> Result {
     let path = FileManager.default.temporaryDirectory.appending(path: "rfmd-settings-\(UUID().uuidString).yaml").path()
     #expect(
@@ -39,9 +39,10 @@ private func problems(ofText text: String) throws -> [SettingsProblem] {
 
 private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic: t }]\n"
 
-/// Serialized: the environment is one for all.
+/// The suite is serialised because its tests share the process environment.
 @Suite(.serialized) struct ConfigurationTests {
-    /// `bad-NAME.yaml` has one mistake, `good-NAME.yaml` none; NAME.txt is what is printed. UPDATE=1 writes it anew.
+    /// `bad-NAME.yaml` has one error and `good-NAME.yaml` has none. The `.txt` file beside each holds the expected
+    /// output, and UPDATE=1 regenerates it.
     @Test(arguments: try Repository.files("Tests/SettingsTests/Fixtures", endings: [".yaml"]))
     func saysWhatIsWrong(path: String) throws {
         let expected = path.replacing(".yaml", with: ".txt")
@@ -52,7 +53,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         let committed = try Repository.text(expected)
         #expect(actual == committed, "read the difference, then: UPDATE=1 swift test --filter ConfigurationTests")
         #expect((actual == "ok\n") == path.contains("/good-"), "\(path)")
-        // One mistake is told once.
+        // A single error is reported exactly once.
         if path.contains("/bad-") {
             #expect(actual.split(separator: "\n").count { $0.contains(": error: ") } == 1, "\(path)")
         }
@@ -65,8 +66,9 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(runVerb(["validate", "--config", "/nonexistent/rfmd.yaml"]) == 78)
     }
 
-    /// A transaction that is over before a broker is back may be shown twice, and brokers refuse a very long one: told, with its place, and run all
-    /// the same. So is what does nothing.
+    /// A transaction that times out before a broker is back may be delivered twice, and brokers reject a very long
+    /// timeout. Both cases get a warning with the location, but the configuration stays valid. The same applies to a
+    /// property that has no effect.
     @Test func warnsOfPropertiesThatDoNoGood() throws {
         func doubts(_ value: String, of name: String = "transaction.timeout.ms") throws -> [String] {
             let text =
@@ -102,7 +104,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(try doubts("https") == [])
     }
 
-    /// Debian's librdkafka; with a newer one there is nothing to warn of.
+    /// Applies to Debian's librdkafka. Newer versions need no warning.
     @Test(.enabled(if: rd_kafka_version() < 0x0206_01FF)) func warnsOfSCRAMThatKafkaRefuses() throws {
         for (mechanism, count) in [("SCRAM-SHA-256", 1), ("SCRAM-SHA-512", 1), ("PLAIN", 0)] {
             let text =
@@ -121,7 +123,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         }
     }
 
-    /// From the lowest rung up, as many would write it: the first one takes everybody.
+    /// Many users list the rungs from the lowest up. The first rung then matches every customer of the higher ones.
     @Test func warnsOfRungsThatNobodyReaches() throws {
         let ladder = """
             ladders:
@@ -138,7 +140,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(told == ["7 ladders.club.silver"])
     }
 
-    /// A list takes the place of the format's own for its kind, and of no other's.
+    /// A configured list replaces the format's default list for that kind only.
     @Test func aKindThatIsNamedLeavesTheOthers() throws {
         let text =
             "kafka: { bootstrap: b }\ninputs: [{ topic: t, format: segment, kind: { click: [Checkout Started], refund: [] } }]\n"
@@ -153,12 +155,12 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         try withFile(least + warnings) { path in
             let version = try Configuration.load(path).version
             let severities = Dictionary(uniqueKeysWithValues: version.warnings.map { ($0.name, $0.severity) })
-            // One that replaces the preset's `slipping` keeps nothing of it.
+            // A warning that replaces the preset's `slipping` inherits nothing from it.
             #expect(severities["a"] == .medium && severities["slipping"] == .medium && severities["b"] == .high)
         }
     }
 
-    /// The last of two is the one whose rules are looked at.
+    /// If a name is defined twice, the rules of the last definition are checked.
     @Test func whatStandsTwiceIsToldTogetherWithItsOwnMistakes() throws {
         let ladders = """
             ladders:
@@ -175,7 +177,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
             ])
     }
 
-    /// Names of kinds that the configuration has are compared as those of the format (docs/inputs.md).
+    /// Configured kind names are matched in the same way as the format's built-in ones (docs/inputs.md).
     @Test(arguments: [
         "Order Paid", "order paid", " ORDER PAID\\t", "Product Seen", "product seen",
     ])
@@ -231,7 +233,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
             try zone("${RFMD_TEST_ZONE!x}")
                 == "'${RFMD_TEST_ZONE!x}' is not of the form ${V}, ${V:-default} or ${V:?error}")
         #expect(try zone("$$x").contains("'$x'"))
-        // A value cannot add keys.
+        // The value of a variable cannot inject keys.
         setenv("RFMD_TEST_ZONE", "UTC\nworkers: 7", 1)
         #expect(try zone("$RFMD_TEST_ZONE").contains("the system knows no zone"))
     }
@@ -260,7 +262,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(try password("{ filo: /x }").contains("did you mean 'file'?"))
         unsetenv("CREDENTIALS_DIRECTORY")
         #expect(try password("{ credential: kafka }").contains("LoadCredential=kafka:"))
-        // Only the service has it: whoever validates is told, and no more.
+        // Only the service can read the credential, so validation reports a warning instead of an error.
         let text = """
             kafka: { bootstrap: b, properties: { security.protocol: sasl_ssl, sasl.mechanism: PLAIN, sasl.username: u,
               sasl.password: { credential: kafka } } }
@@ -282,7 +284,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         unsetenv("CREDENTIALS_DIRECTORY")
     }
 
-    /// A pipe would be waited for, and a folder read as nothing.
+    /// Reading a pipe would block, and a folder would be read as empty.
     @Test func aSecretThatIsNoFileIsRefused() throws {
         let folder = try TemporaryFolder()
         let pipe = folder.url("pipe").path
@@ -298,7 +300,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         }
     }
 
-    /// What is printed ends in a log: a line that may hold a secret is not shown.
+    /// Error messages end up in logs, so they never quote a line that may contain a secret.
     @Test(arguments: [
         "{ sasl.password: hunter2, sasl.password: hunter3 }", "{ sasl.password: \"hunter2 }",
         "{ ssl.key.password: [hunter2] }",
@@ -310,7 +312,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         for problem in found { #expect(!problem.description.contains("hunter"), "\(problem.description)") }
     }
 
-    /// A topic has one purpose, also where a default names it.
+    /// A topic may have only one purpose, even if its name comes from a default.
     @Test(arguments: [
         ("inputs: [ { topic: rfm.journal } ]", "inputs[0].topic: 'rfm.journal' is already the topic of journal"),
         (
@@ -351,7 +353,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(found.allSatisfy { $0.snippet != nil })
     }
 
-    /// Files no one wrote: cut off anywhere, it is read or refused.
+    /// Truncates a valid file at many positions. Each prefix must either load or be rejected with an error.
     @Test func everyBeginningOfAFileIsReadOrRefused() throws {
         let text = try Repository.text("Tests/SettingsTests/Fixtures/good-whole.yaml")
         let bytes = Array(text.utf8)

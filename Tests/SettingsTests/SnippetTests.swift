@@ -1,4 +1,4 @@
-// Where a mistake stands and how it is shown, whatever the file looks like.
+// Tests the location and source snippet of configuration errors, for files of any encoding and layout.
 import Foundation
 import TestSupport
 import Testing
@@ -16,7 +16,7 @@ import Testing
         return []
     }
 
-    /// Of a configuration as a whole, rules included.
+    /// Loads a whole configuration, including its rules, and returns the error messages.
     private func told(_ text: String) throws -> String {
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f") } catch {
             return error.problems.map(\.description).joined(separator: "\n")
@@ -63,7 +63,7 @@ import Testing
         #expect(told.contains("…"))
     }
 
-    /// Nor does it steer the terminal, nor does the message.
+    /// Neither the snippet nor the message may send control sequences to the terminal.
     @Test func controlCharactersAreNotPrinted() throws {
         let told = try told(SnippetTests.start + "time: { zone: \"\\e[31m\\u202e\" }\npreset: \"\u{202E}\"\n")
         #expect(told.contains("time.zone") && told.contains("preset"))
@@ -78,7 +78,7 @@ import Testing
             zero == ["f:2:4: error: not valid YAML: control characters are not allowed\n      a\u{FFFD}b\n       ^"])
     }
 
-    /// Saved by an editor in UTF-16, or copied from a page with blanks that do not break.
+    /// An editor may save the file as UTF-16, and text copied from a web page may contain non-breaking spaces.
     @Test func whatEditorsAndPagesLeaveIsNoMistake() throws {
         let text = SnippetTests.start + "warnings:\n  - { name: w, when: \"idle > 30d\" }\npreset: none # isn't\n"
         let units = Array("\u{FEFF}\(text)".utf16)
@@ -87,7 +87,7 @@ import Testing
         #expect(try told(text.replacing(" ", with: "\u{A0}")) == "")
         let wrong = try told(text.replacing(" ", with: "\u{A0}").replacing("name:", with: "nam:"))
         #expect(wrong.contains("f:4:7: error: warnings[0].nam: there is no such key"), "\(wrong)")
-        // In quotes they are text.
+        // Non-breaking spaces inside quotes are preserved.
         let quoted = "'Prix\u{A0}: it''s' # don't\u{A0}\nb:\u{A0}\"c\\\"\u{A0}\"\u{A0}\n"
         let plain = SavedText.plain(Array(quoted.utf8))
         #expect(String(decoding: plain, as: UTF8.self) == "'Prix\u{A0}: it''s' # don't \nb: \"c\\\"\u{A0}\" \n")
@@ -115,12 +115,12 @@ import Testing
     }
 
     @Test(arguments: [
-        // The rule, and the place of what is wrong with it ('<' between unlike things).
+        // Each case is a rule, and the line and column of its error: a '<' between incompatible types.
         (">\n      recency < 30 &&\n      recency < 30d\n", 6, 15),
         ("|\n      recency < 30\n      && recency < 30d\n", 6, 18),
         (">2-\n\n\n      recency   <   30d\n", 7, 17), ("recency < 30 &&\n      recency < 30d\n", 5, 15),
         ("\"recency < 30 &&\n      recency < 30d\"\n", 5, 15), ("'recency < 30 && recency < 30d'\n", 4, 36),
-        // Escaped: the place is where the text begins.
+        // In a string with escapes, the error points at the start of the string.
         ("\"recency \\x3c 30d\"\n", 4, 11),
     ])
     func aPlaceInsideATextOfSeveralLines(rule: String, line: Int, column: Int) throws {
@@ -134,7 +134,7 @@ import Testing
         Issue.record("accepted: \(text)")
     }
 
-    /// Lines that hold a secret, or that stand below one that names it, are not shown.
+    /// The snippet is omitted for a line that contains a secret or is nested below a secret's key.
     @Test(arguments: [
         "kafka: { bootstrap: b, passwd: hunter2 }",
         "kafka:\n  bootstrap: b\n  properties:\n    sasl.password:\n      [hunter2]",

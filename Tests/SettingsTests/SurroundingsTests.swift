@@ -1,4 +1,4 @@
-// What is found before anything is asked of Kafka: names, addresses, files, and what does not fit together.
+// Tests the checks that run before rfmd contacts Kafka: names, addresses, files and inconsistent settings.
 import Foundation
 import Model
 import Settings
@@ -89,7 +89,7 @@ import Testing
         #expect(try doubts(file + "/below").count == 1)
     }
 
-    /// Who replays asks no broker: secrets may be out of reach.
+    /// A replay contacts no broker, so it does not need access to the secrets.
     @Test func aReplayLooksAtNothingOfKafka() throws {
         let path = try folder.write(
             """
@@ -101,7 +101,7 @@ import Testing
         _ = try Configuration.load(path, isForKafka: false)
     }
 
-    /// Of ISO 4217 with its amendments, and of former currencies, which stand in old orders.
+    /// Covers ISO 4217 with its amendments, and withdrawn currencies, which still appear in old orders.
     @Test(arguments: [
         ("EUR", 2), ("JPY", 0), ("KWD", 3), ("CLF", 4), ("XCG", 2), ("XAD", 2), ("VED", 2), ("ZWG", 2), ("HRK", 2),
         ("SLL", 2), ("ZWL", 2), ("CUC", 2), ("LTL", 2), ("ANG", 2), ("BGN", 2), ("DEM", 2), ("ITL", 0), ("TRL", 0),

@@ -1,4 +1,4 @@
-// `make install`: everything in its place, below DESTDIR, and a configuration that is there is kept.
+// Checks that `make install` puts every file in the right place below DESTDIR, and keeps an existing configuration.
 import Foundation
 import TestSupport
 import Testing
@@ -8,7 +8,7 @@ import Testing
         try Command.run("make", ["-C", Repository.root.path, "--no-print-directory"] + arguments)
     }
 
-    /// Paths of the files below a folder, with their permissions.
+    /// Returns the paths of the files below a folder, with their permissions.
     private func files(_ folder: URL) throws -> [String: Int] {
         var found: [String: Int] = [:]
         for path in try FileManager.default.subpathsOfDirectory(atPath: folder.path) {
@@ -68,7 +68,7 @@ import Testing
         #expect(try files(folder.url).isEmpty)
     }
 
-    /// As a plain user on a machine without sudo.
+    /// Simulates an unprivileged user on a machine without sudo.
     @Test func withoutSudoItSaysWhatIsMissing() throws {
         let folder = try TemporaryFolder()
         for (name, script) in [("id", "echo 1000"), ("dpkg-query", "exit 1")] {

@@ -1,4 +1,4 @@
-// The unit as systemd reads it: clean, and as closed as it is meant to be.
+// Checks with systemd's own tools that the service unit is valid and sufficiently hardened.
 import Foundation
 import TestSupport
 import Testing
@@ -12,7 +12,8 @@ import Testing
             as: UTF8.self)
     }
 
-    /// The folder with the unit and its drop-ins as they are installed, but for the path of the binary, which no test installs.
+    /// Returns a folder with the unit and its drop-ins as installed. The binary's path is replaced, because no test
+    /// installs the binary.
     private func installed(_ unit: String, binary: String) throws -> TemporaryFolder {
         let folder = try TemporaryFolder()
         _ = try folder.write(unit.replacingOccurrences(of: "/usr/bin/rfmd", with: binary), to: "rfmd.service")
@@ -51,7 +52,7 @@ import Testing
         #expect(result.status == 0, "\(result.outputText)\(result.errorText)")
     }
 
-    /// A stack trace in the journal helps nobody who runs it, and takes seconds before the restart.
+    /// A stack trace in the systemd journal does not help the operator, and it delays the restart by seconds.
     @Test func aCrashPrintsNoStackTrace() throws {
         #expect(try unit().contains("\nEnvironment=SWIFT_BACKTRACE=enable=no\n"))
     }
@@ -72,8 +73,8 @@ import Testing
         }
     }
 
-    /// systemd looks at RestartPreventExitStatus= for the main process alone: a check in ExecStartPre= that ends with 78 is tried
-    /// again until the start limit is reached.
+    /// systemd applies RestartPreventExitStatus= only to the main process. A check in ExecStartPre= that exits with 78
+    /// would be retried until the start limit is reached.
     @Test func aWrongConfigurationIsFoundByTheMainProcess() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains("RestartPreventExitStatus=78"))
@@ -83,7 +84,8 @@ import Testing
         #expect(try Command.run(try Repository.binary(), ["run", "--config", path]).status == 78)
     }
 
-    /// systemd.special(7): services are ordered after it and do not pull it in, or it is reached without anybody having waited.
+    /// According to systemd.special(7), services are ordered after time-sync.target but must not pull it in. Otherwise
+    /// the target is reached without waiting for the clock to be set.
     @Test func whoeverSetsTheClockPullsInItsTarget() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains { $0.hasPrefix("After=") && $0.contains("time-sync.target") })
@@ -101,7 +103,7 @@ import Testing
         #expect(text.contains("\nUser=rfmd\n") && text.contains("\nGroup=rfmd\n"))
     }
 
-    /// A credential that is not there would keep the service from starting.
+    /// A missing credential would prevent the service from starting.
     @Test func theExampleDropInHasNoEffect() throws {
         let path = ServiceUnitTests.systemd.appendingPathComponent("rfmd.service.d/credentials.conf")
         let text = String(decoding: try Data(contentsOf: path), as: UTF8.self)

@@ -1,4 +1,4 @@
-// Preloaded into rfmd by CostTests: counts what it asks the allocator for, and tells the number at the end.
+// Preloaded into rfmd by CostTests: counts heap allocations and prints the total at exit.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdatomic.h>
@@ -49,7 +49,7 @@ int posix_memalign(void **result, size_t alignment, size_t size) {
     return 0;
 }
 
-// rfmd ends by this, without destructors.
+// rfmd exits through _exit, so destructors do not run.
 void _exit(int status) {
     fprintf(stderr, "allocations: %llu\n", allocations);
     syscall(SYS_exit_group, status);
