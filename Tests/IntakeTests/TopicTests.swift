@@ -9,12 +9,12 @@ import Testing
         topic.customers.compactMap { customer, value in
             let state = value as? [String: Any] ?? [:]
             let sums = (state["spend"] as? [String: String] ?? [:]).compactMapValues { Decimal(string: $0) }
-            return OrderLedger.line(customer, state["orders"] as? Int ?? 0, sums, state["clicks"] as? Int ?? 0)
+            return ReferenceOrderModel.line(customer, state["orders"] as? Int ?? 0, sums, state["clicks"] as? Int ?? 0)
         }.sorted()
     }
 
     /// Converts an event from `expect.json` to a native event.
-    private func native(_ event: [String: Any], line: Int, known: OrderLedger) -> [String: Any] {
+    private func native(_ event: [String: Any], line: Int, known: ReferenceOrderModel) -> [String: Any] {
         var event = event
         event["type"] = event["kind"]
         event["event_id"] = "line \(line)"
@@ -27,7 +27,7 @@ import Testing
         let topic = try TopicCase(name)
         #expect(!topic.records.isEmpty && topic.lines.count == topic.records.count)
         let mapper = RecordMapper(topic.mapping, owners: TestOwners(), schemas: topic.schemas)
-        var (made, expected) = (OrderLedger(), OrderLedger())
+        var (made, expected) = (ReferenceOrderModel(), ReferenceOrderModel())
         for (index, record) in topic.records.enumerated() {
             let line = topic.lines[index]
             let (events, outcome) = mapper.texts(record, offset: Int64(index))

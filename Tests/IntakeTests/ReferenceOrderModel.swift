@@ -3,7 +3,7 @@ import Foundation
 
 /// Tracks orders as the event contract defines them. Purchases and refunds accumulate, and an order update replaces the
 /// previous state of its order.
-struct OrderLedger {
+struct ReferenceOrderModel {
     struct Order {
         var amount: Decimal
         /// The amounts of further purchases that add to this order, by event id.
@@ -70,7 +70,7 @@ struct OrderLedger {
         Set(customers.keys).union(clicks.keys).compactMap { customer -> String? in
             let left = (customers[customer] ?? [:]).values.filter(\.isLeft)
             let sums = Dictionary(left.map { ($0.currency, $0.left) }, uniquingKeysWith: +)
-            return OrderLedger.line(customer, left.count, sums, clicks[customer] ?? 0)
+            return ReferenceOrderModel.line(customer, left.count, sums, clicks[customer] ?? 0)
         }.sorted()
     }
 
