@@ -2,7 +2,7 @@
 import Import
 import Testing
 
-@Suite("Orders that are not what they were")
+@Suite("Cancelled, refunded and discounted orders")
 struct ChangedOrderTests {
     private func importer(_ text: String, sales: [String] = []) throws -> Importer {
         var choices = ImportChoices()

@@ -18,11 +18,11 @@ import Testing
 
     static let questions = [
         Question(
-            "the number of an order, or a postcode",
+            "an order number or a postcode",
             "Xyzzy,Date,Customer,Amount\n10115,2025-01-14,ann,1.00\n10115,2025-01-14,ann,2.00\n20095,2025-01-15,bo,4.00\n",
             ["--order 'Xyzzy'": ["ann 3.00", "bo 4.00"], "--order none": ["ann 1.00", "ann 2.00", "bo 4.00"]]),
         Question(
-            "most orders name only who gets the parcel",
+            "most orders have only a shipping name",
             """
             Order,Date,Billing name,Shipping name,Total
             1,2025-01-14,Ann Lee,Ann Lee,1.00
@@ -35,18 +35,18 @@ import Testing
                 "--buyer 'Shipping name'": ["Ann Lee 1.00", "Bo Lind 2.00", "Cy Roux 3.00", "Bo Lind 4.00"],
             ]),
         Question(
-            "a company, or its people",
+            "a company id or the names of its employees",
             "Date,Company ID,Customer name,Total\n2025-01-14,7,Ann Lee,1.00\n2025-01-15,7,Bo Lind,2.00\n2025-01-16,8,Cy Roux,3.00\n",
             [
                 "--buyer 'Company ID'": ["7 1.00", "7 2.00", "8 3.00"],
                 "--buyer 'Customer name'": ["Ann Lee 1.00", "Bo Lind 2.00", "Cy Roux 3.00"],
             ]),
         Question(
-            "the user is the cashier",
+            "the user id is the cashier's",
             "Date,user_id,customer_name,Total\n2025-01-14,7,Ann,1\n2025-01-15,7,Bo,2\n2025-01-16,7,Cy,3\n2025-01-17,7,Di,4\n",
             ["--buyer 'customer_name'": ["Ann 1.00", "Bo 2.00", "Cy 3.00", "Di 4.00"]]),
         Question(
-            "a number of the customer that only counts the rows",
+            "a customer id that only numbers the rows",
             "Customer ID,Order,Date,Email,Total\n"
                 + (1...6).map { "C\($0),\(($0 + 1) / 2),2025-01-14,a@x.com,\($0).00\n" }.joined(),
             ["--buyer 'Email'": ["a@x.com 3.00", "a@x.com 7.00", "a@x.com 11.00"]]),
@@ -55,24 +55,25 @@ import Testing
             "Date,Amount,Bank account\n" + (1...5).map { "2025-01-1\($0),1.00,3517\n" }.joined(),
             ["--buyer 'Bank account'": Array(repeating: "3517 1.00", count: 5)]),
         Question(
-            "a fee in an unknown language",
+            "a fee column in an unknown language",
             "Order,Date,Xyzzy customer,Customer,Total\n1,2025-01-14,30000,Ann Lee,1.00\n2,2025-01-15,30000,Bo Lind,2.00\n",
             ["--buyer 'Customer'": ["Ann Lee 1.00", "Bo Lind 2.00"]]),
         Question(
-            "a value that is the same however many were bought",
+            "a value that does not depend on the quantity",
             "Date,Customer,Product,Value,Quantity\n" + [1, 2, 3, 1].map { "2025-01-14,ann,Mug,5.00,\($0)\n" }.joined(),
             [
                 "--amount 'Value' --quantity 'Quantity'": ["ann 5.00", "ann 10.00", "ann 15.00", "ann 5.00"],
                 "--amount 'Value'": Array(repeating: "ann 5.00", count: 4),
             ]),
         Question(
-            "pieces, or money", "Date,Customer,Price,Amount\n2025-01-14,ann,5.50,2\n2025-01-15,bo,7.00,1\n",
+            "an amount that may be a quantity or money",
+            "Date,Customer,Price,Amount\n2025-01-14,ann,5.50,2\n2025-01-15,bo,7.00,1\n",
             [
                 "--amount 'Price' --quantity 'Amount'": ["ann 11.00", "bo 7.00"],
                 "--amount 'Amount'": ["ann 2.00", "bo 1.00"],
             ]),
         Question(
-            "who gets the parcel, in two columns",
+            "a shipping name split over two columns",
             "Date,Billing name,Shipping first name,Shipping last name,Total\n2025-01-14,Ann Lee,Ann,Lee,1.00\n"
                 + String(repeating: "2025-01-15,,Ann,Roux,2.00\n", count: 3),
             [
@@ -85,18 +86,18 @@ import Testing
                 + (1...4).map { "2025-01-1\($0),a@x.com,400\($0),1.00\n" }.joined(),
             ["--buyer 'Email'": Array(repeating: "a@x.com 1.00", count: 4)]),
         Question(
-            "names that stand beside their columns", "Customer,Date,Quantity,Total\nann,7,2025-01-14,2\n",
+            "headers that are shifted against their columns", "Customer,Date,Quantity,Total\nann,7,2025-01-14,2\n",
             ["--time 'Quantity'": ["ann 2.00"]]),
         Question(
-            "a name with a price of its own",
+            "a name that always has the same price",
             "Date,Name,Price,Quantity\n2025-01-14,Mug,5.00,2\n2025-01-15,Cup,4.00,1\n2025-01-16,Mug,5.00,1\n",
             ["--buyer 'Name'": ["Mug 10.00", "Cup 4.00", "Mug 5.00"]]),
         Question(
-            "a day before it was paid",
+            "an unknown date column that precedes the payment date",
             "Xyzzy,Paid on,Customer,Total\n2025-01-14,2025-01-20,ann,1.00\n2025-01-15,2025-01-16,bo,2.00\n",
             ["--time 'Xyzzy'": ["ann 1.00", "bo 2.00"], "--time 'Paid on'": ["bo 2.00", "ann 1.00"]]),
         Question(
-            "a day that stays with its customer",
+            "a date that is constant for each customer",
             """
             Xyzzy,First date,Customer,Total
             2025-01-14,2020-02-02,ann,1.00
@@ -105,28 +106,29 @@ import Testing
             2025-01-17,2019-02-02,bo,4.00
             """, ["--time 'Xyzzy'": ["ann 1.00", "bo 2.00", "ann 3.00", "bo 4.00"]]),
         Question(
-            "a count beside a price", "Date,Customer,Xyzzy,Price\n2025-01-14,ann,2,5.00\n2025-01-15,bo,1,4.00\n",
+            "an unknown column of counts next to a price",
+            "Date,Customer,Xyzzy,Price\n2025-01-14,ann,2,5.00\n2025-01-15,bo,1,4.00\n",
             ["--quantity 'Xyzzy'": ["ann 10.00", "bo 4.00"], "--quantity none": ["ann 5.00", "bo 4.00"]]),
         Question(
-            "a price for each night", "Date,Customer,price_per_night\n2025-01-14,ann,90.00\n",
+            "a price per night", "Date,Customer,price_per_night\n2025-01-14,ann,90.00\n",
             ["--quantity none": ["ann 90.00"]]),
         Question(
-            "a total of items beside money",
+            "totals of items next to an unknown column of money",
             "Date,Customer,Total pieces,Total sold,Xyzzy\n2025-01-14,ann,2,2,11.50\n2025-01-15,bo,1,1,4.20\n",
             ["--amount 'Xyzzy'": ["ann 11.50", "bo 4.20"]]),
         Question(
-            "round discounts",
+            "round discounts that may be percentages",
             "Date,Customer,Price,Quantity,Discount\n2025-01-14,ann,20.00,2,10\n2025-01-15,bo,4.00,1,0\n",
             ["--discounts percent": ["ann 36.00", "bo 4.00"], "--discounts money": ["ann 30.00", "bo 4.00"]]),
         Question(
-            "the whole sum once more",
+            "an unknown column that repeats the full total",
             "Date,Customer,Total,Xyzzy\n2025-01-14,ann,5.00,5.00\n2025-01-15,bo,4.00,\n2025-01-16,cy,3.00,\n",
             [
                 "--refunded 'Xyzzy'": ["ann 5.00 -5.00", "bo 4.00", "cy 3.00"],
                 "--refunded none": ["ann 5.00", "bo 4.00", "cy 3.00"],
             ]),
         Question(
-            "a sum of no known name", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
+            "an amount under an unknown header", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
             ["--amount COLUMN says it: perhaps 'Xyzzy'": ["ann 5.50"]]),
     ]
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Import
 
-@Suite("Customers of exported tables")
+@Suite("Customers in exported tables")
 struct CustomerTests {
     @Test(arguments: [("Müller", "Müller"), ("Ann", "Ann"), ("ann", "ann")])
     func twoPeopleOfOneNameAreTwoCustomers(one: String, other: String) throws {

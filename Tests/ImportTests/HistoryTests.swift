@@ -108,7 +108,7 @@ private struct History {
     }
 }
 
-@Suite("Exports become the orders that they hold")
+@Suite("Realistic exports produce the expected orders")
 struct HistoryTests {
     @Test(arguments: History.names)
     func whatCannotBeKnownIsRefused(name: String) throws {
@@ -167,7 +167,7 @@ struct HistoryTests {
         for row in history.expected.leftOut ?? [] {
             #expect(
                 left.contains(row.row.text),
-                "row \(row.row.text) is not counted: \(left)")
+                "row \(row.row.text) is missing from the skipped rows: \(left)")
         }
     }
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Import
 
-@Suite("Histories beside live records")
+@Suite("Imports alongside live records")
 struct LiveRecordsTests {
     private static let day: Int64 = CivilTime.parse("2025-09-14T08:12:31Z") ?? 0
 

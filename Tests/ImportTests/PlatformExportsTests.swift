@@ -8,7 +8,7 @@ import Testing
 
     static let exports = [
         Export(
-            "Shopee: a weight is no amount, and a fee no buyer",
+            "Shopee: a weight is not an amount, and a fee is not a buyer",
             """
             ID do pedido,Status do pedido,Data de criação do pedido,Peso total do pedido,Valor Total,Taxa de envio pagas pelo comprador,Nome de usuário (comprador)
             A1,Entregue,2025-01-28 00:11,0.010,16.90,0.00,ana
@@ -16,7 +16,7 @@ import Testing
             A3,Entregue,2025-01-29 10:11,0.050,40.00,5.10,caio
             """, orders: ["ana 16.90", "bia 29.90", "caio 40.00"]),
         Export(
-            "Tiendanube: a note is no buyer",
+            "Tiendanube: a note is not a buyer",
             """
             Número de orden;Email;Fecha;Total;Notas del comprador
             1;a@x.com;16/10/2025;100;Timbre 2
@@ -24,21 +24,21 @@ import Testing
             3;a@x.com;18/10/2025;300;
             """, orders: ["a@x.com 100.00", "b@x.com 200.00", "a@x.com 300.00"]),
         Export(
-            "Tiendanube: open, and paid",
+            "Tiendanube: open and paid",
             """
             Número de orden;Email;Fecha;Estado de la orden;Estado del pago;Estado del envío;Total;Fecha de pago
             1;a@x.com;16/10/2025;Abierta;Recibido;No está empaquetado;100;16/10/2025
             2;b@x.com;17/10/2025;Abierta;Recibido;Enviado;200;17/10/2025
             """, orders: ["a@x.com 100.00", "b@x.com 200.00"]),
         Export(
-            "what many customers have in common is none of them",
+            "a rating that customers share is not a customer id",
             """
             Order,Date,Customer Rating,Customer Name,Total
             1,2025-01-14,5,Ann Lee,1.00
             2,2025-01-15,5,Bo Lind,2.00
             """, orders: ["Ann Lee 1.00", "Bo Lind 2.00"]),
         Export(
-            "PayPal: invoices, and what the shop spends",
+            "PayPal: invoices and the shop's own spending",
             """
             Date,Name,Type,Status,Currency,Gross,From Email Address,To Email Address,Transaction ID,Balance Impact
             04/13/2022,Ann,Invoice Sent,Paid,USD,100.00,shop@x.com,a@x.com,T1,Memo
@@ -59,7 +59,7 @@ import Testing
             04/16/2022,,General Withdrawal,Pending,USD,-1.00,,,X15,Debit
             """, orders: ["a@x.com 100.00"]),
         Export(
-            "eBay: postage and fees do not go to the buyer",
+            "eBay: postage and fees are not refunds to the buyer",
             """
             Transaction date,Type,Order number,Buyer username,Payout status,Gross transaction amount
             "Dec 12, 2022",Shipping label,01-00001-00001,ann,Funds sent,-22.8
@@ -76,14 +76,14 @@ import Testing
             Acme,a@x.com,CN-2,,18/08/2026,,-23.0000,-3.0000,-23.0000,0.0000,B,1.0000,-8.0000,-8.0000,ZAR,Sales credit note,Unsent,Paid
             """, orders: ["a@x.com 115.00 -23.00"]),
         Export(
-            "Shopify: transactions of two kinds",
+            "Shopify: sale and refund transactions",
             """
             Name,Email,Financial Status,Processed At,Transaction amount,Transaction kind,Transaction status
             #1,a@x.com,paid,2018-01-04 15:51:23 -0800,1000,sale,success
             #1,,,,500,refund,success
             """, orders: ["a@x.com 1000.00 -500.00"]),
         Export(
-            "books in Chinese",
+            "accounts in Chinese",
             """
             订单号,客户名称,总金额,已收金额,未收金额,订单状态,订单日期
             A1,甲,100,100,0,已收清,2025-01-05
@@ -91,14 +91,14 @@ import Testing
             A3,丙,300,100,200,部分收款,2025-01-07
             """, orders: ["甲 100.00", "丙 300.00"]),
         Export(
-            "PayPal: the balance of the account is not owed",
+            "PayPal: the account balance is not an amount due",
             """
             Date,From Email Address,Gross,Transaction ID,Invoice Number,Balance
             2025-01-14,a@x.com,10.00,T1,,10.00
             2025-01-15,b@x.com,20.00,T2,,30.00
             """, orders: ["a@x.com 10.00", "b@x.com 20.00"]),
         Export(
-            "eBay: money is held back, and released",
+            "eBay: money is held and then released",
             """
             Transaction date,Type,Order number,Buyer username,Gross transaction amount
             2025-01-16,Hold,1,ann,5.00
@@ -106,7 +106,7 @@ import Testing
             2025-01-14,Order,1,ann,20.00
             """, orders: ["ann 20.00"]),
         Export(
-            "equal items of a credit note are no total",
+            "equal items of a credit note are not a repeated total",
             """
             Invoice no,Date,Customer,Total
             I1,2025-01-14,ann,90.00
@@ -116,14 +116,14 @@ import Testing
             C1,2025-01-15,ann,-30.00
             """, orders: ["ann 90.00 -50.00"]),
         Export(
-            "a customer with two addresses",
+            "a customer with two email addresses",
             """
             Order,Date,Billing Customer,Email,Total
             1,2025-01-14,C100,a@x.com,1.00
             2,2025-01-15,C100,b@x.com,2.00
             """, orders: ["C100 1.00", "C100 2.00"]),
         Export(
-            "Taobao: the number of the shop is none of an order",
+            "Taobao: the shop id is not an order number",
             """
             买家会员名,总金额,订单创建时间,店铺Id
             a1,1.00,2025-01-14,7
@@ -134,7 +134,7 @@ import Testing
             a1,6.00,2025-01-16,7
             """, orders: ["a1 1.00", "a1 2.00", "a1 3.00", "a1 4.00", "a1 5.00", "a1 6.00"]),
         Export(
-            "a number that begins anew, for two customers on one day",
+            "a reused order number for two customers on one day",
             """
             Order no,Date,Customer,Total
             1,2025-01-14,ann,1.00
@@ -142,42 +142,42 @@ import Testing
             1,2025-07-14,cy,3.00
             """, orders: ["ann 1.00", "bo 2.00", "cy 3.00"]),
         Export(
-            "a word beside a name is no customer",
+            "a customer's hometown is not a customer id",
             """
             Order ID,Date,Customer Hometown,Customer Name,Total
             1,2025-01-14,Miami,Ann Lee,1.00
             2,2025-01-15,Boston,Ann Lee,2.00
             """, orders: ["Ann Lee 1.00", "Ann Lee 2.00"]),
         Export(
-            "Stripe: a way to pay that is saved or not",
+            "Stripe: a flag for saving the payment method",
             """
             id,Created,Amount,Status,cust_id,save_payment_method (metadata)
             ch_1,2025-01-14,1.00,Paid,c1,false
             ch_2,2025-01-15,2.00,Paid,c2,true
             """, orders: ["c1 1.00", "c2 2.00"]),
         Export(
-            "a sum that runs on",
+            "a running total",
             """
             Date,Customer,Amount,Running total
             2025-01-14,ann,1.00,1.00
             2025-01-15,ann,2.00,3.00
             """, orders: ["ann 1.00", "ann 2.00"]),
         Export(
-            "Recharge: how many orders he has, on each of them",
+            "Recharge: the customer's order count on each order",
             """
             id,customer_id,created_at,total_price,orders_count
             1,7,2025-01-14,1.00,2
             2,7,2025-01-15,2.00,2
             """, orders: ["7 1.00", "7 2.00"]),
         Export(
-            "Zoho: the price of one piece beside its tax",
+            "Zoho: the unit price next to the tax",
             """
             Invoice Date,Invoice Number,Customer Name,Item Name,Quantity,Item Price,Discount Amount,Item Tax Amount
             11/20/2022,INV-1,Alfa Inc,A,1,100,0,13
             11/21/2022,INV-2,Beta Inc,B,3,20,0,7.80
             """, orders: ["Alfa Inc 100.00", "Beta Inc 60.00"]),
         Export(
-            "a way to pay is no status",
+            "a payment method is not a status",
             """
             ID_PEDIDO,CLIENTE,CANTIDAD,PRECIO,FECHA_HORA,ESTATUS_PEDIDO,TIPO_PAGO
             1,Ana Uno,1,100,2024-01-20,Entregado,Efectivo
@@ -186,7 +186,7 @@ import Testing
             4,Eva Tres,1,20,2024-01-22,No Facturado,Efectivo
             """, orders: ["Ana Uno 100.00", "Luis Dos 50.00 -50.00", "Eva Tres 20.00"]),
         Export(
-            "PayPal: no money moved",
+            "PayPal: memo rows move no money",
             """
             Date,Type,Status,Currency,Gross,From Email Address,To Email Address,Transaction ID,Balance Impact
             2019-03-20,Order,Completed,USD,16.00,vendor@example.com,me@example.com,O-1,Memo
@@ -194,14 +194,14 @@ import Testing
             2019-03-22,Website Payment,Completed,USD,30.00,b@example.com,me@example.com,T3,Credit
             """, orders: ["b@example.com 30.00"]),
         Export(
-            "Zuora: the currency of the books",
+            "Zuora: the home currency is not the transaction currency",
             """
             id,account_id,amount,amount_home_currency,created_date,home_currency,transaction_currency
             p1,a1,70000,,2024-01-20,USD,JPY
             p2,a2,50,,2024-01-21,USD,EUR
             """, orders: ["a1 70000", "a2 50.00"]),
         Export(
-            "Zuora: an account of the books",
+            "Zuora: an accounting code is not a customer",
             """
             id,account_id,accounting_code,amount,created_date,currency
             p1,a1,Bank,10,2024-01-20,AUD
@@ -209,7 +209,7 @@ import Testing
             p3,a1,Bank,20,2024-01-22,AUD
             """, orders: ["a1 10.00", "a1 20.00", "a1 20.00"]),
         Export(
-            "terms of payment have a number, and taxes a total",
+            "a payment term id is not an order number, and a VAT total is not the amount",
             """
             CustomerID,InvoiceDate,PaymentTermID,TotalVATAmount,GrandTotal
             7,2025-01-14,1,15,115

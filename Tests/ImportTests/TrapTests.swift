@@ -4,7 +4,7 @@ import Model
 import TestSupport
 import Testing
 
-@Suite("Traps of exported tables")
+@Suite("Pitfalls in exported tables")
 struct TrapTests {
     private func read(_ text: String, _ currency: String? = "EUR", _ change: (inout ImportChoices) -> Void = { _ in })
         throws -> [[String: String]]
@@ -411,7 +411,7 @@ struct TrapTests {
     }
 }
 
-@Suite("Times as they are written")
+@Suite("Time formats in exported tables")
 struct WrittenTimeTests {
     @Test(arguments: [
         ("14.09.2025", "2025-09-14"), ("9/14/25 8:12 PM", "2025-09-14 20:12"),

@@ -88,7 +88,7 @@ import Testing
         let input = EventTests.orders.replacing("case: lower }]", with: "case: lower }, { of: nobody }]")
         let owners = TestOwners()
         let mapper = try mapper(input, owners)
-        #expect(try kinds(mapper, refund).contains("of the order '1'"), "it may be read later")
+        #expect(try kinds(mapper, refund).contains("of the order '1'"), "the order may still arrive later")
         #expect(try kinds(mapper, sale) == "nobody")
         #expect(try kinds(mapper, refund) == "nobody")
         #expect(try kinds(mapper, #"{"no":1,"user":7,"sum":5,"state":20}"#) == "order counts 7")

@@ -77,7 +77,8 @@ import Testing
 
     @Test func anIdIsMadeOfSeveral() throws {
         #expect(try field("event_id", "{ join: [/shop, /no] }", #"{"shop":"de","no":7}"#) == "de-7")
-        #expect(try field("event_id", "{ join: [/shop, /no] }", #"{"no":7}"#) == "o1", "half of it names nothing")
+        #expect(
+            try field("event_id", "{ join: [/shop, /no] }", #"{"no":7}"#) == "o1", "an incomplete join yields no id")
     }
 
     // MARK: Paths
@@ -209,7 +210,8 @@ import Testing
         for place in ["/x", "/payload/x", "record/payload/x"] {
             #expect(try field("amount", place, record("org.apache.kafka.connect.data.Decimal", "\"F2Y=\"")) == "59.90")
         }
-        #expect(try field("amount", "/x", #"{"x":"F2Y="}"#).contains("scale: 2"), "no schema tells it")
+        #expect(
+            try field("amount", "/x", #"{"x":"F2Y="}"#).contains("scale: 2"), "without a schema the scale is unknown")
         #expect(try field("amount", "{ at: /x, scale: 2 }", #"{"x":"F2Y="}"#) == "59.90")
         // Oracle's ids are decimals too. Both records encode 17850, and the second carries its own scale.
         #expect(try field("event_id", "/x", record("org.apache.kafka.connect.data.Decimal", "\"Gzyo\"")) == "17850")

@@ -41,7 +41,7 @@ import Testing
             })
         #expect(words.count > 15)
         for word in words {
-            #expect(text.contains(try Regex("[`{ ]\(word)[`:]")), "docs/mapping.md does not tell of '\(word)'")
+            #expect(text.contains(try Regex("[`{ ]\(word)[`:]")), "docs/mapping.md does not mention '\(word)'")
         }
     }
 }

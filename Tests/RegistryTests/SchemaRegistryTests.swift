@@ -69,7 +69,7 @@ import Testing
         let began = clock.now()
         #expect(registry.schema(7) == .unreachable("schema registry \(played.url()): no answer yet"))
         #expect(clock.now() - began < 1_000)
-        try wait(for: "the answer") { registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")) }
+        try wait(for: "the response") { registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")) }
         #expect(try played.questions().count == 1)
     }
 
