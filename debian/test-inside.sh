@@ -75,7 +75,7 @@ ok
 
 now="a reload comes to the daemon, whose refusal ends it"
 not systemctl reload rfmd 2> /dev/null
-journalctl --no-pager --unit=rfmd --grep="a new configuration is refused, and the one before stays in force"
+journalctl --no-pager --unit=rfmd --grep="code=config_rejected"
 is "$(systemctl is-active rfmd)" active
 ok
 

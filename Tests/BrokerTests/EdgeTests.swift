@@ -31,7 +31,7 @@ extension BrokerTests {
             throws
         {
             #expect(try daemon.waitForEnd(seconds: 60) == 1, sourceLocation: place)
-            let last = daemon.log.split(separator: "\n").last { $0.contains("rfmd cannot go on") } ?? ""
+            let last = daemon.log.split(separator: "\n").last { $0.contains("code=fatal_error") } ?? ""
             for part in parts {
                 #expect(last.contains(part), "\(part) in:\n\(daemon.log.suffix(3_000))", sourceLocation: place)
             }
@@ -42,11 +42,11 @@ extension BrokerTests {
             let scene = try Scene("more", inputs: inputs.map { "more-\(UUID().uuidString.prefix(6)).\($0)" })
             let (daemon, _) = try worked(scene)
             try tool(scene, ["--alter", "--topic", scene.inputs[0], "--partitions", "3"])
-            try expectEnd(daemon, naming: [scene.inputs[0], "more than 2 partitions", "another kafka.group"])
+            try expectEnd(daemon, naming: [scene.inputs[0], "more than 2 partitions", "a new kafka.group"])
             try expectEnd(
                 try scene.start(),
                 naming: inputs.count == 1
-                    ? [scene.outputs.journal, "3 partitions", "had 2", "another kafka.group"]
+                    ? [scene.outputs.journal, "3 partitions", "had 2", "a new kafka.group"]
                     : scene.inputs + ["same number"])
         }
 
@@ -83,7 +83,7 @@ extension BrokerTests {
             let before = try scene.events().count
             try tool(scene, ["--delete", "--topic", scene.outputs.journal])
             try scene.producer().send((0..<100).map { _ in generator.next() }, to: scene.inputs[0])
-            try expectEnd(daemon, naming: [scene.outputs.journal, "does not exist", "--rebuild"])
+            try expectEnd(daemon, naming: [scene.outputs.journal, "no longer exists", "--rebuild"])
             #expect(try scene.events().count == before)
         }
 
@@ -103,7 +103,7 @@ extension BrokerTests {
                 try FileManager.default.copyItem(at: other.folder.url(foreign), to: scene.folder.url(name))
             }
             let again = try scene.start().awaitReady()
-            #expect(again.log.contains("snapshot cannot be used"), "\(again.log)")
+            #expect(again.log.contains("code=snapshot_unusable"), "\(again.log)")
             #expect(again.log.contains("from=genesis"), "\(again.log)")
             try again.stop()
             try Auditor(scene).run(collector)

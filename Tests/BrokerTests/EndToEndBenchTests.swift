@@ -36,7 +36,7 @@ extension BrokerTests {
             #expect(result.status == 0, "\(result.errorText)")
             let admin = try KafkaAdmin(try Kafka.shared.get().options)
             defer { admin.close() }
-            try wait(for: "the end of the topics that were made") {
+            try wait(for: "the benchmark's topics to be deleted") {
                 try !admin.topics().keys.contains { $0.hasPrefix("rfmd-bench-") }
             }
             return try #require(try JSONSerialization.jsonObject(with: result.output) as? [String: [String: Any]])

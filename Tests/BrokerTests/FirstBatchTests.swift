@@ -32,7 +32,7 @@ extension BrokerTests {
             try scene.awaitDrained(daemon, inputs: [scene.outputs.events])
             try daemon.stop()
             #expect(try scene.read(tiers).map { String(decoding: $0.key ?? [], as: UTF8.self) } == customers)
-            #expect(daemon.log.contains("no broker has confirmed it"))
+            #expect(daemon.log.contains("no broker acknowledged it"))
         }
 
         @Test func anImportDoesNotCallItSent() throws {

@@ -35,7 +35,7 @@ extension BrokerTests {
             environment["BOOTSTRAP"] = cluster.bootstrap
             let daemon = try Child("/bin/bash", ["-c", commands[3]], environment: environment, log: log)
             func said() -> String { (try? String(contentsOf: log, encoding: .utf8)) ?? "" }
-            try wait(for: "rfmd to be ready", seconds: 60, context: said()) { said().contains("ready") }
+            try wait(for: "rfmd to be ready", seconds: 60, context: said()) { said().contains("code=ready") }
 
             let sent = try Command.run("bash", ["-c", commands[4].replacingOccurrences(of: "exec sed", with: "sed")])
             #expect(sent.status == 0, "\(sent.outputText)\(sent.errorText)")
@@ -46,7 +46,7 @@ extension BrokerTests {
 
             daemon.signal(SIGINT)
             #expect(try daemon.waitForEnd(seconds: 60, context: { said() }) == 0)
-            #expect(said().contains("stopped records=12 accepted=9 duplicates=1 skipped=1 rejected=1"))
+            #expect(said().contains("code=stopped records=12 accepted=9 duplicates=1 skipped=1 rejected=1"))
             #expect(FileManager.default.fileExists(atPath: folder.url("rfmd-state").path))
         }
     }

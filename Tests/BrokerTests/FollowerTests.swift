@@ -44,7 +44,7 @@ extension BrokerTests {
             try shop.scene.awaitDrained(second)
             try shop.awaitEqual(cockpit)
             // A slow follower may find that the journal was trimmed, and then restarts from a snapshot.
-            let lost = cockpit.log.split(separator: "\n").filter { $0.contains("cannot follow") }
+            let lost = cockpit.log.split(separator: "\n").filter { $0.contains("code=follower_shard_unavailable") }
             #expect(lost.allSatisfy { $0.contains("are gone") }, "\(cockpit.log)")
             try second.stop()
             try cockpit.stop()
@@ -66,7 +66,7 @@ extension BrokerTests {
             try shop.live(days: 10)
             try shop.scene.awaitDrained(rebuilt)
             try shop.awaitEqual(cockpit)
-            #expect(cockpit.log.contains("the daemon began anew"), "\(cockpit.log)")
+            #expect(cockpit.log.contains("the daemon reset the shard"), "\(cockpit.log)")
             try rebuilt.stop()
             try cockpit.stop()
         }
@@ -94,7 +94,7 @@ extension BrokerTests {
             }
             cockpit.signal(SIGCONT)
             try shop.awaitEqual(cockpit, to: expected)
-            #expect(cockpit.log.contains("cannot follow the daemon at the moment"), "\(cockpit.log)")
+            #expect(cockpit.log.contains("code=follower_shard_unavailable"), "\(cockpit.log)")
             try cockpit.stop()
         }
 
@@ -109,7 +109,7 @@ extension BrokerTests {
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             func awaitInstant(after date: Date) throws {
-                try wait(for: "an answer for \(date)", context: "\(cockpit.log)") {
+                try wait(for: "a result later than \(date)", context: "\(cockpit.log)") {
                     try shop.instant(of: "c1").map { $0 > date } ?? false
                 }
             }
@@ -139,7 +139,7 @@ extension BrokerTests {
             let other = try OtherEngine(shop.scene)
             try shop.live(days: 20)
             try wait(for: "the other engine", context: cockpit.log) { other.isAtWork }
-            try cockpit.awaitLog("must be of one version; restart the older one")
+            try cockpit.awaitLog("must run the same version of rfmd; restart the older one")
             try shop.scene.awaitDrained(cockpit)
             try other.stop()
 

@@ -17,7 +17,7 @@ extension BrokerTests {
         }
 
         private func address(of daemon: DaemonProcess) throws -> String {
-            try daemon.awaitLog("figures and health are answered over HTTP")
+            try daemon.awaitLog("code=http_listening")
             return String(try #require(daemon.log.firstMatch(of: #/http://127\.0\.0\.1:\d+/#)).0)
         }
 
@@ -58,7 +58,7 @@ extension BrokerTests {
             func missing() -> [String: Double] {
                 expected.filter { found["rfmd_\($0)".replacing("'", with: "\"")] != $1 }
             }
-            try wait(for: "the figures", seconds: 60, context: "\(missing())") {
+            try wait(for: "the expected metrics", seconds: 60, context: "\(missing())") {
                 found = figures(try Web.ask("\(address)/metrics").body)
                 return missing().isEmpty
             }

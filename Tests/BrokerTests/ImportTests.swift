@@ -58,7 +58,7 @@ extension BrokerTests {
             let config = try folder.write(scene.yaml { $0.more = "money: { currency: EUR }" }, to: "rfmd.yaml")
             for _ in 0..<2 {
                 let sent = try send(rows, config)
-                #expect(sent.status == 0 && sent.outputText.contains("7 events are sent"), "\(sent.errorText)")
+                #expect(sent.status == 0 && sent.outputText.contains("7 events were sent"), "\(sent.errorText)")
                 #expect(try customers(scene, scene.inputs[0]) == ["K17": "7 70.00"])
             }
         }
@@ -133,14 +133,14 @@ extension BrokerTests {
             let config = try folder.write(scene.yaml(change), to: "rfmd.yaml")
             let rows = [5, 6].map { "\($0),7,ann@e.com,\(old),30.00\n" }.joined()
             let sent = try self.send("Order ID,Customer ID,Email,Created at,Total\n\(rows)", config)
-            #expect(sent.status == 0 && sent.outputText.contains("2 events are sent"), "\(sent.errorText)")
+            #expect(sent.status == 0 && sent.outputText.contains("2 events were sent"), "\(sent.errorText)")
 
             try send(order(5, "{\"id\":7}", "20.00", created: old))
             try send(
                 "{\"id\":900,\"order_id\":6,\"created_at\":\"\(text(Date()))\",\"refund_line_items\":[],"
                     + "\"transactions\":[{\"kind\":\"refund\",\"status\":\"success\",\"amount\":\"5.00\",\"currency\":\"EUR\"}]}"
             )
-            try wait(for: "what changed", context: daemon.log) { try scene.read(events).count == 5 }
+            try wait(for: "the order update and the refund", context: daemon.log) { try scene.read(events).count == 5 }
             #expect(try customers(scene, events) == ["ann@e.com": "3 55.00"])
             try daemon.stop()
         }
@@ -173,8 +173,8 @@ extension BrokerTests {
             let old = ISO8601DateFormatter().string(from: Date() - 60 * 86_400)
             let orders = "Order ID,Customer ID,Email,Created at,Total\n5,7,,\(old),30.00\n6,,bo@e.com,\(old),10.00\n"
             #expect(
-                try send(orders, daemon.configuration, "--dry-run").outputText.contains("of de or of fr, add --shop"))
-            #expect(try send(orders, daemon.configuration, "--shop", "it").errorText.contains("say one of de, fr"))
+                try send(orders, daemon.configuration, "--dry-run").outputText.contains("of de or fr, add --shop"))
+            #expect(try send(orders, daemon.configuration, "--shop", "it").errorText.contains("choose one of de, fr"))
             for shop in shops + shops {
                 let sent = try send(orders, daemon.configuration, "--shop", shop)
                 #expect(sent.status == 0, "\(sent.errorText)")
@@ -217,22 +217,23 @@ extension BrokerTests {
 
             let named = try send("order no,date,email,total\n1,2025-03-14,a@x.de,30.00\n", config)
             #expect(
-                named.status == 1 && named.errorText.contains("nothing is sent: customers are named by e-mail address"))
+                named.status == 1 && named.errorText.contains("nothing was sent: customers are named by e-mail address")
+            )
             let renamed = try send("order no,date,customer,total\nX-1,\(now.prefix(10)),17,10.00\n", config)
             #expect(
-                renamed.status == 1 && renamed.errorText.contains("the order 'X-1' of the files is"),
+                renamed.status == 1 && renamed.errorText.contains("the order 'X-1' in the files has the id"),
                 "\(renamed.errorText)")
             let orders = "order no,date,customer,total\n" + (1...40).map { "\($0),2025-03-14,\($0),30.00\n" }.joined()
             for _ in 0..<2 {
                 let sent = try send(orders, config)
                 #expect(
-                    sent.status == 0 && sent.outputText.contains("40 events are sent to '\(events)'"),
+                    sent.status == 0 && sent.outputText.contains("40 events were sent to '\(events)'"),
                     "\(sent.errorText)")
             }
             // Each customer appears once, so imported orders went to the shard that holds the customer's state.
             try daemon.awaitStatus(" 40 customers, lag 0; records 84,")
             try daemon.stop()
-            #expect(daemon.log.contains("stopped records=84 ") && daemon.log.contains(" skipped=0 rejected=0 "))
+            #expect(daemon.log.contains("code=stopped records=84 ") && daemon.log.contains(" skipped=0 rejected=0 "))
             let counted = try customers(scene, events)
             #expect(counted.count == 40 && counted.values.filter { $0 == "1 30.00" }.count == 36, "\(counted)")
             let told = try scene.events().filter {
@@ -244,7 +245,7 @@ extension BrokerTests {
             try producer.send([NewRecord("21", purchase("21", "live-21", "10.00", now))], to: scene.inputs[0])
             let early = try send(orders, config)
             #expect(
-                early.status == 1 && early.errorText.contains("the intake has yet to read 1 records"),
+                early.status == 1 && early.errorText.contains("the intake has not yet read 1 records"),
                 "\(early.errorText)")
         }
     }

@@ -75,7 +75,7 @@ extension BrokerTests {
             try scene.awaitDrained(last, group: "\(scene.group)-intake", inputs: scene.inputs)
             try scene.awaitDrained(last, inputs: [scene.outputs.events])
             try last.stop()
-            try #require(try scene.read(scene.inputs[0]).count == count, "the source does not hold what was sent")
+            try #require(try scene.read(scene.inputs[0]).count == count, "the source does not contain all sent records")
             let ids = try made(scene)
             #expect(ids.count == count && Set(ids).count == count, "seed \(dice.seed)")
             let audit = try Auditor(scene, inputs: [scene.outputs.events]).run(try #require(collector))
@@ -92,11 +92,11 @@ extension BrokerTests {
                 }
             }
             let first = try scene.start(change("a")).awaitReady()
-            try first.awaitLog("this process runs the intake")
+            try first.awaitLog("code=intake_started")
             let second = try scene.start(change("b")).awaitReady()
             let sending = Sending(try scene.producer(), to: scene.inputs[0], count: 20_000, perSecond: 2_000)
             usleep(3_000_000)
-            let hasIt = second.log.contains("this process runs the intake") ? second : first
+            let hasIt = second.log.contains("code=intake_started") ? second : first
             let other = hasIt === second ? first : second
             try hasIt.kill9()
             try sending.finish()
@@ -143,7 +143,7 @@ extension BrokerTests {
                 Set(try made(scene)) == ["e1", "e2"]
             }
             try daemon.stop()
-            #expect(daemon.log.contains("see the dead-letter topic worker=intake not_json=1 too_far_in_future=1"))
+            #expect(daemon.log.contains("code=records_rejected worker=intake not_json=1 too_far_in_future=1"))
         }
 
         /// Kafka deletes a group's offsets seven days after its last member leaves. The intake and the shards must
@@ -193,21 +193,21 @@ extension BrokerTests {
             let stranger = try DaemonProcess(
                 own.replacing(other.outputs.events, with: scene.outputs.events)
                     .replacing(other.outputs.intake, with: scene.outputs.intake))
-            try stranger.awaitLog("is that of the group '\(scene.group)'")
+            try stranger.awaitLog("belongs to the group '\(scene.group)'")
 
             let deleted = try Kafka.tool(
                 "kafka-topics.sh",
                 ["--bootstrap-server", scene.cluster.bootstrap, "--delete", "--topic", scene.outputs.events])
             #expect(deleted.status == 0, "\(deleted.errorText)")
             let again = try scene.start(change)
-            try again.awaitLog("was deleted, and '\(scene.outputs.intake)' says")
+            try again.awaitLog("was deleted, but '\(scene.outputs.intake)' shows")
         }
 
         /// Deletes consumer groups, as Kafka does seven days after the last member leaves.
         private func forgetGroups(_ scene: Scene, _ groups: [String]) throws {
             for group in groups {
                 let arguments = ["--bootstrap-server", scene.cluster.bootstrap, "--delete", "--group", group]
-                try wait(for: "the group to be forgotten", seconds: 90) {
+                try wait(for: "the group to be deleted", seconds: 90) {
                     try Kafka.tool("kafka-consumer-groups.sh", arguments).status == 0
                 }
             }
@@ -226,7 +226,7 @@ extension BrokerTests {
             let because = "a schema registry's serializer wrote them"
             #expect(
                 daemon.log.contains(
-                    "an input is read right by the intake alone: add to it the line intake: true topic=\(scene.inputs[0]) because=\"\(because)\""
+                    "set intake: true code=input_needs_intake topic=\(scene.inputs[0]) because=\"\(because)\""
                 ), "\(daemon.log)")
             let letter = try #require(try scene.read(scene.outputs.deadLetters).first)
             #expect(letter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
@@ -256,7 +256,7 @@ extension BrokerTests {
             let folder = try TemporaryFolder()
             let file = try folder.write(scene.yaml(change), to: "rfmd.yaml")
             let daemon = try scene.start(change).awaitReady()
-            try daemon.awaitLog("goes through the intake from here on")
+            try daemon.awaitLog("code=intake_input_taken_over")
             let sent = try Command.run(try Repository.binary(), ["dlq", "replay", "--all", "--config", file])
             #expect(sent.status == 0, "\(sent.errorText)")
             try wait(for: "the events", context: daemon.log) { try made(scene).count >= 5 }
@@ -370,7 +370,7 @@ extension BrokerTests {
             let instants = notes[..<read].filter { $0.key == Array("read-until".utf8) }.compactMap {
                 Int64($0.valueText)
             }
-            #expect(instants.allSatisfy { $0 <= storedAt }, "\(instants), and the record was there at \(storedAt)")
+            #expect(instants.allSatisfy { $0 <= storedAt }, "\(instants), but the record was stored by \(storedAt)")
         }
 
         /// An order arrives while the daemon is down. After the restart it is counted before any timer fires, so the

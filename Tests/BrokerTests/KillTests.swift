@@ -43,7 +43,7 @@ extension BrokerTests {
                 scene, times: TestForm.choose(short: 6, long: 20), &dice
             ) { _ in }
             try load.stop()
-            #expect(log.contains(Kills.fromSnapshot), "no recovery began with a snapshot")
+            #expect(log.contains(Kills.fromSnapshot), "no recovery started from a snapshot")
             let last = try scene.start().awaitReady()
             try scene.awaitDrained(last)
             try last.stop()
@@ -63,7 +63,7 @@ extension BrokerTests {
 
         /// Uses the wall clock, two inputs, and timers that fire constantly.
         @Test func killsWithTwoInputsByTheWallClock() throws {
-            var dice = TestDice("killsWithTwoInputsByTheWallClock")
+            var dice = TestDice("killsWithTwoInputsAndWallClockPassTheAudit")
             let scene = try Scene(
                 "wall", inputs: ["wall-\(dice.seed).clicks", "wall-\(dice.seed).sales"], partitions: 3,
                 ladders: ["pulse"])

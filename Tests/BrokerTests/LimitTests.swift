@@ -32,7 +32,7 @@ extension BrokerTests {
             let collector = try JournalCollector(scene)
             try first.awaitStatus("limit_bytes")
             try first.kill9()
-            #expect(first.log.contains("the state is bounded"), "\(first.log)")
+            #expect(first.log.contains("code=state_bounded"), "\(first.log)")
             #expect(first.log.contains("together=1MiB"), "\(first.log)")
 
             let second = try scene.start { $0.more = StateLimit.limits }.awaitReady()
@@ -53,7 +53,7 @@ extension BrokerTests {
             try second.stop()
             for reason in ["limit_bytes", "limit_customers"] {
                 let told = second.log.split(separator: "\n").filter {
-                    $0.contains("a limit is reached") && $0.contains("limit=\(reason)")
+                    $0.contains("code=state_limit_reached") && $0.contains("limit=\(reason)")
                 }
                 #expect(told.count == 1, "\(reason): \(second.log)")
             }

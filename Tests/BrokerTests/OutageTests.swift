@@ -70,12 +70,12 @@ extension BrokerTests {
 
             let late = try scene.start { $0.snapshotEvery = "1h" }
             try late.awaitStatus("waiting for the brokers")
-            try late.awaitLog("no broker can be reached")
+            try late.awaitLog("code=brokers_unreachable")
             #expect(!late.isReady)
             try cluster.start()
             try late.awaitReady()
             #expect(late.log.contains("'\(scene.outputs.journal)'"), "\(late.log)")
-            #expect(late.log.contains("have one replica"))
+            #expect(late.log.contains(/have one replica.* code=topic_single_replica/))
 
             // If the daemon has no pending records, losing the broker must not block its shutdown or its final
             // snapshot. This holds even if a shard has skipped an aborted transaction since its last batch.
@@ -84,7 +84,7 @@ extension BrokerTests {
             try shop.send([lastPurchase("nobody")], to: scene.inputs[0], partition: 0)
             try shop.abort()
             try scene.producer().send([lastPurchase("last-one")], to: scene.inputs[0], partition: 1)
-            try scene.awaitEvents("what the last record changed", late) {
+            try scene.awaitEvents("the events of the last record", late) {
                 $0.contains { $0.valueText.contains("last-one") }
             }
             let before = try snapshots(of: scene)
@@ -127,7 +127,7 @@ extension BrokerTests {
             #expect(Date().timeIntervalSince(asked) < 15)
             #expect(!daemon.isReady)
             let next = try scene.start()
-            try next.awaitLog("transactions do not end", count: 1)
+            try next.awaitLog("code=hanging_transaction", count: 1)
             #expect(next.log.contains("\(scene.outputs.journal)[0]"), "\(next.log)")
             #expect(!next.isReady)
             try other.abort()

@@ -61,7 +61,7 @@ extension BrokerTests {
             let other = Poison.bytes(purchase("c1", "e", "1", Poison.at))
             try producer.send(NewRecord(key: [0xFF], value: other, timestamp: Poison.noon), to: scene.inputs[0])
             // Random bytes cover cases that the list misses.
-            var dice = TestDice("poisonIsKeptWholeAndStopsNothing")
+            var dice = TestDice("poisonRecordsAreDeadLetteredIntact")
             let noise = (0..<500).map { _ in (0...dice.roll(400)).map { _ in UInt8(dice.roll(256)) } }
             for value in noise {
                 try producer.send(

@@ -56,7 +56,7 @@ extension BrokerTests {
             let producer = try scene.producer()
             let wrong = try scene.start(mapped(scene, amount: "tax")).awaitReady()
             try producer.send((0..<20).map { order("c\($0)", $0) }, to: scene.inputs[0])
-            try scene.awaitEvents("everybody to be new", wrong) {
+            try scene.awaitEvents("all customers to be new", wrong) {
                 $0.count { $0.valueText.contains("\"to\":\"new\"") } == 20
             }
             try drain(scene, wrong)
@@ -70,9 +70,9 @@ extension BrokerTests {
             #expect(try amounts(scene) == ["1.90"])
             let done = try recount(scene, right)
             #expect(done.status == 0, "\(done.errorText)")
-            #expect(done.outputText.contains("forgotten: the topic '\(scene.outputs.events)'\n"), "\(done.outputText)")
+            #expect(done.outputText.contains("deleted: the topic '\(scene.outputs.events)'\n"), "\(done.outputText)")
             #expect(
-                done.outputText.contains(/forgotten: [1-9] snapshots/), "\(done.outputText)")
+                done.outputText.contains(/deleted: [1-9] snapshots? in/), "\(done.outputText)")
 
             let after = try scene.start(right).awaitReady()
             try drain(scene, after)
@@ -100,7 +100,7 @@ extension BrokerTests {
             let right = mapped(scene, amount: "total")
             let refused = try recount(scene, right)
             #expect(
-                refused.status == 1 && refused.errorText.contains("those before were deleted"), "\(refused.errorText)")
+                refused.status == 1 && refused.errorText.contains("earlier ones were deleted"), "\(refused.errorText)")
             #expect(try recount(scene, right, "--accept-loss").status == 0)
         }
     }

@@ -30,7 +30,7 @@ extension BrokerTests {
         @Test func anInputThatIsMadeAMomentLaterIsFound() throws {
             let scene = try Scene("late", creates: false)
             let daemon = try scene.start()
-            try daemon.awaitStatus("looking again: the input topic '\(scene.inputs[0])' does not exist")
+            try daemon.awaitStatus("retrying: the input topic '\(scene.inputs[0])' does not exist")
             try scene.cluster.create(scene.inputs, partitions: scene.partitions)
             try daemon.awaitReady().stop()
         }
@@ -89,7 +89,7 @@ extension BrokerTests {
             let daemon = try scene.start()
             try expectRefusal(daemon, naming: ["\(partition)", "17", "\(position)"])
             // The command in the error message must work exactly as printed.
-            let command = try #require(daemon.log.firstMatch(of: /set it back: (\S+) (.*--execute)/))
+            let command = try #require(daemon.log.firstMatch(of: /reset the offset: (\S+) (.*--execute)/))
             let words = command.2.split(separator: " ").map(String.init)
             var said = ""
             try wait(for: "the command to work", context: said) {
@@ -116,7 +116,7 @@ extension BrokerTests {
                     try scene.start({ $0.group = "\(scene.group)-2" }, arguments: arguments),
                     naming: [
                         "\(scene.outputs.journal)[0] is the journal of the group '\(scene.group)'",
-                        "this is the group '\(scene.group)-2'", "outputs.topics.journal",
+                        "this rfmd uses the group '\(scene.group)-2'", "outputs.topics.journal",
                     ])
             }
             var generator = EventGenerator(seed: 23, customers: 100, step: 600_000)
@@ -134,7 +134,7 @@ extension BrokerTests {
             try scene.producer().send((0..<2_000).map { _ in generator.next() }, to: scene.inputs[0])
             let groups = [scene.group, "\(scene.group)-2"]
             let daemons = try groups.map { group in try scene.start { $0.group = group } }
-            try wait(for: "one to be refused", context: daemons.map(\.log).joined(separator: "\n----\n")) {
+            try wait(for: "one group to be refused", context: daemons.map(\.log).joined(separator: "\n----\n")) {
                 daemons.contains { $0.log.contains(" is the journal of the group '") }
             }
             for daemon in daemons where daemon.isRunning { try daemon.kill9() }
@@ -154,12 +154,13 @@ extension BrokerTests {
             #expect(trimmed > 0)
             try deleteSnapshots(scene)
             try expectRefusal(
-                try scene.start(), naming: ["there is no usable snapshot", "--rebuild", "what the inputs still hold"])
+                try scene.start(),
+                naming: ["there is no usable snapshot", "--rebuild", "the records that the inputs still contain"])
             let before = try scene.events().count
             let letters = try scene.read(scene.outputs.deadLetters).count
 
             let rebuilt = try scene.start(arguments: ["--rebuild"]).awaitReady()
-            try rebuilt.awaitLog("state given up and begun anew")
+            try rebuilt.awaitLog("code=shard_rebuilt")
             try scene.awaitDrained(rebuilt)
             try rebuilt.stop()
             #expect(try scene.events().count == before)

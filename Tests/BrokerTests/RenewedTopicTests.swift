@@ -15,7 +15,7 @@ extension BrokerTests {
         private func renew(_ scene: Scene) throws {
             try delete(scene)
             // A broker accepts the name again only when the old topic has been fully deleted.
-            try wait(for: "the topic to be made anew", seconds: 30) {
+            try wait(for: "the topic to be recreated", seconds: 30) {
                 do {
                     try scene.cluster.create(scene.inputs, partitions: scene.partitions)
                     return true
@@ -37,7 +37,7 @@ extension BrokerTests {
 
         private func expectRefusal(_ daemon: DaemonProcess, _ scene: Scene, _ before: [StoredRecord]) throws {
             #expect(try daemon.waitForEnd(seconds: 90) == 1)
-            for part in [scene.inputs[0], "deleted and made anew", "another kafka.group"] {
+            for part in [scene.inputs[0], "deleted and recreated", "a new kafka.group"] {
                 #expect(daemon.log.contains(part), "\(part) in:\n\(daemon.log.suffix(2_000))")
             }
             #expect(try scene.events().count == before.count)
@@ -58,8 +58,9 @@ extension BrokerTests {
             try delete(scene)
             // The consumer that reads the topic reports the error. If a batch was still uncommitted, the worker's next
             // session reports it when it subscribes.
-            try wait(for: "a log that names it", context: daemon.log) {
-                daemon.log.contains("cannot be read") || daemon.log.contains("Subscribed topic not available")
+            try wait(for: "a log line about the deleted topic", context: daemon.log) {
+                daemon.log.contains("cannot fetch from") || daemon.log.contains("code=inputs_unavailable")
+                    || daemon.log.contains("Subscribed topic not available")
             }
             daemon.signal(SIGTERM)
             #expect(try daemon.waitForEnd(seconds: 20) == 0)
@@ -73,7 +74,7 @@ extension BrokerTests {
             try delete(scene, topic: topic)
             var generator = EventGenerator(seed: 9, customers: 50, step: 600_000)
             try scene.producer().send((0..<500).map { _ in generator.next() }, to: scene.inputs[0])
-            try daemon.awaitLog("there is no topic '\(topic)' any more: start rfmd again, which makes it")
+            try daemon.awaitLog("the topic '\(topic)' no longer exists: restart rfmd to create it")
             daemon.signal(SIGTERM)
             #expect(try daemon.waitForEnd(seconds: 30) == 0)
             let after = try scene.start().awaitReady()

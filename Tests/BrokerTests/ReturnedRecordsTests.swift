@@ -36,7 +36,7 @@ extension BrokerTests {
         private func expectThatItEnds(_ holder: Holder) {
             holder.source.close()
             #expect(holder.source.returned.count == 0)
-            #expect(holder.source.client.hasEnded, "3 s were not enough, or a record was not freed")
+            #expect(holder.source.client.hasEnded, "the client took more than 3 s to close, or a record was not freed")
         }
 
         @Test func theThreadThatFetchedFreesThem() throws {

@@ -42,7 +42,7 @@ extension BrokerTests {
             try bytes.write(to: newest)
             let again = try work(scene, &generator, 1_000, every: "1h")
             try again.stop()
-            #expect(again.log.contains("snapshot cannot be used"))
+            #expect(again.log.contains("code=snapshot_unusable"))
             #expect(again.log.contains("from=\"snapshot of batch"), "\(again.log)")
             try Auditor(scene).run(collector)
         }

@@ -62,7 +62,7 @@ extension BrokerTests {
             let most = try daemon.memory().most
             try daemon.stop()
             let told = resident.map { String($0 >> 10) }.joined(separator: " ")
-            print("soak: \(events) events; resident KiB after each twelfth: \(told); most \(most >> 10)")
+            print("soak: \(events) events; resident KiB after each twelfth: \(told); peak \(most >> 10)")
             // Compare the median of the last third of the run with that of the middle third. The first third is
             // warm-up.
             let warm = Array(resident[4..<8]).sorted()[2]

@@ -66,7 +66,7 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
             let plain = try slowestPlainTransaction(scene)
             print(
-                "deadlinesFireWithinASecondWithoutInput: the latest came \(worst) ms after its instant, a plain transaction took up to \(plain) ms"
+                "deadlinesFireWithinASecondWithoutInput: the slowest event was \(worst) ms late, and a plain transaction took up to \(plain) ms"
             )
             // An event may just miss one transaction and have to wait for the next, and both write to more partitions
             // than a plain transaction. The limit scales with the plain one to allow for an overloaded broker.
@@ -109,7 +109,7 @@ extension BrokerTests {
             try producer.send([NewRecord("behind", click("behind", "e", now()))], to: scene.inputs[0], partition: 0)
             try producer.send([NewRecord("second", click("second", "e", now()))], to: scene.inputs[0], partition: 1)
             // The other shard's customer goes cold, which shows that its clock has advanced by three seconds.
-            try scene.awaitEvents("the other shard to go on", daemon) { events in
+            try scene.awaitEvents("the other shard to advance", daemon) { events in
                 events.contains {
                     $0.valueText.contains("\"subject\":\"second\"") && $0.valueText.contains("\"to\":\"cold\"")
                 }
@@ -120,7 +120,7 @@ extension BrokerTests {
                     $0.valueText.contains("\"subject\":\"behind\"") || $0.valueText.contains("\"subject\":\"inside\"")
                 })
             if commits { try open.commit() } else { try open.abort() }
-            try scene.awaitEvents("the shard to go on", daemon) { events in
+            try scene.awaitEvents("the blocked shard to resume", daemon) { events in
                 events.contains {
                     $0.valueText.contains("\"subject\":\"behind\"") && $0.valueText.contains("\"to\":\"cold\"")
                 }

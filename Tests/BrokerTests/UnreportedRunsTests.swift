@@ -27,12 +27,12 @@ import Testing
                 kept[block] = (byte, bytes, messages)
                 mostBlocks = max(mostBlocks, block + 1)
             } else if let block = kept.keys.sorted().dropFirst(Int(dice.next() % 8)).first, let run = kept[block] {
-                #expect(run.bytes.allSatisfy { $0 == run.byte }, "what is sent from block \(block) was written over")
+                #expect(run.bytes.allSatisfy { $0 == run.byte }, "block \(block) was overwritten while in flight")
                 runs.forget(block)
                 kept[block] = run.messages == 1 ? nil : (run.byte, run.bytes, run.messages - 1)
             }
         }
-        #expect(mostBlocks <= 8, "blocks are used again")
+        #expect(mostBlocks <= 8, "blocks must be reused")
     }
 
     /// Delivery reports for many buffers can arrive late and all at once. Their memory must not be retained

@@ -40,7 +40,7 @@ extension BrokerTests {
                 $0.more = Versions.second
                 $0.properties[0] = ("session.timeout.ms", "14000")
             }.awaitReady()
-            try scene.awaitEvents("resolves of the removed warning", two) { events in
+            try scene.awaitEvents("the removed warning to be resolved", two) { events in
                 events.filter { $0.valueText.contains("rfm.churn.warning.resolved.v1") }.count == 50
             }
             try two.stop()
@@ -68,7 +68,7 @@ extension BrokerTests {
             }.awaitReady()
             // A member with different inputs joins as a new member, so the group first waits for the old one to time
             // out.
-            #expect(three.log.contains("waiting for the group: it keeps the share of a member that ended"))
+            #expect(three.log.contains("code=group_waiting"))
             try scene.awaitDrained(three, inputs: scene.inputs + [added])
             try three.stop()
             let audit = try Auditor(scene, inputs: scene.inputs + [added]).run(collector)
@@ -79,7 +79,7 @@ extension BrokerTests {
                 $0.inputYAML = both
             }
             #expect(try four.waitForEnd() == 78)
-            #expect(!four.log.contains("ready: records flow"))
+            #expect(!four.log.contains("code=ready"))
             #expect(four.log.contains("rare") && four.log.contains("90 days of history"), "\(four.log)")
 
             let five = try scene.start {
@@ -87,7 +87,7 @@ extension BrokerTests {
                 $0.inputYAML = both
             }
             #expect(try five.waitForEnd() == 78)
-            #expect(!five.log.contains("ready: records flow"))
+            #expect(!five.log.contains("code=ready"))
             #expect(five.log.contains("money.currency cannot change from USD to JPY"), "\(five.log)")
         }
 
@@ -115,7 +115,7 @@ extension BrokerTests {
             try scene.awaitDrained(daemon)
 
             #expect(try daemon.reload(yaml(Versions.second)) == nil)
-            try scene.awaitEvents("resolves of the removed warning", daemon) { events in
+            try scene.awaitEvents("the removed warning to be resolved", daemon) { events in
                 events.filter { $0.valueText.contains("rfm.churn.warning.resolved.v1") }.count == 50
             }
             let changes = try scene.events().filter { $0.valueText.contains("\"to\":\"gold\"") }
@@ -140,11 +140,11 @@ extension BrokerTests {
             for (broken, reason) in [
                 (yaml("warnings: [{ name: odd, when: \"orders(90d) <\" }]"), "rfmd.yaml:"),
                 (yaml("money: { currency: JPY }"), "money.currency cannot change from USD to JPY"),
-                (scene.yaml { $0.snapshotEvery = "2s" }, "read at a start alone: http.listen, snapshots."),
+                (scene.yaml { $0.snapshotEvery = "2s" }, "only read at start-up: http.listen, snapshots."),
             ] {
                 let refusal = try #require(try daemon.reload(broken), "\(reason)")
                 #expect(refusal.contains(reason), "\(refusal)")
-                #expect(daemon.log.contains("a new configuration is refused, and the one before stays in force"))
+                #expect(daemon.log.contains("code=config_rejected"))
                 #expect(try isOutdated())
             }
             #expect(daemon.log.contains(#/rfmd\.yaml:\d+:\d+: error: warnings/#), "\(daemon.log.suffix(2_000))")
@@ -202,7 +202,7 @@ extension BrokerTests {
             let after = try scene.start { $0.more = "money: { currency: JPY }" }
             #expect(try after.waitForEnd() == 78)
             #expect(after.log.contains("money.currency cannot change from USD to JPY"), "\(after.log)")
-            #expect(!after.log.contains("ready: records flow"), "\(after.log)")
+            #expect(!after.log.contains("code=ready"), "\(after.log)")
         }
     }
 }
