@@ -72,7 +72,7 @@ extension BrokerTests {
             #expect(done.status == 0, "\(done.errorText)")
             #expect(done.outputText.contains("deleted: the topic '\(scene.outputs.events)'\n"), "\(done.outputText)")
             #expect(
-                done.outputText.contains(/deleted: [1-9] snapshots? in/), "\(done.outputText)")
+                done.outputText.contains(/deleted: [1-9] snapshots/), "\(done.outputText)")
 
             let after = try scene.start(right).awaitReady()
             try drain(scene, after)
