@@ -33,7 +33,7 @@ struct ChangedOrderTests {
         #expect(Told.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
         #expect(
             importer.report.contains(
-                "Not sure\n  1 refunded in part, and nothing says how much: counted in full: row 3\n"))
+                "Not sure\n  1 partly refunded by an unknown amount, and counted in full: row 3\n"))
         let undecided = try #require(importer.undecided)
         #expect(undecided.contains("row 3") && undecided.hasSuffix("--sales 'Complete,Partially refunded'"))
         #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).undecided == nil)

@@ -129,7 +129,7 @@ import Testing
             ]),
         Question(
             "an amount under an unknown header", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
-            ["--amount COLUMN says it: perhaps 'Xyzzy'": ["ann 5.50"]]),
+            ["--amount COLUMN: perhaps 'Xyzzy'": ["ann 5.50"]]),
     ]
 
     @Test(arguments: questions) func whatIsNotProvedIsAskedAndTheAnswerHolds(question: Question) throws {
@@ -149,7 +149,7 @@ import Testing
             7;14.01.2025;Ann Lee;1;4,00;ja;
             8;15.01.2025;Bo Lind;1;4,00;zut;
             """
-        #expect(Told.refusal(table).contains("--buyer COLUMN says it: perhaps 'Cc', such as Ann Lee"))
+        #expect(Told.refusal(table).contains("--buyer COLUMN: perhaps 'Cc', such as Ann Lee"))
         let events = try Told.events(table) {
             $0.columns = [.order: "aa", .time: "Bb", .buyer: "Cc", .quantity: "Dd", .amount: "Ee", .refunded: "Gg"]
             $0.otherStatuses = ["zut"]
@@ -197,7 +197,7 @@ import Testing
         let table =
             "Date,Customer,Amount,Xyzzy\n2025-01-14,ann,1.00,1\n"
             + String(repeating: "2025-01-15,bo,-2.00,2\n", count: 12)
-        #expect(Told.refusal(table).contains("12 of 13 rows would be left out, as row 3: gives back"))
+        #expect(Told.refusal(table).contains("12 of 13 rows would be left out, such as row 3: refunds an order"))
         #expect(Told.orders(try Told.events(table) { $0.columns[.amount] = "Amount" }) == ["ann 1.00"])
     }
 
@@ -205,7 +205,7 @@ import Testing
         let path = Repository.root.appending(path: "Tests/ImportTests/Workbooks/invoices-and-payments.xlsx")
         let book = MemoryFile("books.xlsx", Array(try Data(contentsOf: path)))
         let refusal = #expect(throws: Refusal.self) { try Importer.read([book], currency: "EUR") }
-        #expect(refusal?.message.contains("seem to tell the same sales") == true)
+        #expect(refusal?.message.contains("seem to list the same sales") == true)
         #expect(refusal?.message.contains("--sheet 'Invoices'") == true)
         var choices = ImportChoices()
         choices.sheet = "invoices"
@@ -238,7 +238,7 @@ import Testing
 
     @Test func aPriceIsNoDayOfASpreadsheet() {
         let table = "Order,Customer,Total,Compare at price\n1,ann,40000,45900\n2,bo,41000,45901\n"
-        #expect(Told.refusal(table).contains("no column is found for when"))
+        #expect(Told.refusal(table).contains("no column was found for the order date"))
     }
 }
 

@@ -31,7 +31,7 @@ import Testing
     func telephonesAreNoCustomerNumbers(telephones: [String]) throws {
         let told = try #require(CustomerNames.difference(Self.numbers, Set(telephones)))
         #expect(told.contains("by telephone number in the files, as '\(telephones[0])'"), "\(told)")
-        #expect(told.contains("by number in the live records, as '482211'. Of 40 customers of the files none is"))
+        #expect(told.contains("by number in the live records, as '482211'. None of the 40 customers in the files is"))
         let turned = try #require(CustomerNames.difference(Set(telephones), Self.numbers))
         #expect(turned.contains("by number in the files") && turned.contains("by telephone number in the live records"))
     }

@@ -27,7 +27,7 @@ struct CustomerTests {
         var choices = ImportChoices()
         choices.currency = "EUR"
         let report = try Importer.read([MemoryFile(text)], choices).report
-        #expect(report.contains("two people of one name are one customer"), "\(report)")
+        #expect(report.contains("two people with the same name count as one customer"), "\(report)")
     }
 
     @Test(arguments: ["#N/A", "#NV", "#REF!", "#BEZUG!", "#VALUE!", "#DIV/0!", "#Н/Д", "#¡REF!", "#NAME?", "Err:502"])
@@ -45,7 +45,7 @@ struct CustomerTests {
         let importer = try Importer.read([MemoryFile(text)], choices)
         #expect(Told.orders(importer.events) == ["K1 100.00"])
         let report = importer.report
-        #expect(report.contains("1 nobody is named: row 3\n") && report.contains("2 no order number: rows 4, 5\n"))
+        #expect(report.contains("1 no customer: row 3\n") && report.contains("2 no order number: rows 4, 5\n"))
         #expect(report.contains("1 no amount that can be read: row 6\n"), "\(report)")
     }
 

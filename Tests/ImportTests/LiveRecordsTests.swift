@@ -88,7 +88,7 @@ struct LiveRecordsTests {
         let message = try #require(refusal?.message)
         #expect(message.contains("in the files, as 'user28@x.de', and by number in the live records, as '528'"))
         #expect(
-            message.contains("Of 40 customers of the files 20 are in the live records")
+            message.contains("Of the 40 customers in the files, 20 are in the live records")
                 && message.contains("--customers"))
         #expect(owners(importer).first == "1000 user0@x.de")
     }
@@ -131,7 +131,7 @@ struct LiveRecordsTests {
         let importer = try importer("order no,date,customer no,total\nA-1,2025-09-14,17,30.00\n")
         let told = try records(importer, [Live(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
         #expect(owners(importer) == ["A-1 ann@x.de"])
-        #expect(told == "1 orders stand under another name since an earlier import, and stay there\n")
+        #expect(told == "1 orders were assigned to another customer id by an earlier import, and keep it\n")
     }
 
     /// A till restarts its numbering every year. This year's order must not replace last year's order with that number.

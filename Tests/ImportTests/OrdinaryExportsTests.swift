@@ -221,7 +221,7 @@ import Testing
     @Test func aTableWithoutBuyersIsRefused() {
         let table =
             "Order,Name,Kind,Created At,Status,Amount,Currency\n5001,#1001,sale,2025-09-14 10:00:00 +0200,success,20.00,EUR\n5002,#1002,sale,2025-09-15 10:01:00 +0200,success,26.00,EUR\n"
-        #expect(Told.refusal(table).contains("who bought"))
+        #expect(Told.refusal(table).contains("the customer (use --buyer"))
     }
 
     @Test func numbersThatMeanAStatusAreAskedFor() throws {
@@ -238,7 +238,7 @@ import Testing
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
         #expect(
             Told.refusal(table).contains(
-                "--no-sales 'Xyzzy'. If they count, name them beside the others: --sales 'Livré,Paiement accepté,Xyzzy'"
+                "--no-sales 'Xyzzy'. If they count, list them with the others: --sales 'Livré,Paiement accepté,Xyzzy'"
             ))
         #expect(
             Told.orders(try Told.events(table) { $0.otherStatuses = ["Xyzzy"] }) == [

@@ -228,8 +228,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("SalesOrderNo,OrderDate,EmailAddress\n100000006,2025-01-14,a@x.com\n", "how much was paid"),
-        ("Order no,Date,Customer,Total\n", "has no rows"),
+        ("SalesOrderNo,OrderDate,EmailAddress\n100000006,2025-01-14,a@x.com\n", "the amount (use --amount"),
+        ("Order no,Date,Customer,Total\n", "has a header but no rows"),
         (table("Type", "Payment", "Withdrawal", "Xa", "Xb", "Xc"), "'Type' says 'Xa', 'Xb', 'Xc'"),
         (table("订单状态", "未付款", "甲", "乙"), "which orders count?"),
         (table("Status", "paid", "paid", "paid", "Xa", "Xb"), "--sales 'paid,Xa,Xb'"),
@@ -260,7 +260,7 @@ import Testing
         let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
         let importer = try Importer.read(files, currency: "EUR")
         #expect(Told.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
-        #expect(importer.report.contains("1 orders that it names went back whole"))
+        #expect(importer.report.contains("1 orders that it lists were returned in full"))
     }
 
     @Test func ofTwoPricesTheUserNamesOne() throws {
@@ -281,7 +281,8 @@ import Testing
             "Created,Effective date,Customer ID,Customer name,Total\n2025-03-20,2025-01-14,7,Ann Lee,1.00\n2025-03-20,2025-01-15,7,Bo Lind,2.00\n"
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
         #expect(
-            report.contains("2025-01-14; another day") && report.contains("Ann Lee; it tells more customers apart"),
+            report.contains("2025-01-14; differs from the order date")
+                && report.contains("Ann Lee; it tells more customers apart"),
             "\(report)")
     }
 }

@@ -209,7 +209,8 @@ import Testing
         }
         let report = try Importer.read(files, currency: "EUR").report
         #expect(
-            report.contains("1 of them with another sum: '2' counts with 30.00 in a.csv, and not with 35.00 in b.csv"),
+            report.contains(
+                "1 of them with different amounts: '2' counts with 30.00 in a.csv, and not with 35.00 in b.csv"),
             "\(report)")
     }
 
@@ -218,7 +219,7 @@ import Testing
         let table =
             "Nr,Date,Customer,Total,Xyzzy\n1,2025-01-14,ann,5.00,a\n2,2025-01-14,ann,5.00,b\n3,2025-01-14,ann,5.00,a\n"
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
-        #expect(report.contains("  not read  Xyzzy     such as a; its name says nothing that is known\n"), "\(report)")
+        #expect(report.contains("  not read  Xyzzy     such as a; its name is not recognised\n"), "\(report)")
     }
 
     @Test func shiftJISIsReadInAShortTable() throws {

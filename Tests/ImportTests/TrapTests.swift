@@ -321,7 +321,7 @@ struct TrapTests {
         #expect(told(importer.events) == ["7402118864129 9.00", "7402118896897 8.00", "cy@example.com 7.00"])
         #expect(
             importer.report.contains(
-                "1 customers of 1 orders are not in customers.csv, and stand under their old names, such as 'cy@example.com'."
+                "1 customers with 1 orders are not in customers.csv, and keep their original ids, such as 'cy@example.com'."
             ),
             "\(importer.report)")
         let refusal = #expect(throws: Refusal.self) {
@@ -352,7 +352,7 @@ struct TrapTests {
             #expect(report.contains("\(name): ") && report.contains("It is left out\n"), "\(report)")
             #expect(
                 report.contains(
-                    "the numbers of 1 customers whom the orders name otherwise: --customers 'exports/\(name)'")
+                    "the numbers of 1 customers whom the orders identify differently: --customers 'exports/\(name)'")
                     == (name != "p.csv"), "\(report)")
             // The dates are in the shop's local time.
             #expect(report.contains("from 2025-09-14 to 2025-10-01\n"))
@@ -361,7 +361,7 @@ struct TrapTests {
         let refusal = #expect(throws: Refusal.self) {
             try Importer.read([MemoryFile(orders), MemoryFile("other.csv", Array(unclear.utf8))], choices)
         }
-        #expect(refusal?.message.contains("other.csv: no column is found for who bought") == true)
+        #expect(refusal?.message.contains("other.csv: no column was found for the customer") == true)
     }
 
     // MARK: Values
@@ -400,7 +400,8 @@ struct TrapTests {
     @Test func longNumbersThatLostTheirEndAreRefused() {
         let rows = (1...3).map { "231084551706439000\($0 % 1),2025-09-1\($0),ann,30.00\n" }.joined()
         #expect(
-            refusal("order no,date,customer,total\n" + rows).contains("a spreadsheet cut the numbers in 'order no'"))
+            refusal("order no,date,customer,total\n" + rows).contains(
+                "a spreadsheet truncated the numbers in 'order no'"))
     }
 
     @Test func aColumnThatIsNotThereIsNamedWithItsNearest() {

@@ -54,7 +54,7 @@ import Testing
         _ = try folder.write("no table", to: "readme.md")
         let result = try run([folder.url.path, "--currency", "USD"])
         #expect(result.outputText.contains("3 orders of 2 customers"), "\(result.errorText)")
-        #expect(result.outputText.contains("Nothing is written: add --output FILE"))
+        #expect(result.outputText.contains("Nothing was written: add --output FILE"))
     }
 
     /// Only the second of the two files has a day above 12, and that determines the date order of both.

@@ -112,7 +112,7 @@ import Testing
             text
                 == #"{"line":{"n":1},"kind":"A","again":"A","before":{"line":{"n":2},"kind":"A","again":"A","before":null}}"#
         )
-        #expect(failure(order, []) == "the schema names 'shop.parts.Line' and does not say what it is")
+        #expect(failure(order, []) == "the schema uses the undefined type 'shop.parts.Line'")
     }
 
     private static let list =
@@ -121,28 +121,28 @@ import Testing
     /// A count of 2^60, a negative length or a record that contains itself must not exhaust memory, hang or crash.
     @Test(
         arguments: [
-            ("\"string\"", [6, 0x61], "the bytes end in the middle of it"),
+            ("\"string\"", [6, 0x61], "the value is truncated"),
             ("\"string\"", [1], "its length is negative"),
             (
                 "\"string\"", [0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x20],
-                "the bytes end in the middle of it"
+                "the value is truncated"
             ),
-            ("\"string\"", [2, 0xFF], "it is no text of UTF-8"), ("\"int\"", [], "the bytes end in the middle of it"),
-            ("\"int\"", [0x80, 0x80, 0x80, 0x80, 0x10], "2147483648 is more than an int holds"),
+            ("\"string\"", [2, 0xFF], "the string is not valid UTF-8"), ("\"int\"", [], "the value is truncated"),
+            ("\"int\"", [0x80, 0x80, 0x80, 0x80, 0x10], "2147483648 does not fit in an int"),
             ("\"long\"", [UInt8](repeating: 0xFF, count: 11), "a number is longer than 64 bits"),
-            ("\"int\"", [0, 0], "1 bytes are left behind it"),
-            (#"["null","int"]"#, [4], "there is no choice 2 among 2"),
+            ("\"int\"", [0, 0], "1 bytes remain after the value"),
+            (#"["null","int"]"#, [4], "union or enum index 2 is out of range for 2 choices"),
             (
                 #"{"type":"enum","name":"e","symbols":[]}"#, [1],
-                "there is no choice -1 among 0"
+                "union or enum index -1 is out of range for 0 choices"
             ),
             (
                 #"{"type":"array","items":"null"}"#, [0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x20, 0],
-                "too much for 10 bytes"
+                "the decoded value is too large for 10 bytes of input"
             ),
             (
                 #"{"type":"array","items":"null"}"#, [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 1, 0],
-                "too much for 11 bytes"
+                "the decoded value is too large for 11 bytes of input"
             ),
             (
                 list, [UInt8](repeating: 2, count: 100),
@@ -159,11 +159,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{", "the schema is no JSON"), ("{}", "a type of the schema has no 'type'"),
+        ("{", "the schema is not valid JSON"), ("{}", "a type of the schema has no 'type'"),
         ("3", "a type of the schema is neither a name, an object nor a list"),
         (#"["null",["int"]]"#, "the schema has a union in a union"),
         (#"{"type":"record"}"#, "a type of the schema has no 'name'"),
-        (#"{"type":"array"}"#, "an array or map of the schema does not say what is in it"),
+        (#"{"type":"array"}"#, "an array or map in the schema has no 'items' or 'values'"),
         (#"{"type":"fixed","name":"f","size":-1}"#, "a fixed type of the schema has no 'size'"),
         (#"{"type":"record","name":"r","fields":[{}]}"#, "a field of the schema lacks 'name' or 'type'"),
     ])

@@ -55,8 +55,8 @@ import Testing
         (#"{"no":1,"state":"draft"}"#, "asked"), (#"{"no":1,"state":"Test 7"}"#, "asked"),
         (#"{"kind":"visit","no":1}"#, "unnamed"),
         (#"{"live":false,"no":1,"user":7,"sum":5,"state":20}"#, "test"), (#"{"live":"FALSE","no":1}"#, "test"),
-        ("{}", "unnamed"), ("[]", "unnamed"), ("no JSON", "the value is not one JSON object of valid UTF-8"),
-        (#"{"no":1"#, "the value is not one JSON object of valid UTF-8"),
+        ("{}", "unnamed"), ("[]", "unnamed"), ("no JSON", "the value is not a single JSON object in valid UTF-8"),
+        (#"{"no":1"#, "the value is not a single JSON object in valid UTF-8"),
     ])
     func theFirstRuleThatHoldsSaysWhatARecordIs(json: String, expected: String) throws {
         #expect(try kinds(try mapper(), json) == expected, "\(json)")

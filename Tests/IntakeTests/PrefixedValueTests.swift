@@ -45,9 +45,9 @@ import Testing
 
     @Test func aRecordWaitsForTheRegistry() throws {
         let schemas = Schemas()
-        schemas.answers[7] = .unreachable("no answer yet")
+        schemas.answers[7] = .unreachable("no response yet")
         let mapper = RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas)
-        #expect(read(mapper, ann) == "waiting: no answer yet")
+        #expect(read(mapper, ann) == "waiting: no response yet")
         let type = #"{"type":"long","logicalType":"timestamp-millis"}}]}"#
         schemas.answers[7] = .schema(RegisteredSchema(text: PrefixedValueTests.click + type))
         for _ in 0..<3 {
@@ -82,17 +82,18 @@ import Testing
         schemas.answers[7] = .schema(RegisteredSchema(text: PrefixedValueTests.click + "\"boolean\"}]}"))
         let mapper = RecordMapper(try mapping(), owners: TestOwners(), schemas: schemas)
         #expect(
-            read(mapper, [0, 0, 0, 0, 1, 2]) == "not_of_schema: schema 1: expected Avro or JSON, and it is for PROTOBUF"
+            read(mapper, [0, 0, 0, 0, 1, 2])
+                == "not_of_schema: schema 1: expected Avro or JSON, but the schema type is PROTOBUF"
         )
         #expect(
             read(mapper, [0, 0, 0, 0, 2, 2])
-                == "not_of_schema: schema 2: expected a schema of Avro: a type of the schema has no 'type'")
+                == "not_of_schema: schema 2: expected a valid Avro schema: a type of the schema has no 'type'")
         #expect(
             read(mapper, [0, 0, 0, 0, 3, 2])
                 == "unknown_schema: schema 3: the schema registry does not know the schema of the record")
         #expect(
             read(mapper, ann)
-                == "not_of_schema: schema 7: expected a value that was written by it: 5 bytes are left behind it"
+                == "not_of_schema: schema 7: expected a value that matches this schema: 5 bytes remain after the value"
         )
         let alone = RecordMapper(try mapping(), owners: TestOwners())
         #expect(

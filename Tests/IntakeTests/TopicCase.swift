@@ -106,7 +106,7 @@ final class TestSchemas: SchemaSource {
 
     func schema(_ id: UInt32) -> SchemaAnswer {
         guard let answer = try? Data(contentsOf: folder.appending(path: "\(id)")) else { return .unknown }
-        return answer.withUnsafeBytes { RegistryPage($0) }.map { .schema($0.schema) } ?? .unreachable("no answer")
+        return answer.withUnsafeBytes { RegistryPage($0) }.map { .schema($0.schema) } ?? .unreachable("no response")
     }
 }
 

@@ -54,7 +54,7 @@ import Testing
     @Test func whatDoesNotAnswerIsAskedAgain() throws {
         let played = try PlayedRegistry(["schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--failures", "1"])
         let registry = registry(RegistryOptions(url: played.url()))
-        let failed = SchemaAnswer.unreachable("schema registry \(played.url()): it answers with HTTP status 503")
+        let failed = SchemaAnswer.unreachable("schema registry \(played.url()): unexpected HTTP status 503")
         #expect(registry.schema(7) == failed)
         // The retry is delayed, to avoid adding load to a registry that is already failing.
         #expect(registry.schema(7) == failed)
@@ -67,7 +67,7 @@ import Testing
         let played = try PlayedRegistry(["schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--delay", "1.2"])
         let registry = registry(RegistryOptions(url: played.url()))
         let began = clock.now()
-        #expect(registry.schema(7) == .unreachable("schema registry \(played.url()): no answer yet"))
+        #expect(registry.schema(7) == .unreachable("schema registry \(played.url()): no response yet"))
         #expect(clock.now() - began < 1_000)
         try wait(for: "the response") { registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")) }
         #expect(try played.questions().count == 1)
@@ -98,13 +98,13 @@ import Testing
         #expect(registry(RegistryOptions(url: played.url() + "/registry")).schema(99) == .unknown)
         let wrong = registry(RegistryOptions(url: played.url())).schema(7)
         guard case .unreachable(let message) = wrong else { return #expect(Bool(false), "\(wrong)") }
-        #expect(message.hasSuffix("there is no registry at this address (Apicurio's ends with /apis/ccompat/v7)"))
+        #expect(message.hasSuffix("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)"))
     }
 
     @Test func anAnswerWithoutAnEndIsCutOff() throws {
         let played = try PlayedRegistry(["schemas/ids/7": String(repeating: "x", count: 5 << 20)])
         let answer = registry(RegistryOptions(url: played.url())).schema(7)
-        #expect(answer == .unreachable("schema registry \(played.url()): the answer is longer than 4194304 bytes"))
+        #expect(answer == .unreachable("schema registry \(played.url()): the response is longer than 4194304 bytes"))
     }
 
     @Test func passwordsAndCertificatesAreUsed() throws {
@@ -131,7 +131,8 @@ import Testing
         #expect(
             answer("wrong", own)
                 == .unreachable(
-                    "schema registry \(played.url("https")): it refuses username and password (HTTP status 401)"))
+                    "schema registry \(played.url("https")): the username and password were rejected (HTTP status 401)")
+        )
         let unsigned = answer("päss:wörd", nil)
         guard case .unreachable(let message) = unsigned else { return #expect(Bool(false), "\(unsigned)") }
         #expect(message.contains("certificate"), "\(message)")
@@ -140,9 +141,12 @@ import Testing
     @Test(
         arguments: [
             ("https://registry.example:8081/apis/ccompat/v7/", nil), ("http://[::1]:8081", nil),
-            ("registry.example", "is no address such as https://registry.example:8081"),
-            ("file:///etc/passwd", "is no address such as https://registry.example:8081"),
-            ("https://shop:secret@registry.example", "names a user: write username and password beside it"),
+            ("registry.example", "is not a URL such as https://registry.example:8081"),
+            ("file:///etc/passwd", "is not a URL such as https://registry.example:8081"),
+            (
+                "https://shop:secret@registry.example",
+                "must not contain credentials: set username and password separately"
+            ),
             ("https://registry.example?a=b", "must end with its path: no '?' and no '#'"),
         ] as [(String, String?)])
     func addressesAreChecked(url: String, problem: String?) { #expect(RegistryOptions.problem(url) == problem) }
