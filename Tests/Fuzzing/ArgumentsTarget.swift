@@ -1,9 +1,10 @@
-// The command line: whatever is written there is an invocation of a known verb with options of its own, or is explained.
+// Fuzzes the command-line parser. Any input must yield either a known command with only its own options, or a help or
+// usage message.
 import Model
 import Options
 
 extension FuzzTarget {
-    /// Arguments, each ended by a line feed.
+    /// The input is a list of arguments, each terminated by a line feed.
     static let arguments = FuzzTarget(
         "arguments",
         words: OptionTable.verbs.flatMap { [$0.name] + $0.options.map { "--\($0.name)" } }

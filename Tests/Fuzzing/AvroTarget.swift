@@ -1,10 +1,11 @@
-// Avro: whatever bytes and schemas are, what comes of them is JSON, no longer than may be, and the same each time.
+// Fuzzes the Avro decoder. For any record and schema that it accepts, the output must be valid JSON, bounded in size
+// and deterministic.
 import Codec
 import Intake
 import Model
 
 extension FuzzTarget {
-    /// A byte chooses the schema, or that the input brings its own; the rest is the record.
+    /// The first byte selects a built-in schema, or one that follows in the input. The rest is the record.
     static let avro = FuzzTarget(
         "avro",
         words: [
@@ -46,19 +47,19 @@ private struct AvroCheck {
 
     func run() throws(Finding) {
         guard let once = try json() else { return }
-        // As a member, for a record that is a text or number alone is no object. That is one level more.
+        // Wrap the output in an object, because it may be a bare string or number. That adds one level of nesting.
         let object = ByteBuffer()
         object.append(contentsOf: "{\"a\":")
         object.append(contentsOf: once)
         object.append(contentsOf: "}")
         try Finding.require(StrictJSON.isObject(object.bytes, depth: Limits.jsonDepth + 1), "no JSON")
-        // One value may pass the bound.
+        // The last value that is written may exceed the limit.
         let most = Limits.avroTextBytes + 64 * record.count + 10_000
         try Finding.require(once.count <= most, "\(record.count) bytes make \(once.count)")
         try Finding.require(try json() == once, "another time it is something else")
     }
 
-    /// nil if it is refused.
+    /// Returns the record as JSON, or nil if it is rejected.
     private func json() throws(Finding) -> [UInt8]? {
         let text = ByteBuffer()
         do throws(AvroFailure) {

@@ -1,4 +1,4 @@
-// Choices that an input makes: numbers and pieces from its beginning on, zeros behind its end.
+// Reads numbers and byte strings from the front of a fuzz input. Reads past the end return zeros.
 import Model
 
 struct Choices {
@@ -8,7 +8,7 @@ struct Choices {
 
     var isEmpty: Bool { rest.isEmpty }
 
-    /// What nobody has taken yet.
+    /// The bytes that have not been consumed yet.
     var remaining: UnsafeRawBufferPointer { rest }
 
     mutating func byte() -> UInt8 {
@@ -25,7 +25,7 @@ struct Choices {
 
     mutating func digest() -> Digest { Digest(high: number(), low: number()) }
 
-    /// Its length, then itself.
+    /// Reads a length byte, followed by that many bytes.
     mutating func piece() -> UnsafeRawBufferPointer {
         let length = min(Int(byte()), rest.count)
         let piece = UnsafeRawBufferPointer(rebasing: rest[..<length])
@@ -35,6 +35,6 @@ struct Choices {
 
     mutating func text() -> String { String(decoding: piece(), as: UTF8.self) }
 
-    /// nil for one of two.
+    /// Reads one byte, and returns nil if it is even. Otherwise reads a value.
     mutating func optional<Value>(_ value: (inout Choices) -> Value) -> Value? { byte() & 1 == 0 ? nil : value(&self) }
 }

@@ -1,4 +1,5 @@
-// Configurations: each is accepted, and then works and is written and read as a version; or every problem has its place in the file.
+// Fuzzes the configuration loader. An accepted configuration must yield a usable rules version that survives encoding
+// and decoding. For a rejected one, every reported location must lie within the file.
 import Codec
 import Daemon
 import Model
@@ -27,7 +28,7 @@ extension FuzzTarget {
 
 private struct ConfigurationCheck {
     private let bytes: [UInt8]
-    /// Unicode scalars of each line.
+    /// The length of each line, in Unicode scalars.
     private let lines: [Int]
 
     init(_ bytes: [UInt8]) {
@@ -37,7 +38,7 @@ private struct ConfigurationCheck {
         var lines = [0]
         var last: Unicode.Scalar?
         for scalar in text.unicodeScalars {
-            // Where a line ends: YAML 1.1, b-break. A carriage return and a line feed are one.
+            // These are the line breaks of YAML 1.1 (b-break). A carriage return followed by a line feed counts as one.
             let ends = ["\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].contains(scalar)
             if ends {
                 if !(scalar == "\n" && last == "\r") { lines.append(0) }
@@ -76,7 +77,7 @@ private struct ConfigurationCheck {
         for scalar in problem.description.unicodeScalars where scalar != "\n" && scalar != "\t" {
             try Finding.require(!scalar.steersTerminal, "\\u{\(String(scalar.value, radix: 16))} is printed")
         }
-        // Itself, and a line of the file with a caret below.
+        // A problem is printed as one line, optionally followed by the source line and a caret.
         let printed = problem.description.unicodeScalars.filter { $0 == "\n" }.count
         try Finding.require(printed == 0 || printed == 2, "\(printed + 1) lines: \(problem.description)")
     }

@@ -1,9 +1,10 @@
-// Records: the same bytes give the same result whatever was read before and lies behind them, and what is accepted is within the limits.
+// Fuzzes the record decoder. Its result must not depend on earlier records or on the memory after the record, and
+// accepted values must be within the limits.
 import Codec
 import Model
 
 extension FuzzTarget {
-    /// A byte chooses the mapping, another whether there are CloudEvents' headers; the rest is the record.
+    /// The first byte selects the mapping, and the second whether CloudEvents headers follow. The rest is the record.
     static let decoder = FuzzTarget(
         "decoder",
         words: [
@@ -27,7 +28,7 @@ private struct DecoderCheck {
         rates: [
             "USD": .init(rate: Decimal(coefficient: 925, scale: 3), exponent: 2),
             "JPY": .init(rate: Decimal(coefficient: 65, scale: 4), exponent: 0),
-            // As small and as large as the configuration takes it.
+            // The smallest and the largest rate that the configuration accepts.
             "KWD": .init(rate: Decimal(coefficient: 1, scale: 18), exponent: 3),
             "UYW": .init(rate: Decimal(coefficient: 999_999_999_999_999_999, scale: -18), exponent: 4),
         ])
@@ -73,11 +74,11 @@ private struct DecoderCheck {
     func run() throws(Finding) {
         let fresh = RecordDecoder(mapping, money: DecoderCheck.money)
         let once = try outcome(of: fresh.decode(record, headers: headers), by: fresh)
-        // Nothing of a record before it, longer or shorter, shows.
+        // Earlier records, whether longer or shorter, must not affect the result.
         let used = RecordDecoder(mapping, money: DecoderCheck.money)
         for before in DecoderCheck.before { _ = before.withUnsafeBytes { used.decode($0) } }
         let again = try outcome(of: used.decode(record, headers: headers), by: used)
-        // Nor of what lies behind it where the decoder keeps it.
+        // Stale bytes after the record in the decoder's buffer must not affect the result.
         for filler in [UInt8(0x7D), 0x22, 0xFF] {
             let wide = [UInt8](repeating: filler, count: record.count + 200)
             _ = wide.withUnsafeBytes { used.decode($0) }
@@ -85,7 +86,7 @@ private struct DecoderCheck {
             try Finding.require(behind == once, "with \(filler) behind it: \(behind), else \(once)")
         }
         try Finding.require(again == once, "after other records: \(again), else \(once)")
-        // Nor of those that are read ahead with it.
+        // Records that are read ahead together with this one must not affect the result.
         let run = DecoderCheck.before + [Array(record)] + DecoderCheck.before.reversed() + [Array(record)]
         let among = try outcomes(of: run, by: used)
         let apart = try run.map { bytes throws(Finding) in try outcomes(of: [bytes], by: fresh)[0] }
@@ -95,7 +96,7 @@ private struct DecoderCheck {
         try Finding.require(isJSON != isRefused, "\(isJSON ? "JSON" : "no JSON"), and the decoder says \(once)")
     }
 
-    /// Of records of which the decoder reads as many ahead as it likes.
+    /// Decodes `run` while letting the decoder read ahead as far as it wants. Returns a description of each result.
     private func outcomes(of run: [[UInt8]], by decoder: RecordDecoder) throws(Finding) -> [String] {
         let all = ByteBuffer()
         for record in run { all.append(contentsOf: record) }
@@ -118,7 +119,7 @@ private struct DecoderCheck {
         Array(#"{"type":"click","event_id":"e","customer_id":"c","occurred_at":"2026-11-23T10:00:00Z"}"#.utf8), [0x7B],
     ]
 
-    /// Says what came out, and checks that it may.
+    /// Checks that a result is within the limits, and returns a description of it.
     private func outcome(of decoded: Decoded, by decoder: RecordDecoder) throws(Finding) -> String {
         switch decoded {
         case .skipped: return "skipped"

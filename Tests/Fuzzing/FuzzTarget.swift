@@ -1,6 +1,6 @@
-// What is fuzzed: readers of bytes from outside, each with what must hold whatever the bytes are.
+// Defines the fuzz targets. Each one covers a parser of external input, with invariants that must hold for any bytes.
 
-/// What did not hold. A trap is the other way to find something.
+/// A violated invariant. The other way for a fuzz target to fail is to crash.
 package struct Finding: Error {
     package var message: String
 
@@ -13,9 +13,9 @@ package struct Finding: Error {
 
 package struct FuzzTarget: Sendable {
     package let name: String
-    /// Pieces that its input is likely made of.
+    /// Tokens that are likely to occur in the input.
     package let words: [String]
-    /// Of an input, in bytes.
+    /// The maximum length of an input, in bytes.
     package let longest: Int
     package let check: @Sendable (UnsafeRawBufferPointer) throws(Finding) -> Void
 
@@ -29,7 +29,7 @@ package struct FuzzTarget: Sendable {
         self.check = check
     }
 
-    /// The words as libFuzzer reads them.
+    /// The tokens in libFuzzer's dictionary format.
     package var dictionary: String {
         func escaped(_ byte: UInt8) -> String { (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16) }
         return words.map { "\"\($0.utf8.map(escaped).joined())\"\n" }.joined()
@@ -41,9 +41,10 @@ package struct FuzzTarget: Sendable {
     ]
 }
 
-/// libFuzzer's way in: a C function without context, so the target stands beside it.
+/// The entry point for libFuzzer. It is a C function without a context argument, so the target is kept in a static
+/// variable.
 package enum FuzzEntry {
-    /// Set before libFuzzer calls; it has one thread.
+    /// Set before libFuzzer starts. This is safe because libFuzzer calls `check` from a single thread.
     nonisolated(unsafe) package static var target = FuzzTarget.decoder
 
     package static let check: @convention(c) (UnsafePointer<UInt8>?, Int) -> CInt = { bytes, count in

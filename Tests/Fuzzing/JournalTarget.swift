@@ -1,9 +1,11 @@
-// Journal records: what is written is read back, and what is read has only the one form in which it would be written.
+// Fuzzes the journal record codec. Every record must survive encoding and decoding, and only the canonical encoding may
+// be accepted.
 import Codec
 import Model
 
 extension FuzzTarget {
-    /// The first byte is even: a record's bytes. Else: what a record is made of.
+    /// If the first byte is even, the rest is an encoded record. Otherwise the rest supplies the fields of a record to
+    /// encode.
     static let journal = FuzzTarget(
         "journal",
         check: { bytes throws(Finding) in
@@ -21,7 +23,7 @@ private enum JournalCheck {
         guard let record = JournalRecord(bytes) else { return }
         var copy = record
         let written = copy.seal(after: .zero)
-        // The chain at the end is made of the record before, which is not here.
+        // Ignore the chain digest at the end, because it depends on the previous record, which is unknown here.
         try Finding.require(
             written.dropLast(16).elementsEqual(bytes.dropLast(16)), "another form is taken for the same: \(record)")
         copy.chain = record.chain
@@ -37,7 +39,7 @@ private enum JournalCheck {
         try Finding.require(record.follows(previous), "it does not follow the record before")
         let other = Digest(high: previous.high, low: previous.low &+ 1)
         try Finding.require(!record.follows(other), "it follows any record")
-        // No beginning of it is taken for a record.
+        // No prefix of the encoding may decode as a record.
         let length = Int(choices.number(UInt16.self)) % bytes.count
         let beginning = bytes[..<length].withUnsafeBytes { JournalRecord($0) }
         try Finding.require(beginning == nil, "\(length) of \(bytes.count) bytes are taken for a record")

@@ -1,4 +1,5 @@
-// Dead letters, which anybody may write to their topic: they are shown on one's terminal, and as JSON, whatever they hold.
+// Fuzzes the display of dead letters. Anyone may write to their topic, so any content must be safe to print to a
+// terminal and as JSON.
 import Daemon
 import Model
 import Worker
@@ -12,13 +13,13 @@ extension FuzzTarget {
         ], check: { bytes throws(Finding) in try LettersCheck.run(bytes) })
 }
 
-/// A letter's name, as it is printed.
+/// Parses the id of a dead letter and formats it again.
 enum LetterPlaceText {
     static func read(_ text: String) -> String? { DeadLetterID(text).map { "\($0)" } }
 }
 
 private enum LettersCheck {
-    /// Of a letter: `rfmd dlq` looks at these.
+    /// The dead-letter headers that `rfmd dlq` reads.
     private static let names = [
         "topic", "reason", "partition", "offset", "timestamp", "exception.message", "truncated", "replayed",
     ]
@@ -59,7 +60,8 @@ private enum LettersCheck {
         }
     }
 
-    /// Nothing but line feeds steers the terminal.
+    /// Checks that the output contains no terminal control characters other than line feeds, and has `lines` lines if
+    /// that is set.
     private static func isSafe(_ buffer: ByteBuffer, lines: Int?) throws(Finding) {
         let text = String(decoding: buffer.bytes, as: UTF8.self)
         for scalar in text.unicodeScalars where scalar != "\n" {

@@ -1,4 +1,5 @@
-// Records of any source: whatever the mapping makes of them is what shards read, and nothing of one record shows in the next.
+// Fuzzes the intake's record mapper. Shards must be able to decode every event that it produces, and one record must
+// not affect the next.
 import Codec
 import Daemon
 import Intake
@@ -6,7 +7,7 @@ import Model
 import Settings
 
 extension FuzzTarget {
-    /// The name of the format, perhaps a key and a header; the rest is the value.
+    /// The input is the name of a format, an optional key and an optional header. The rest is the record's value.
     static let mapping = FuzzTarget(
         "mapping",
         words: [
@@ -27,7 +28,7 @@ private struct MappingCheck {
     private let source: SourceMapping
     private let record: SourceRecord
 
-    /// Every ready format, and a mapping that uses all of the language.
+    /// Every built-in format, and a custom mapping that uses every feature of the mapping language.
     private static let sources: [SourceMapping] = {
         let own = """
               - topic: own
@@ -97,7 +98,7 @@ private struct MappingCheck {
         Array("{\"a\\n".utf8),
     ]
 
-    /// Says what came out, and checks that it is what shards read.
+    /// Maps the record, checks that shards can decode its events, and returns a description of the result.
     private func outcome(_ mapper: RecordMapper) throws(Finding) -> [String] {
         switch mapper.read(record) {
         case .skipped(let reason): return ["\(reason)"]
@@ -116,7 +117,7 @@ private struct MappingCheck {
                     read.customer.elementsEqual(event.customer) && read.occurredAt == event.occurredAt,
                     "is read otherwise: \(text)")
             case .skipped: try Finding.require(text.contains("\"status\":\"pending\""), "is skipped: \(text)")
-            // The rate decides whether an amount is too large, and only shards know it.
+            // Whether an amount is too large depends on the exchange rate, which only shards know.
             case .rejected(let rejection):
                 try Finding.require(rejection.reason == .amountOutOfRange, "\(rejection.message): \(text)")
             }
@@ -127,7 +128,7 @@ private struct MappingCheck {
     }
 }
 
-/// Everybody knows order 1.
+/// A stub in which order 1 of every source belongs to customer c1.
 private final class Owners: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
         order.elementsEqual("1".utf8) ? Array("c1".utf8) : nil

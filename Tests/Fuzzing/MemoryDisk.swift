@@ -1,10 +1,10 @@
-// One folder of files in memory behind the system calls of a snapshot vault, and lanes that work when they are told to.
+// An in-memory folder behind the snapshot storage's system calls, and executors that run their work only on demand.
 import Glibc
 import Model
 import SnapshotStore
 import Worker
 
-/// Used by one thread: its lanes do nothing by themselves.
+/// Only one thread uses the disk, because its executors never run in the background.
 final class MemoryDisk: @unchecked Sendable {
     var files: [String: [UInt8]] = [:]
     private var open: [Int32: String] = [:]
@@ -17,7 +17,7 @@ final class MemoryDisk: @unchecked Sendable {
         } catch { preconditionFailure(error.text) }
     }
 
-    /// Publishes a snapshot; nil if the vault says that it cannot be.
+    /// Publishes a snapshot and returns its path, or nil if the storage fails to write it.
     func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]], in vault: FileSnapshotStorage) -> String? {
         let before = Set(files.keys)
         do throws(SnapshotFailure) {

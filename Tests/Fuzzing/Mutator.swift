@@ -1,7 +1,7 @@
-// Inputs made of those of the corpus by chance: what libFuzzer does, without looking at what is reached.
+// Generates inputs by randomly mutating the corpus, like libFuzzer but without coverage guidance.
 import TestSupport
 
-/// One seed gives always the same inputs.
+/// A generator of fuzz inputs. The same seed always yields the same inputs.
 package struct Mutator {
     private let target: FuzzTarget
     private let corpus: [[UInt8]]
@@ -28,7 +28,7 @@ package struct Mutator {
         case 2: if !bytes.isEmpty { bytes.removeSubrange(part(of: bytes)) }
         case 3: if !bytes.isEmpty { insert(Array(bytes[part(of: bytes)]), into: &bytes) }
         case 4:
-            // The beginning of one and the end of another.
+            // Splice the start of this input with the end of another.
             let other = random.pick(corpus)
             bytes = Array(bytes[..<random.int(0...bytes.count)] + other[random.int(0...other.count)...])
         case 5: setNumber(in: &bytes)
@@ -53,7 +53,7 @@ package struct Mutator {
         return from..<min(bytes.count, from + random.int(1...32))
     }
 
-    /// One, two, four or eight bytes become a number at an edge.
+    /// Overwrites one, two, four or eight bytes with a boundary value.
     private mutating func setNumber(in bytes: inout [UInt8]) {
         let size = random.pick([1, 2, 4, 8])
         guard bytes.count >= size else { return }

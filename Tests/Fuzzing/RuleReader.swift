@@ -1,17 +1,18 @@
-// A second reader of rules, for those that the real one accepts: text into the tree that Tests/SlowRules walks.
+// An independent parser for rules that the real parser accepts. It builds the tree that Tests/SlowRules evaluates.
 import Model
 import SlowRules
 
-/// CEL's precedence by climbing. It knows no mistakes: what it cannot read is nil.
+/// A precedence-climbing parser with CEL's operator precedence. It has no diagnostics, and returns nil for anything
+/// that it cannot parse.
 struct RuleReader {
     private enum Kind { case number, money, duration, text, condition }
 
     private struct Part {
         var rule: Rule
         var kind: Kind
-        /// The number that it is, if it stands there as such.
+        /// The text and value of the expression, if it is a number literal.
         var literal: (text: String, value: Rational)?
-        /// A ladder's rung (nil for the ladder's own) if it is a text.
+        /// For a string expression, the name of a rung, or nil if the expression is the ladder `tier` itself.
         var rung: String?
     }
 
@@ -127,9 +128,9 @@ struct RuleReader {
         return Part(rule: .number(token, rational), kind: .number, literal: (token, rational))
     }
 
-    // MARK: Joining
+    // MARK: Binary operators
 
-    /// A literal number beside an amount of money is one.
+    /// Converts a number literal to money if the other operand is money.
     private static func asMoney(_ part: Part, beside other: Part) -> Part {
         guard other.kind == .money, part.kind == .number, let (text, value) = part.literal else { return part }
         return Part(rule: .money(text, value), kind: .money)
@@ -162,7 +163,7 @@ struct RuleReader {
         }
     }
 
-    /// nil stands for the customer's rung of `tier`.
+    /// Returns a comparison of two strings. nil stands for the customer's rung on the `tier` ladder.
     private static func texts(_ symbol: String, _ a: String?, _ b: String?) -> Rule {
         switch (a, b) {
         case (nil, let rung?), (let rung?, nil): .compareTier(symbol, rung)

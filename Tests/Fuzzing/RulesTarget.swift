@@ -1,12 +1,12 @@
-// Rules: what is refused is told with its place; what is accepted says what a slow evaluation says, and goes on saying it as long as
-// it promises.
+// Fuzzes the rule compiler. A rejected rule must be reported with a valid byte offset. An accepted rule must agree with
+// the slow reference evaluator, and must keep its result until the time that it predicts.
 import Model
 import Rules
 import SlowRules
 import TestSupport
 
 extension FuzzTarget {
-    /// Four bytes choose a customer and an instant; the rest is the rule.
+    /// The first four bytes seed a customer and the current time. The rest is the rule.
     static let rules = FuzzTarget(
         "rules",
         words: [
@@ -66,7 +66,8 @@ private struct RulesCheck {
         }
     }
 
-    /// Between now and the promised instant: their neighbours, days, the customer's own times, and some more.
+    /// Returns sample times from now up to `until`: those next to both ends, day boundaries, times relative to the
+    /// customer's orders, and some random ones.
     private func samples(until: Int64) -> [Int64] {
         var random = random
         let end = until == .max ? now + 800 * RulesCheck.day : until

@@ -1,10 +1,12 @@
-// Snapshot files: any change is found out, and a file whose checksums are right holds what it says or is refused.
+// Fuzzes the snapshot file format. Any corruption must be detected. A file with valid checksums must either load
+// consistently or be rejected.
 import Model
 import SnapshotStore
 import Worker
 
 extension FuzzTarget {
-    /// The first byte is even: a file, whose checksums are put right before it is read. Else: what a file is made of, and a change.
+    /// If the first byte is even, the rest is a file whose checksums are repaired before it is read. Otherwise the rest
+    /// supplies the content of a snapshot and one corruption to apply to it.
     static let snapshot = FuzzTarget(
         "snapshot", words: ["RFMDSNAP", "RFMDSEND", "rfmd", "shop.events"],
         check: { bytes throws(Finding) in
@@ -31,7 +33,7 @@ struct SnapshotCheck {
         return .success(chunks)
     }
 
-    // MARK: A change
+    // MARK: Corrupting a valid file
 
     func changeOne(_ choices: inout Choices) throws(Finding) {
         let identity = SnapshotIdentity(
@@ -59,12 +61,13 @@ struct SnapshotCheck {
         switch load(identity) {
         case .success: throw Finding("a change at byte \(place) of \(bytes.count) is not found")
         case .failure(.damaged(_, let reason)): try Finding.require(!reason.isEmpty, "damage without a reason")
-        // Another version, with its check put right by the change: two checks of 32 bits would have to meet.
+        // The file could only look like another format version if the corruption also produced a matching 32-bit
+        // checksum.
         case .failure(let failure): throw Finding("no damage, but: \(failure.text)")
         }
     }
 
-    // MARK: A file
+    // MARK: Reading an arbitrary file
 
     func readRepaired(_ bytes: [UInt8]) throws(Finding) {
         guard let (file, identity) = SnapshotRepair.repaired(bytes) else { return }
@@ -76,7 +79,7 @@ struct SnapshotCheck {
         case .failure(.io(_, let reason)): throw Finding("no damage, but: \(reason)")
         case .failure: return
         }
-        // What was read can be written, and is read again.
+        // Content that loaded must survive being written and loaded again.
         disk.files[name] = nil
         guard disk.publish(identity, chunks, in: vault) == name else { throw Finding("it cannot be written again") }
         let again = load(identity)
@@ -84,12 +87,12 @@ struct SnapshotCheck {
     }
 }
 
-/// docs/development/formats/snapshot.md, read by itself and written anew with checksums that are right.
+/// An independent implementation of docs/development/formats/snapshot.md that rewrites a file with valid checksums.
 enum SnapshotRepair {
     private static let identityBegins = 20
     private static let footerBytes = 64
 
-    /// nil if there is no identity in it.
+    /// Returns the repaired file and its identity, or nil if the identity cannot be parsed.
     static func repaired(_ bytes: [UInt8]) -> ([UInt8], SnapshotIdentity)? {
         var file = bytes
         guard file.count >= identityBegins + 16 + footerBytes else { return nil }

@@ -1,10 +1,12 @@
-// The state in a snapshot: it is refused, or an engine takes it, gives the same bytes back and goes on with it.
+// Fuzzes the engine state in a snapshot. The engine must either reject it, or restore it, write the same bytes back and
+// keep running.
 import Engine
 import Model
 import Rules
 
 extension FuzzTarget {
-    /// The first byte: bit 0 says whether a version before is known. Then the header, and all customers.
+    /// Bit 0 of the first byte selects whether the previous rules version is known. The state header follows, then all
+    /// customers.
     static let state = FuzzTarget(
         "state",
         check: { bytes throws(Finding) in
@@ -46,7 +48,7 @@ struct StateCheck {
         try StateCheck.isModest(engine, bytes.count)
         let written = StateCheck.snapshot(engine)
         try Finding.require(
-            // It is one of format 2: what format 3 adds is nothing yet.
+            // The input header has format 2. The field that format 3 adds is still zero.
             written.header.bytes.elementsEqual(header + [UInt8](repeating: 0, count: 8)),
             "another header is written: \(written.header.array)")
         try Finding.require(
@@ -56,14 +58,14 @@ struct StateCheck {
             try restore(again, written.header.bytes, written.customers.bytes)
         } catch { throw Finding("what was written is refused: \(error.reason)") }
         try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs")
-        // The two decide alike from here on.
+        // Both engines must make the same decisions from here on.
         var rules = (now: StateCheck.rules, before: StateCheck.oldRules)
         for engine in [engine, again] where StateCheck.goOn(engine) {
             rules = (StateCheck.oldRules, StateCheck.rules)
         }
         try Finding.require(engine.effects.array == again.effects.array, "the two decide differently")
         try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs at the end")
-        // And what has become of it comes back too.
+        // The resulting state must also survive a snapshot and a restore.
         let later = StateCheck.snapshot(engine)
         let last = Engine(rules: rules.now, key: 7)
         do throws(Engine.DamagedState) {
@@ -82,7 +84,8 @@ struct StateCheck {
         try engine.finishRestore()
     }
 
-    /// What a file of so many bytes may take: the ordinals of the first customers may lie far apart.
+    /// Checks that memory use is proportionate to the size of the input. The fixed allowance is there because the first
+    /// customers' ordinals may be far apart.
     private static func isModest(_ engine: Engine, _ bytes: Int) throws(Finding) {
         let most = 64 << 20 + bytes * 4_096
         try Finding.require(engine.stateBytes <= most, "\(engine.stateBytes) bytes of memory for \(bytes)")
@@ -96,12 +99,13 @@ struct StateCheck {
         return (header, customers)
     }
 
-    /// Customers of a state that was taken, by their ordinals.
+    /// Returns the encoded customers of an accepted state, sorted by ordinal.
     private static func inOrder(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
         var found: [(ordinal: UInt32, bytes: UnsafeRawBufferPointer)] = []
         var rest = bytes
         while !rest.isEmpty {
-            // docs/development/formats/snapshot.md: 38 bytes, of which these say how many follow.
+            // Each customer starts with 38 fixed bytes, and these fields give the length of the rest
+            // (docs/development/formats/snapshot.md).
             let (entries, idLength, parts) = (Int(rest[32]) | Int(rest[33]) << 8, Int(rest[34]), rest[36])
             let length =
                 38 + idLength + (parts & 2 == 0 ? 0 : 28) + (parts & 4 == 0 ? 0 : 24) + entries
@@ -116,7 +120,8 @@ struct StateCheck {
         return found.sorted { $0.ordinal < $1.ordinal }.flatMap { [UInt8]($0.bytes) }
     }
 
-    /// Events of customers that are there or not, silence, and another version; true if that is in force.
+    /// Applies events for existing and new customers, advances the clock, and installs another rules version if the
+    /// engine has settled. Returns true if it installed that version.
     private static func goOn(_ engine: Engine) -> Bool {
         let begin = min(max(engine.clock ?? 0, 0), Limits.latestTime - 5_000 * 86_400_000)
         let ids: [[UInt8]] = [Array("c0".utf8), Array("c1".utf8), Array("somebody new".utf8)]

@@ -1,11 +1,11 @@
-// A second reader of JSON (RFC 8259), slow and plain: what the real one takes and refuses is compared with it.
+// A slow, simple JSON validator (RFC 8259). It is the reference for what the real parser must accept and reject.
 
 struct StrictJSON {
     private let bytes: UnsafeRawBufferPointer
     private let mostDepth: Int
     private var at = 0
 
-    /// True if `bytes` are one JSON object in valid UTF-8, its values nested at most `depth` deep below it.
+    /// Returns true if `bytes` is a single JSON object in valid UTF-8, with values nested at most `depth` levels deep.
     static func isObject(_ bytes: UnsafeRawBufferPointer, depth: Int) -> Bool {
         guard String(validating: bytes, as: UTF8.self) != nil else { return false }
         var reader = StrictJSON(bytes, depth)
@@ -42,7 +42,7 @@ struct StrictJSON {
         while let byte = peek, [0x20, 0x09, 0x0A, 0x0D].contains(byte) { at += 1 }
     }
 
-    /// `depth` is that of what stands inside of it.
+    /// Parses one value. `depth` is the value's nesting level, starting at 1.
     private mutating func value(depth: Int) -> Bool {
         switch peek {
         case 0x7B:
@@ -90,7 +90,7 @@ struct StrictJSON {
         return false
     }
 
-    /// Half of a surrogate pair stands for no character: what is read must be text.
+    /// Parses an escape sequence. It rejects an unpaired surrogate, because a string must be valid Unicode.
     private mutating func escape() -> Bool {
         guard let byte = peek else { return false }
         at += 1

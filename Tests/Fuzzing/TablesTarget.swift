@@ -1,11 +1,13 @@
-// Exported tables: whatever a file holds, it is refused with a reason, or becomes events that shards read.
+// Fuzzes the import of exported tables. Any file must either be rejected with a reason or yield events that shards can
+// decode.
 import Codec
 import Import
 import Model
 import TestSupport
 
 extension FuzzTarget {
-    /// A file as it is. Those of an odd length are read with everything said that can be said.
+    /// The input is the file itself. If its length is odd, the zone, currency, date order and decimal separator are
+    /// given explicitly.
     static let tables = FuzzTarget(
         "tables",
         words: [
@@ -51,7 +53,7 @@ private enum TablesCheck {
         for line in events.bytes.split(separator: 0x0A) {
             let event = UnsafeRawBufferPointer(rebasing: line)
             let outcome = decoder.decode(event)
-            // The rate decides whether an amount is too large, and only shards know it.
+            // Whether an amount is too large depends on the exchange rate, which only shards know.
             if case .rejected(let rejection) = outcome, rejection.reason == .amountOutOfRange { continue }
             guard case .event = outcome else {
                 throw Finding("\(outcome): \(String(decoding: event, as: UTF8.self))")

@@ -1,4 +1,4 @@
-// Versions: bytes that are read mean something that works, and are written again as they were.
+// Fuzzes the rules version codec. A version that decodes must be usable, and must encode to the same bytes.
 import Codec
 import Model
 import Rules
@@ -15,7 +15,8 @@ extension FuzzTarget {
 }
 
 enum VersionCheck {
-    /// A version that was read, or made of a configuration, can be used: it may be refused, and must not trap.
+    /// Checks that a rules version, whether decoded or built from a configuration, can be used without a crash. Its
+    /// rules may still be rejected.
     static func works(_ version: Version) throws(Finding) {
         let bytes = version.encoded
         let again = bytes.withUnsafeBytes { Version(encoded: $0) }

@@ -1,11 +1,11 @@
-// The corpus of every fuzz target, and inputs made of it by chance, through the same checks as under libFuzzer.
+// Runs each fuzz target's corpus, and random mutations of it, through the same checks that libFuzzer uses.
 import Foundation
 import Fuzzing
 import TestSupport
 import Testing
 
 @Suite struct CorpusTests {
-    /// Of one target; `make fuzz` finds them.
+    /// Returns the corpus of one target. `make fuzz` discovers these inputs.
     private static func corpus(_ target: FuzzTarget) throws -> [(name: String, bytes: [UInt8])] {
         let folder = Repository.root.appending(path: "Tests/Corpus/\(target.name)")
         return try FileManager.default.contentsOfDirectory(atPath: folder.path()).sorted().map {
@@ -29,7 +29,8 @@ import Testing
         for (name, bytes) in corpus { CorpusTests.check(target, bytes, name) }
     }
 
-    /// A trap ends the process: its trace and the name of the test say where; `make fuzz` finds the input.
+    /// A trap kills the test process. The stack trace and the test's name show where it happened, and `make fuzz` finds
+    /// the input.
     @Test(arguments: FuzzTarget.all.map(\.name))
     func inputsMadeByChanceHold(name: String) throws {
         let target = try #require(FuzzTarget.all.first { $0.name == name })
@@ -40,7 +41,7 @@ import Testing
         }
     }
 
-    /// All of them together stay small.
+    /// Limits the total size of all corpora.
     @Test func theCorpusIsSmall() throws {
         let sizes = try FuzzTarget.all.flatMap { try CorpusTests.corpus($0).map(\.bytes.count) }
         #expect(sizes.reduce(0, +) < 200_000)

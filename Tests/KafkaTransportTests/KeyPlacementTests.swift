@@ -1,4 +1,4 @@
-// The intake places customers on the partitions that Kafka's own clients choose.
+// Tests that the intake assigns customer keys to the same partitions as Kafka's own clients do.
 import CRDKafka
 import TestSupport
 import Testing

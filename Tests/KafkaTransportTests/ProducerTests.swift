@@ -1,11 +1,11 @@
-// How a producer begins, and what ends it, against librdkafka's mock cluster.
+// Tests the initialisation and cancellation of a transactional producer against librdkafka's mock cluster.
 import CRDKafka
 import KafkaTransport
 import Testing
 import Worker
 
 @Suite struct ProducerTests {
-    /// A broker that answers the next requests to begin producing with this error.
+    /// A mock broker that fails the next five InitProducerId requests with `error`, unless that is nil.
     private final class Broker {
         private static let initProducerID: Int16 = 22
         let host: OpaquePointer
@@ -49,7 +49,8 @@ import Worker
         }
     }
 
-    /// After a letter that is too large it begins anew. Its owner may have given it up by then, and the next producer of its name would be fenced.
+    /// The producer reinitialises after an oversized dead letter. If its owner has cancelled it by then, doing so would
+    /// fence the next producer with the same transactional id.
     @Test func whoWasGivenUpDoesNotBeginAnew() throws {
         let broker = try Broker(nil)
         let producer = try TransactionalProducer(
@@ -60,7 +61,7 @@ import Worker
         let letter = [UInt8](repeating: 1, count: 2_000)
         let produce = { () throws(TransportFailure) in
             let message = OutputMessage(topic: 0, partition: 0, key: nil, value: 0..<letter.count, headers: 0)
-            // The bytes are read during the call alone.
+            // The producer reads the bytes only during the call.
             let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: letter.count, alignment: 1)
             defer { bytes.deallocate() }
             bytes.copyBytes(from: letter)
@@ -73,7 +74,7 @@ import Worker
         #expect(throws: TransportFailure.abort("given up")) { try produce() }
     }
 
-    /// Kafka allows up to a third of session.timeout.ms.
+    /// Kafka allows a heartbeat interval of up to a third of session.timeout.ms.
     @Test func heartbeatsAreThoseOfTheConfiguration() {
         let options = { ClientOptions(bootstrap: "", group: "g", instance: "i", properties: $0) }
         #expect(options([]).heartbeatMilliseconds == 3_000)

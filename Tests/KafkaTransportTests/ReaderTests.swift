@@ -1,4 +1,4 @@
-// What a reader's clients have to tell while nobody reads, against librdkafka's mock cluster.
+// Tests that an idle partition reader drains the events of its clients, against librdkafka's mock cluster.
 import CRDKafka
 import KafkaTransport
 import Synchronization
@@ -11,7 +11,8 @@ import Worker
         let count = Atomic(0)
     }
 
-    /// A worker's reader rests once the shards are recovered. In an outage librdkafka has more to tell every 30 s, and keeps it until it is asked.
+    /// A worker's reader is idle once the shards are recovered. During an outage, librdkafka adds events every 30 s and
+    /// queues them until the client is polled.
     @Test func whatTheClientsTellIsTakenWhileNothingIsRead() throws {
         let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
         let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
@@ -20,7 +21,7 @@ import Worker
             rd_kafka_destroy(host)
         }
         let bootstrap = String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster)))
-        // It takes connections, and ends them at once.
+        // The broker now closes every connection as soon as it accepts it.
         rd_kafka_mock_broker_set_down(cluster, 1)
         let failures = Failures()
         let reader = try PartitionReader(

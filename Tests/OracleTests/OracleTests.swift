@@ -1,12 +1,13 @@
-// rfmd replay against Tests/Oracle, a second implementation in Python that shares no code with the engine.
+// Compares `rfmd replay` with Tests/Oracle, a second implementation in Python that shares no code with the engine.
 import Foundation
 import TestSupport
 import Testing
 
-/// The folder of the real data sets.
+/// The folder that holds the real data sets.
 private let data = ProcessInfo.processInfo.environment["RFMD_TEST_DATA"]
 
-/// Runs compare.py: exit code 1, the difference and how to see it again on its standard error, if there is one.
+/// Runs compare.py. If it finds a difference, it exits with code 1 and prints the difference and a command to reproduce
+/// it to standard error.
 private func compare(_ arguments: [String]) throws -> Command {
     let script = Repository.root.appendingPathComponent("Tests/Oracle/compare.py").path
     return try Command.run("python3", [script, "--binary", Repository.binary()] + arguments)
@@ -14,7 +15,7 @@ private func compare(_ arguments: [String]) throws -> Command {
 
 @Suite("State and every decision equal an independent oracle")
 struct OracleTests {
-    /// Every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py knows.
+    /// Covers every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py can generate.
     @Test("made-up workloads", arguments: [(1, 11), (21, 31), (41, 51)])
     func randomWorkloads(firstSeeds: (Int, Int)) async throws {
         let seeds = TestForm.choose(short: "3", long: "10")
@@ -30,14 +31,14 @@ struct OracleTests {
         try await agrees(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
     }
 
-    /// Both at once: each is one process that does nothing but calculate.
+    /// Runs two comparisons in parallel, because each is a single CPU-bound process.
     private func agrees(_ one: [String], _ other: [String]) async throws {
         async let first = compare(one)
         async let second = compare(other)
         for run in try await [first, second] { #expect(run.status == 0, "\(run.errorText)") }
     }
 
-    /// A comparison that cannot fail shows nothing: here the oracle is told other rules than rfmd.
+    /// A comparison that cannot fail proves nothing, so this test gives the oracle different rules from rfmd.
     @Test("a difference is seen, and how to see it again is told")
     func differenceIsSeen() throws {
         let run = try compare(["--seed", "7", "--mutate"])

@@ -1,14 +1,14 @@
-// What each port promises, as clauses that the simulated side and the real side are both held to.
+// The contract of each port, written as clauses that both the simulated and the real implementations must satisfy.
 import Worker
 
-/// A clause that does not hold.
+/// An error thrown when a clause is violated.
 package struct Broken: Error, CustomStringConvertible {
     package var description: String
 
     package init(_ description: String) { self.description = description }
 }
 
-/// One promise, and how it is tried.
+/// One guarantee of a port, together with the code that tests it.
 package struct Clause<Bench>: Sendable, CustomStringConvertible {
     package var promise: String
     package var description: String { promise }
@@ -20,11 +20,11 @@ package struct Clause<Bench>: Sendable, CustomStringConvertible {
     }
 }
 
-/// A record as a clause writes it.
+/// A record that a clause produces.
 package struct ContractRecord: Equatable, Sendable {
     package var key: [UInt8]?
     package var value: [UInt8]?
-    /// ms; nil: the broker's or the client's clock.
+    /// The Kafka timestamp in ms. If nil, the broker or the client sets it.
     package var timestamp: Int64?
     package var headers: [RecordHeader] = []
 
@@ -38,28 +38,30 @@ package struct ContractRecord: Equatable, Sendable {
     init(_ value: String) { self.init(key: Array("k".utf8), value: Array(value.utf8)) }
 }
 
-/// How a shop's own transaction ends.
+/// The outcome of an upstream producer's transaction.
 package enum ContractFate: Sendable { case committed, aborted }
 
-/// Brokers with nothing in them, for one clause.
+/// A test environment that gives one clause an empty Kafka cluster.
 package protocol BrokerBench: AnyObject {
-    /// Topics of two partitions: an input, an output, and one that takes no message of 2,000 bytes.
+    /// The names of three topics with two partitions each: an input, an output, and one that rejects messages of 2,000
+    /// bytes as too large.
     var input: String { get }
     var output: String { get }
     var narrow: String { get }
-    /// ms, of the clock that sources are given.
+    /// The current time in ms, on the clock that the record sources use.
     var clock: Int64 { get }
 
-    /// A member of the clause's group that reads `input`.
+    /// Creates a member of the clause's consumer group that subscribes to `input`.
     func source(_ instance: String) throws -> any RecordSource
     func sink(_ instance: String) throws -> any TransactionSink
     func reader() throws -> any LogReader
-    /// Writes without a transaction, acknowledged when it returns.
+    /// Produces records without a transaction, and returns once they are acknowledged.
     func send(_ records: [ContractRecord], to partition: TopicPartition) throws
-    /// Writes in a transaction that stays open until the closure that it returns is called; the broker has the records by then.
+    /// Produces records in a transaction, and returns once the broker has them. The transaction stays open until the
+    /// returned closure is called.
     func sendOpen(_ records: [ContractRecord], to partition: TopicPartition) throws -> (ContractFate) throws -> Void
     func deleteRecords(before offset: Int64, of partition: TopicPartition) throws
-    /// Lets a little time pass.
+    /// Sleeps briefly.
     func pause()
 }
 
@@ -67,7 +69,7 @@ extension BrokerBench {
     var first: TopicPartition { TopicPartition(topic: input, partition: 0) }
     var second: TopicPartition { TopicPartition(topic: input, partition: 1) }
 
-    /// Asks again and again, for half a minute at most.
+    /// Polls until `condition` is true, for at most 30 seconds.
     func waitFor(_ what: String, _ condition: () throws -> Bool) throws {
         let limit = HalfAMinute(self)
         while !(try condition()) {
@@ -77,7 +79,7 @@ extension BrokerBench {
     }
 }
 
-/// Half a minute of the bench's clock.
+/// A 30-second timeout on the bench's clock.
 struct HalfAMinute {
     private let bench: any BrokerBench
     private let end: Int64
@@ -94,7 +96,7 @@ func require(_ condition: Bool, _ otherwise: @autoclosure () throws -> String) t
     if !condition { throw Broken(try otherwise()) }
 }
 
-/// Runs what must fail in one way.
+/// Runs `body` and requires that it throws a failure that `isExpected` accepts.
 func mustFail(_ what: String, _ isMeant: (TransportFailure) -> Bool, _ body: () throws -> Void) throws {
     do { try body() } catch let failure as TransportFailure {
         if isMeant(failure) { return }

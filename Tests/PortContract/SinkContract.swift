@@ -1,8 +1,9 @@
-// What a TransactionSink promises, and what the group keeps of it (Sources/Runtime/Worker/Ports/Ports.swift).
+// The contract of `TransactionSink`, including the offsets that it commits for the group
+// (Sources/Runtime/Worker/Ports/Ports.swift).
 import Model
 import Worker
 
-/// A transaction as a clause writes it.
+/// A transaction that a clause produces.
 struct ContractTransaction {
     var messages: [(partition: TopicPartition, record: ContractRecord)]
     var positions: [(TopicPartition, Int64)] = []
@@ -18,7 +19,8 @@ struct ContractTransaction {
         try sink.abort(InputPositions(positions: positions, membership: membership))
     }
 
-    /// Each message goes in a run of its own, from memory that is overwritten behind it.
+    /// Produces each message in its own run and then overwrites the buffer, so that a sink that keeps a pointer to it
+    /// fails the clause.
     private func produce(to sink: any TransactionSink) throws(TransportFailure) {
         let buffer = ByteBuffer()
         var topics: [String] = []
@@ -45,7 +47,7 @@ struct ContractTransaction {
 }
 
 extension BrokerBench {
-    /// A member with both partitions, and a producer that is ready.
+    /// Returns a group member that is assigned both partitions, and an initialised producer.
     func pair(_ instance: String) throws -> (member: Member, sink: any TransactionSink) {
         let member = try Member(self, instance, assigns: true)
         try member.awaitAssignment(of: 2)
@@ -62,7 +64,7 @@ extension BrokerBench {
     var outputs: [TopicPartition] { (0...1).map { TopicPartition(topic: output, partition: $0) } }
 }
 
-/// Bytes that no compression makes fewer.
+/// Returns `count` pseudo-random bytes, which do not compress.
 private func incompressible(_ count: Int) -> [UInt8] {
     var state: UInt64 = 1
     return (0..<count).map { _ in
@@ -86,7 +88,7 @@ package let sinkContract: [Clause<any BrokerBench>] = [
                 (bench.outputs[1], ContractRecord(key: [], value: [])),
             ], tracked: [1, 2])
         for round in 0...1 {
-            // One marker ends what the round before wrote to each partition.
+            // The previous iteration left a transaction marker after its messages in each partition.
             let before = Int64(round * 3)
             let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
             try require(outcome == .committed(offsets: [Int64(round * 2), before + 1]), "round \(round): \(outcome)")
@@ -124,7 +126,7 @@ package let sinkContract: [Clause<any BrokerBench>] = [
             positions: [(bench.first, 7)], tracked: [0])
         try transaction.abort(on: sink, as: try bench.membership(member))
         let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
-        // Behind the aborted message and its marker.
+        // Offsets 0 and 1 hold the aborted message and its marker.
         try require(outcome == .committed(offsets: [2]), "\(outcome)")
         try require(try bench.read(bench.outputs[0]).map(\.offset) == [2], "what was aborted is seen")
         try transaction.abort(on: sink, as: try bench.membership(member))
@@ -150,7 +152,7 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         try mustFail("a commit of an earlier generation", { if case .abort = $0 { true } else { false } }) {
             _ = try transaction.commit(to: sink, as: old)
         }
-        // Its successor ends what it began.
+        // Initialising the next producer aborts the transaction that this one left open.
         sink.close()
         let next = try bench.sink("a")
         defer { next.close() }
@@ -204,7 +206,8 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         defer { member.source.close() }
         defer { sink.close() }
         let narrow = TopicPartition(topic: bench.narrow, partition: 0)
-        // More than a client holds back: the broker has refused the first long before the last is produced.
+        // Send more than the client can buffer, so that the broker rejects the first message long before the last is
+        // produced.
         let more = ContractRecord(key: nil, value: incompressible(1_000))
         var transaction = ContractTransaction(
             messages: [(narrow, ContractRecord(key: [1], value: incompressible(3_000)))]

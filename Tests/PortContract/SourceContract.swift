@@ -1,7 +1,7 @@
-// What a RecordSource and a LogReader promise (Sources/Runtime/Worker/Ports/Ports.swift).
+// The contracts of `RecordSource` and `LogReader` (Sources/Runtime/Worker/Ports/Ports.swift).
 import Worker
 
-/// A record as it was read, its bytes copied.
+/// A copy of a consumed record that owns its bytes.
 struct ReadRecord: Equatable {
     var offset: Int64
     var key: [UInt8]?
@@ -20,11 +20,11 @@ struct ReadRecord: Equatable {
     var text: String { String(decoding: value ?? [], as: UTF8.self) }
 }
 
-/// A member at work: what its source said and gave.
+/// A consumer group member that keeps track of the group events and records from its source.
 final class Member {
     let source: any RecordSource
     private let bench: any BrokerBench
-    /// What it is given it begins to read at once: a group goes on only when that is answered.
+    /// Whether to accept each assignment immediately. A rebalance only completes once the member has accepted it.
     private let assigns: Bool
     private(set) var membership: (any Membership)?
     private(set) var assigned: [TopicPartition] = []
@@ -39,7 +39,7 @@ final class Member {
         source = try bench.source(instance)
     }
 
-    /// One look at the group; gives up what is taken away.
+    /// Polls the group once, and unassigns any revoked partitions.
     func serve(timeout: Int32 = 50) throws {
         switch source.poll(timeout: timeout) {
         case .assigned(let partitions, let membership):
@@ -70,7 +70,7 @@ final class Member {
         if let end { ends[partition] = end }
     }
 
-    /// Reads until the end of the partition is told as `end`.
+    /// Reads until the source reports `end` as the partition's end offset.
     func read(_ partition: TopicPartition, to end: Int64) throws -> [ReadRecord] {
         try bench.waitFor("the end of \(partition) at \(end) (last told: \(ends[partition] ?? -1))") {
             try serve(timeout: 0)
@@ -89,7 +89,7 @@ extension BrokerBench {
         return try reader.range(of: partition)
     }
 
-    /// Everything committed that a reader sees from `offset` on.
+    /// Returns all committed records that a reader sees from `offset` onwards.
     func read(_ partition: TopicPartition, from offset: Int64 = 0, progress: () throws -> Void = {}) throws
         -> [ReadRecord]
     {
@@ -212,7 +212,7 @@ package let sourceContract: [Clause<any BrokerBench>] = [
                 return (member.source.end(of: bench.first)?.askedAt ?? 0) > last.askedAt
             }
             guard let next = member.source.end(of: bench.first) else { throw Broken("an answer is gone") }
-            // Twice a second, on a machine that does other things beside.
+            // Requests are sent twice a second, but allow for a busy machine.
             try require(next.askedAt - last.askedAt < 3_000, "\(next.askedAt - last.askedAt) ms between two questions")
             try require(
                 next.askedAt <= acknowledged || next.offset == 1, "asked after the record was acknowledged: \(next)")
@@ -234,7 +234,7 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
         try member.source.assign([bench.first: 0, bench.second: 0])
-        // Nothing else is to end the wait.
+        // Wait until the source is idle, so that only `wake` can end the next wait early.
         try bench.waitFor("rest") {
             try member.serve(timeout: 0)
             let before = bench.clock

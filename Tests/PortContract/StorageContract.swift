@@ -1,12 +1,12 @@
-// What a SnapshotStorage promises (Sources/Runtime/Worker/Ports/SnapshotPort.swift).
+// The contract of `SnapshotStorage` (Sources/Runtime/Worker/Ports/SnapshotPort.swift).
 import Model
 import Worker
 
-/// An empty folder, for one clause.
+/// A test environment that gives one clause an empty snapshot folder.
 package protocol VaultBench: AnyObject {
-    /// The folder as the process `name` sees it.
+    /// Opens the folder as the process `name`.
     func vault(_ name: String) throws -> any SnapshotStorage
-    /// Lets a little time pass.
+    /// Sleeps briefly.
     func pause()
 }
 
@@ -25,7 +25,7 @@ extension VaultBench {
         throw Broken("waited in vain for \(what)")
     }
 
-    /// The bytes of a snapshot, in chunks of different sizes.
+    /// Returns the content of a batch's snapshot, in chunks of different sizes.
     func chunks(_ batch: UInt64) -> [[UInt8]] {
         [1, 70_000, 13].map { count in (0..<count).map { UInt8(truncatingIfNeeded: $0 &* Int(batch &+ 7)) } }
     }

@@ -1,4 +1,4 @@
-// rfmd-simulate as people use it: counts, exit codes, and the command that repeats a failure.
+// Tests the rfmd-simulate command: its counts, its exit codes, and the command that it prints to reproduce a failure.
 import Foundation
 import TestSupport
 import Testing
@@ -22,7 +22,7 @@ import Testing
         #expect(again.outputText.hasSuffix("0 passed, 1 failed\n"))
     }
 
-    /// A broken invariant ends the process that runs the seed: here a signal does.
+    /// A failed precondition crashes the child process that runs the seed. This test imitates that with a signal.
     @Test func aSeedThatTrapsIsNamedAndTheOthersGoOn() throws {
         let folder = try TemporaryFolder()
         let path = try folder.write("", to: "output")
@@ -52,7 +52,8 @@ import Testing
         }
     }
 
-    /// It has computed for a tenth of a second: its seeds have begun.
+    /// Returns true if the process has used a tenth of a second of CPU time, which means that it has started running
+    /// seeds.
     private static func isAtWork(_ process: pid_t) throws -> Bool {
         let fields = try String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8).split(separator: " ")
         return (Int(fields[13]) ?? 0) * 10 >= sysconf(Int32(_SC_CLK_TCK))

@@ -1,4 +1,5 @@
-// The simulated ports keep the contract of the real ones: what runs on them says something about the daemon.
+// Tests that the simulated ports satisfy the same contract as the real ones, so that simulation results apply to the
+// real daemon.
 import PortContract
 import Testing
 

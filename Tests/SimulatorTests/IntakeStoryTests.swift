@@ -1,11 +1,12 @@
-// Stories of the intake that no seed is likely to draw, told on the simulation.
+// Scripted simulations of intake scenarios that a random seed is unlikely to produce.
 import Testing
 import Worker
 
 @testable import Simulator
 
 @Suite struct IntakeStoryTests {
-    /// One process after the other, each for some seconds and without faults. How they ended.
+    /// Runs one process after another, each for 8 simulated seconds without faults. Returns how their workers and
+    /// intakes ended.
     private static func endings(of starts: [(rebuilds: Bool, before: (World) -> Void)]) -> [WorkerEnding] {
         var options = Options(seed: 1)
         (options.topics, options.shards, options.workers) = ([World.outputs.events], 1, 1)
@@ -30,7 +31,7 @@ import Worker
         return all
     }
 
-    /// Three records, of which the intake has read one, and the others are deleted.
+    /// Sets up a source with three records and deletes them all, although the intake has only read the first.
     private static func loseRecords(_ world: World) {
         let source = world.sourcePartitions[0]
         let (arena, now) = (world.cluster.arena, world.schedule.now)
@@ -50,7 +51,7 @@ import Worker
         #expect(endings.count == 2 && endings.contains(where: Self.isRefused), "\(endings)")
     }
 
-    /// Nothing more has come in by the second start, which is without --rebuild as the manual has it.
+    /// The second start omits --rebuild, as the manual instructs, and no new records have arrived by then.
     @Test func aLossIsAcceptedOnceAndForAll() {
         let endings = Self.endings(of: [(true, Self.loseRecords), (false, { _ in })])
         #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")

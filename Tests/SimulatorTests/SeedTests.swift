@@ -1,7 +1,8 @@
-// Seeds as tests: a block of them is green, a seed is the same run every time, and every deliberate defect is found.
+// Runs the simulator from the test suite. A range of seeds must pass, each seed must be deterministic, and every
+// deliberately injected bug must be detected.
 //
-// They run in this process and in a debug build: there, arithmetic, exclusive access and assertions are checked in every line of the
-// daemon. `make simulate` runs many more on the release build.
+// The seeds run in this process, in a debug build, which checks arithmetic, exclusive access and assertions throughout
+// the daemon. `make simulate` runs many more seeds on the release build.
 import Foundation
 import TestSupport
 import Testing
@@ -17,21 +18,23 @@ import Testing
         }
     }
 
-    /// Seeds that once found something: a snapshot's name that power took back, an input made anew, records that are gone of an input that
-    /// nobody reads any more, a journal that is trimmed while it is read, a clock that is right for a moment.
+    /// Seeds that once found bugs. They involve a snapshot rename undone by a power failure, a recreated input, deleted
+    /// records of an input that is no longer read, a journal that is trimmed while it is read, and a clock that is only
+    /// briefly correct.
     @Test(arguments: [49_903, 37_482, 59_270, 94_102, 3_016_188, 3_081_452] as [UInt64])
     func whatWasFoundStaysMended(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.problems)")
     }
 
-    /// The same of the intake: a machine that begins days behind, a clock that was ahead for a while, a transaction that a broker left open.
+    /// Seeds that once found bugs in the intake. They involve a machine that starts with its clock days behind, a clock
+    /// that was temporarily ahead, and a hanging transaction on a broker.
     @Test(arguments: [1, 141, 725, 2_735, 7_440] as [UInt64]) func whatWasFoundInTheIntakeStaysMended(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.problems)")
     }
 
-    /// What never happens in a run is not tested by it.
+    /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func theFaultsDoStrike() {
         var all = Statistics()
         for seed: UInt64 in 1...90 { all.add(Simulation.run(seed).statistics) }
@@ -54,7 +57,7 @@ import Testing
         }
     }
 
-    /// Swift's hashing differs in each process: what depends on it shows here.
+    /// Swift seeds its hashing differently in each process, so this detects any dependence on hash order.
     @Test func aSeedIsTheSameRunInEveryProcess() throws {
         for seed in 1...5 {
             let runs = try (0...1).map { _ in try Command.run(Self.program(), ["--seed", "\(seed)"]) }
@@ -63,7 +66,7 @@ import Testing
         }
     }
 
-    /// rfmd-simulate of this build lies beside the tests.
+    /// Returns the path of this build's rfmd-simulate, which is next to the test executable.
     static func program() throws -> String {
         try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe").replacing(/[^\/]*$/, with: "")
             + "rfmd-simulate"
@@ -76,7 +79,7 @@ import Testing
             "\(mutation.rawValue) is not found in \(mutation.seeds) seeds")
     }
 
-    /// A follower tells of it while the daemon runs, and nobody recovers.
+    /// A follower reports the mismatch while the daemon is running, without any recovery taking place.
     @Test func aFollowerFindsWhatTheDaemonDidOtherwise() {
         #expect(
             (1...10).contains { seed in

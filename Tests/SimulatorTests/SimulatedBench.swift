@@ -1,4 +1,5 @@
-// The simulated brokers and disk as the port contract wants them: a clause is a fiber of a run in which nothing goes wrong.
+// Adapts the simulated brokers and disk to the port contract. Each clause runs as a fiber in a simulation without
+// faults.
 import Model
 import PortContract
 import SnapshotStore
@@ -6,7 +7,7 @@ import Worker
 
 @testable import Simulator
 
-/// Unchecked because a simulation has one thread.
+/// The `Sendable` conformance is unchecked because a simulation runs on a single thread.
 final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
     private let world: World
     private var processes: [SimulatedProcess] = []
@@ -18,7 +19,7 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
         world = World(options, mutation: nil, show: nil)
     }
 
-    /// Tries one clause on a world of its own.
+    /// Runs one clause in a new simulated world.
     static func run<Bench>(_ clause: Clause<Bench>, as bench: @escaping (SimulatedBench) -> Bench) throws {
         let own = SimulatedBench()
         var result: Result<Void, any Error>?

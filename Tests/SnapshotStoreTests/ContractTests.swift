@@ -1,4 +1,4 @@
-// The real folder keeps the contract that the simulated disk is held to (Tests/PortContract).
+// Tests that snapshot storage on a real disk satisfies the same contract as on the simulated disk (Tests/PortContract).
 import Glibc
 import PortContract
 import Testing

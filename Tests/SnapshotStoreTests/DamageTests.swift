@@ -1,4 +1,5 @@
-// A snapshot file that is not what was written is found out, wherever it was changed, and never trusted for a length.
+// Tests that corruption anywhere in a snapshot file is detected, and that length fields are validated before they are
+// used.
 import Glibc
 import Model
 import TestSupport
@@ -23,7 +24,8 @@ import Worker
         bytes = try folder.read(name)
     }
 
-    /// The file is refused as damaged: by `list` too, unless only a chunk is wrong, which `list` does not read.
+    /// Expects that loading the file fails with `.damaged`. `list` reports it as damaged too, unless the corruption is
+    /// inside a chunk, because `list` does not read chunks.
     private func expectRefused(_ changed: [UInt8], _ what: String) throws {
         try folder.write(name, changed)
         let failure = #expect(throws: SnapshotFailure.self, "\(what)") { _ = try vault.chunks(of: original) }
@@ -45,7 +47,8 @@ import Worker
         }
     }
 
-    /// Every bit of what comes before the first checksum, two of every other byte.
+    /// Flips every bit of the file's fixed-size head, which precedes the header checksum, and two bits of every other
+    /// byte.
     @Test func bitsFlippedInEveryByte() throws {
         for byte in bytes.indices {
             for bit in byte < SnapshotFormat.headBytes ? Array(0..<8) : [byte % 8, (byte + 3) % 8] {
@@ -84,7 +87,7 @@ import Worker
         try expectRefused(Array(bytes[..<starts[2]] + second + third), "second twice")
     }
 
-    /// The file with another version, and the check of it put right.
+    /// Returns the file with a different format version and a matching version checksum.
     private func bytes(ofVersion version: UInt8) -> [UInt8] {
         var changed = bytes
         changed[8] = version
@@ -139,7 +142,7 @@ import Worker
         #expect(folder.openDescriptors == 0)
     }
 
-    /// Files whose checksums are right and whose lengths lie.
+    /// Forges files that have valid checksums but false chunk lengths.
     @Test(arguments: [(0, 128 << 20 + 1), (0, 1 << 30), (0, 1), (4_000_000_000, 40), (1, 40)])
     func lengthsThatLie(storedMore: Int, length: Int) throws {
         let compressor = try #require(Compressor())

@@ -1,4 +1,4 @@
-// A disk that is full, slow, broken or gone: the snapshot is lost, and nothing else.
+// Tests snapshot writing on a disk that is full, slow, faulty or gone. Only the snapshot being written may be lost.
 import Glibc
 import Model
 import TestSupport
@@ -16,7 +16,7 @@ import Worker
         try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls)
     }
 
-    /// Whose disk takes nothing until `gate` is opened.
+    /// Returns storage whose writes block until `gate` is opened.
     private func vault(writingThrough gate: Gate) throws -> FileSnapshotStorage {
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
@@ -26,7 +26,7 @@ import Worker
         return try vault(calls)
     }
 
-    /// Hands over `chunks` and asks for the rest; returns the failure.
+    /// Writes, finishes and publishes a snapshot with the given number of chunks. Returns the sink's failure, if any.
     private func failure(_ vault: FileSnapshotStorage, chunks: Int = 3) throws -> SnapshotFailure? {
         let sink = try vault.beginFile(identity(batch: 1))
         for number in 0..<chunks { sink.write(chunk([UInt8](repeating: UInt8(number), count: 1_000))) }
@@ -44,7 +44,8 @@ import Worker
         return sink.failure
     }
 
-    /// A snapshot whose name a loss of power may still take back is not one of those that are kept.
+    /// Until the folder is synced, a power failure can undo a snapshot's rename. Such a snapshot must not count as
+    /// retained.
     @Test func nothingIsPrunedForANameThatIsNotOnDisk() throws {
         let real = try vault(.system)
         for batch: UInt64 in [1, 2] { try real.publish(identity(batch: batch), []) }
@@ -62,7 +63,8 @@ import Worker
         return text == reason
     }
 
-    /// The header, three chunks, the footer: each fails once, by an error or by a disk that takes nothing.
+    /// Fails each of the five writes (the header, three chunks and the footer) in turn, either with an error or by
+    /// writing zero bytes.
     @Test(arguments: 0..<5, [ENOSPC, EIO, EFBIG, EDQUOT, 0])
     func everyWriteFails(at place: Int, with code: Int32) throws {
         let counter = Counter()
@@ -92,7 +94,7 @@ import Worker
         #expect(try vault.chunks(of: identity(batch: 1)).map(\.count) == [1_000, 1_000, 1_000])
     }
 
-    /// A disk that says yes and writes something else is found out before anything relies on the file.
+    /// A write that reports success but stores different bytes is detected before anything relies on the file.
     @Test(arguments: 0..<5)
     func everyWriteLies(at place: Int) throws {
         let counter = Counter()
@@ -130,7 +132,7 @@ import Worker
         }
         let vault = try vault(calls)
         #expect(DiskFaultTests.isIO(try failure(vault), "cannot be synced to disk: Input/output error"))
-        // Its batch is committed and the file is whole: it may be used if it is still there after a crash.
+        // The batch is committed and the file is complete, so the snapshot is usable if it survives a crash.
         #expect(vault.batches() == [1] && folder.names.count == 1)
     }
 
@@ -144,7 +146,7 @@ import Worker
         #expect(folder.names == [])
     }
 
-    /// Another process has taken the temporary file for abandoned.
+    /// Simulates another process that deletes the temporary file because it looks abandoned.
     @Test func theTemporaryFileIsRemovedUnderTheWriter() throws {
         let path = folder.path
         var calls = FileCalls.system
@@ -186,7 +188,8 @@ import Worker
         #expect(folder.names == [] && folder.openDescriptors == 0)
     }
 
-    /// A limit on the size of files would else end the process (SIGXFSZ); with the signal blocked it is an error like others.
+    /// Exceeding the file size limit raises SIGXFSZ, which would kill the process. With the signal blocked, it is an
+    /// ordinary write error.
     @Test func theWriterTakesNoSignals() throws {
         let problems = Problems()
         var calls = FileCalls.system
@@ -227,7 +230,7 @@ import Worker
         #expect(folder.names == [])
     }
 
-    /// A real disk that is really full, where the tests may mount one.
+    /// Fills up a real file system. This runs only where the tests are allowed to mount one.
     @Test(.enabled(if: Tmpfs.canMount, "a file system can only be mounted by root, outside a container's limits"))
     func theDiskIsFull() throws {
         let disk = try Tmpfs(bytes: 1 << 20)
@@ -241,7 +244,7 @@ import Worker
         #expect(DiskFaultTests.isIO(sink.failure, "cannot be written: No space left on device"))
         #expect(sink.pending == 0 && !sink.isDurable)
         vault.waitForWriters()
-        // The room is free again, and what was there before is whole.
+        // The failed snapshot's space has been freed, and the earlier snapshot is intact.
         #expect(vault.batches() == [1])
         try vault.publish(identity(batch: 3), [random.bytes(700_000)])
         #expect(vault.batches() == [3, 1])
@@ -250,7 +253,7 @@ import Worker
     }
 }
 
-/// Counts calls from any thread: 0, 1, 2 ...
+/// A thread-safe counter that returns 0, 1, 2 and so on.
 final class Counter: @unchecked Sendable {
     private let lock = ConditionLock()
     private var count = 0
@@ -263,7 +266,7 @@ final class Counter: @unchecked Sendable {
     }
 }
 
-/// Holds every thread that passes until it is opened.
+/// Blocks every thread that calls `pass` until `open` is called.
 final class Gate: @unchecked Sendable {
     private let lock = ConditionLock()
     private var isOpen = false
@@ -278,7 +281,7 @@ final class Gate: @unchecked Sendable {
     }
 }
 
-/// A small file system in memory.
+/// A small in-memory file system.
 final class Tmpfs {
     let path: String
 

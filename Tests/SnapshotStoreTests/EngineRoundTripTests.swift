@@ -1,5 +1,5 @@
-// An engine's state through a file and back, taken in parts while events go on: the restored engine is the one of the snapshot's
-// point, and decides as the other did from there on.
+// Tests snapshots that are written incrementally while the engine keeps applying events. The restored engine must have
+// the state from when the snapshot began, and must make the same decisions as the original from there on.
 import Engine
 import Model
 import Rules
@@ -19,7 +19,7 @@ import Worker
     }
 
     private static let rules: Ruleset = compiled(Presets.fourTierWarnings)
-    /// Without `slipping`, and with an `overdue` that comes sooner.
+    /// A later rules version, which drops the `slipping` warning and raises `overdue` sooner.
     private static let laterRules: Ruleset = compiled([
         WarningSource(
             name: "overdue", severity: .high, rule: "since_order > 2 * typical_gap && orders_total >= 2",
@@ -34,7 +34,7 @@ import Worker
         } catch { preconditionFailure("the preset is refused: \(error)") }
     }
 
-    /// Applies `slice`; returns its effects.
+    /// Applies `slice` and returns its effects.
     private func apply(_ slice: Story.Slice, to engine: Engine) -> [UInt8] {
         for event in slice.events { event.apply(to: engine) }
         engine.finishSlice(advancingTo: slice.advancingTo)
@@ -45,8 +45,8 @@ import Worker
         return engine.effects.array
     }
 
-    /// Begins a snapshot of the engine as it is now, and applies `slices` while it goes out in parts of about `limit` bytes.
-    /// Returns the effects of each slice.
+    /// Begins a snapshot of the engine's current state, then applies `slices` while writing the snapshot in parts of
+    /// about `limit` bytes. Returns the effects of each slice and the number of parts.
     private func snapshot(
         _ engine: Engine, as identity: SnapshotIdentity, limit: Int, while slices: [Story.Slice]
     ) throws -> (effects: [[UInt8]], parts: Int) {
@@ -115,7 +115,7 @@ import Worker
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
-    /// More deadlines are due than a slice fires: the round goes on where it was, in both.
+    /// More timers are due than one slice can fire. Both engines must continue with the same remaining timers.
     @Test(arguments: [11] as [UInt64])
     func inTheMiddleOfAFlood(seed: UInt64) throws {
         let story = Story(seed: seed, customers: 30_000, slices: 25, eventsPerSlice: 1_000)
@@ -127,7 +127,7 @@ import Worker
         try compare(engine, story, seed, rules: EngineRoundTripTests.rules, oldRules: nil)
     }
 
-    /// A new version has reached some customers and not yet the others.
+    /// The snapshot is taken when a new rules version has been applied to only some of the customers.
     @Test(arguments: [21] as [UInt64])
     func inTheMiddleOfANewVersion(seed: UInt64) throws {
         let story = Story(seed: seed, customers: 200_000, slices: 25, eventsPerSlice: 1_150)
@@ -161,7 +161,7 @@ import Worker
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
-    /// A rule that no shop lives to see come true has no deadline, neither before the snapshot nor after.
+    /// A rule that would only become true in thousands of years sets no timer, either before or after the snapshot.
     @Test(arguments: [
         "recency >= 10000000", "recency >= 200000000000", "idle >= 1000000000 * 30d", "since_order > 99999999999d",
     ])
@@ -173,7 +173,7 @@ import Worker
                 warnings: [WarningSource(name: "far", severity: .low, rule: rule)], zone: .utc, currencyExponent: 2,
                 halfLives: [7 * Story.day, 28 * Story.day])
         } catch {
-            // Refused where it is read: as good.
+            // Rejecting the rule at compile time is also acceptable.
             return
         }
         let story = Story(seed: 41, customers: 20, slices: 20, eventsPerSlice: 10)
@@ -190,7 +190,8 @@ import Worker
         #expect(restored.isSettled && restored.stateDigest() == engine.stateDigest())
     }
 
-    /// Bytes that no engine wrote, behind checksums that are right: refused, or at least never the end of the process.
+    /// Feeds the engine corrupt state, as if the file's checksums were valid. The engine may reject or accept it, but
+    /// must never crash.
     @Test(arguments: [31] as [UInt64])
     func stateThatLies(seed: UInt64) throws {
         let story = Story(seed: seed, customers: 40, slices: 60, eventsPerSlice: 12)
@@ -240,7 +241,8 @@ import Worker
     }
 }
 
-/// Events of believable customers from a seed: orders, further lines, refunds early and late, duplicates, clicks and silence.
+/// Generates realistic customer events from a seed: orders, additional order lines, early and late refunds, duplicates,
+/// clicks and idle periods.
 struct Story {
     static let day: Int64 = 86_400_000
 
@@ -287,7 +289,7 @@ struct Story {
                 now += Int64.random(in: 0...60_000, using: &random)
                 events.append(event(customers))
             }
-            // Now and then nothing comes for days, and deadlines fire by themselves.
+            // Occasionally skip several days, so that timers fire without any event.
             if Int.random(in: 0..<8, using: &random) == 0 {
                 now += Int64.random(in: 0...20, using: &random) * Story.day
             }
@@ -297,7 +299,7 @@ struct Story {
 
     private mutating func event(_ customers: Int) -> Event {
         let customer = Int.random(in: 0..<customers, using: &random)
-        // Short ids lie in the row, long ones elsewhere.
+        // Short ids are stored inline in the customer's row and long ones separately, so use both.
         let name = customer % 3 == 0 ? "customer with a name of its own \(customer)" : "c\(customer)"
         let late =
             Int.random(in: 0..<10, using: &random) == 0 ? Int64.random(in: 0...120, using: &random) * Story.day : 0

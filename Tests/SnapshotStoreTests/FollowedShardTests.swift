@@ -1,4 +1,4 @@
-// Where a follower begins, while the daemon goes on.
+// Tests which snapshot a follower starts from while the daemon keeps committing.
 import Codec
 import Engine
 import Glibc
@@ -10,7 +10,8 @@ import Testing
 @testable import Worker
 
 @Suite struct FollowedShardTests {
-    /// Commits batches in which nothing comes, and keeps a snapshot of each; and one more whenever somebody has read its journal.
+    /// A fake daemon that commits empty batches and writes a snapshot of each. It commits another batch after every
+    /// read of its journal.
     private final class Daemon: LogReader {
         let version: Version
         private let vault: FileSnapshotStorage
@@ -67,7 +68,7 @@ import Testing
         func close() {}
     }
 
-    /// Counts the snapshots that are loaded.
+    /// Wraps snapshot storage and counts how many snapshots are loaded.
     private final class Counted: SnapshotStorage {
         private let vault: FileSnapshotStorage
         let loads = Mutex(0)
@@ -94,7 +95,8 @@ import Testing
         func keepEvidence(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) -> String { "" }
     }
 
-    /// A follower of a daemon with two batches. Returns what was told of snapshots.
+    /// Runs `body` with a follower of a daemon that has committed two batches. Returns the events that the follower
+    /// reported about snapshots.
     private func follow(
         engine: UInt32 = Engine.number, snapshots: Int = .max,
         _ body: (FollowedShard, Counted) throws -> Void
@@ -116,7 +118,8 @@ import Testing
         return told.withLock { $0 }
     }
 
-    /// That one is of a batch which the journal did not hold when it was read: the one before serves.
+    /// The newest snapshot belongs to a batch that was committed after the journal was read, so the follower uses the
+    /// previous one.
     @Test func aSnapshotThatIsWrittenMeanwhileIsNotMissed() throws {
         let told = try follow { shard, _ in
             let point = try shard.begin()
@@ -125,7 +128,8 @@ import Testing
         #expect(told == [])
     }
 
-    /// An upgrade reached only one of the two. It is tried again and again: no state is loaded in vain.
+    /// Only one of the daemon and the follower has been upgraded. The follower retries repeatedly, so it must fail
+    /// without loading a snapshot.
     @Test func batchesOfAnotherEngineAreNotTried() throws {
         _ = try follow(engine: Engine.number - 1, snapshots: 1) { shard, vault in
             do throws(FollowedShard.Doubt) {
@@ -136,7 +140,7 @@ import Testing
             }
             #expect(vault.loads.withLock { $0 } == 0)
         }
-        // What that one left with its last batch can be had.
+        // A snapshot of the other engine's last batch is usable, because nothing has to be replayed.
         _ = try follow(engine: Engine.number - 1) { shard, _ in
             let point = try shard.begin()
             #expect(point == .snapshot(batch: 2))

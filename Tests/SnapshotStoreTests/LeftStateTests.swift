@@ -1,4 +1,4 @@
-// What an earlier rfmd left when it was stopped (Left/) opens, byte for byte, and goes on.
+// Tests that the exact state written by earlier versions of rfmd (the fixtures in Left/) can be recovered and updated.
 import Codec
 import Engine
 import Foundation
@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    /// Orders, their sum in minor units and the tier.
+    /// Returns a customer's order count, total spend in minor units, and tier.
     private static func customer(_ id: String, of engine: Engine) throws -> String {
         let ordinal = try #require(
             (0..<engine.customerCount).first { ordinal in
@@ -61,17 +61,18 @@ import Testing
                 "{\"type\":\"purchase\",\"customer_id\":\"\(customer)\",\"order_id\":\"\(order)\",\"amount\":\"50.00\"}"
             )
         }
-        // Refunds that waited take their orders' money.
+        // Pending refunds are deducted when their orders arrive.
         #expect(purchase("cleo", "c1") == .accepted && purchase("cleo", "c2") == .accepted)
         #expect(try customer("cleo") == "1 1000 potential")
-        // Orders are known by their ids.
+        // The old orders are still deduplicated by id.
         #expect(purchase("gus", "g7") == .duplicate && purchase("ben", "b1") == .duplicate)
         let refund = "{\"type\":\"refund\",\"customer_id\":\"gus\",\"order_id\":\"g7\"}"
         #expect(apply(refund) == .accepted)
         #expect(try customer("gus") == "23 11500 potential")
     }
 
-    /// It does not say what each refund took: an order that is now told as it stands keeps at most what it had, unless it says what went back.
+    /// The old state does not record the amount of each refund. An order update therefore cannot raise an order above
+    /// its stored amount, unless the update carries a `returned` amount.
     @Test(arguments: [6, 7]) func ordersAreToldAsTheyStand(engine number: Int) throws {
         let shard = try LeftRecords("engine-\(number)").recover()
         var version = shard.applier.version
@@ -88,19 +89,21 @@ import Testing
             #expect(done == .accepted, "\(text)")
             return try LeftStateTests.customer(customer, of: shard.engine)
         }
-        // 70 EUR were left of the first order, and the second is one of 10 EUR; at 1.10 USD. Engine 6 kept what they were worth.
+        // The first order has 70 EUR left and the second is for 10 EUR, at a rate of 1.10 USD. Engine 6 stored only the
+        // converted amounts.
         let left = number == 6 ? "2 8660 potential" : "2 8800 potential"
         #expect(try order("ben", "b1", "\"amount\":\"100.00\",\"currency\":\"EUR\"") == left)
         #expect(
             try order("ben", "b1", "\"amount\":\"100.00\",\"currency\":\"EUR\",\"returned\":\"20.00\"")
                 == "2 9900 potential")
-        // Refunds wait for these two: one of 40, and one of all.
+        // These two orders have pending refunds: one of 40, and one for the full amount.
         #expect(try order("cleo", "c1", "\"amount\":\"90.00\"") == "1 5000 potential")
         #expect(try order("cleo", "c2", "\"amount\":\"90.00\"") == "1 5000 potential")
         #expect(try order("cleo", "c2", "\"amount\":\"90.00\",\"returned\":0") == "2 14000 potential")
     }
 
-    /// 50 of which 15 had gone back, and 5 since; and 9.
+    /// The fixture has an order of 50, with 15 refunded in an order update and another 5 since, and a second order of
+    /// 9.
     @Test func ordersThatWereToldAsTheyStandGoOn() throws {
         let shard = try LeftRecords("engine-7-orders").recover()
         #expect(try LeftStateTests.customer("ida", of: shard.engine) == "2 3900 potential")
@@ -119,7 +122,7 @@ import Testing
         #expect(try LeftStateTests.customer("ida", of: shard.engine) == "2 5900 potential")
     }
 
-    /// What was committed after the newest snapshot is applied again only by the program that made it.
+    /// Batches committed after the newest snapshot can only be replayed by the engine that wrote them.
     @Test func whatComesBehindASnapshotIsItsOwnProgramsToApply() throws {
         let left = try LeftRecords("engine-6", snapshots: 1)
         guard Engine.number != 6 else { return }
@@ -132,7 +135,7 @@ import Testing
     }
 }
 
-/// The records and snapshots of a folder of Left/.
+/// Serves the records and snapshots of one fixture folder in Left/.
 private final class LeftRecords: LogReader {
     private struct Line: Decodable {
         var topic: String
@@ -146,7 +149,7 @@ private final class LeftRecords: LogReader {
     private let vault: FileSnapshotStorage
     private let folder = try? TestFolder()
 
-    /// With the oldest `snapshots` of them, as if the others had not been written.
+    /// Loads a fixture with only its oldest `snapshots` snapshots, as if the others had never been written.
     init(_ name: String, snapshots: Int = .max) throws {
         let left = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/\(name)")
         let text = try String(contentsOf: left.appending(path: "records.ndjson"), encoding: .utf8)
@@ -166,7 +169,8 @@ private final class LeftRecords: LogReader {
         return Dictionary(uniqueKeysWithValues: records.map { (Digest(of: $0), $0) })
     }
 
-    /// The shard, by the rules that were in force last, as this program reads them from a configuration.
+    /// Recovers the shard. The configured rules are the fixture's last rules version, as this build would read them
+    /// from a configuration.
     func recover() throws -> Shard {
         let history = try JournalHistory.read(TopicPartition(topic: "rfm.journal", partition: 0), of: "rfmd", self) {}
         let versions = try versions()

@@ -1,4 +1,5 @@
-// A snapshot is read, verified and unpacked ahead of whoever takes its chunks: in order, within bounds, and never longer than the load.
+// Tests that a snapshot's chunks are read, verified and decompressed ahead of their consumer. They must arrive in
+// order, read-ahead must be bounded, and it must stop when the load returns.
 import Glibc
 import Model
 import Synchronization
@@ -11,7 +12,7 @@ import Worker
 @Suite struct LoadAheadTests {
     let folder: TestFolder
     let original = identity(batch: 4)
-    /// 40 chunks of 512 KiB that do not compress: far more than is read ahead.
+    /// 40 chunks of 512 KiB, which are incompressible once scrambled. That is far more than the read-ahead limit.
     let chunks: [[UInt8]]
 
     init() throws {
@@ -23,7 +24,7 @@ import Worker
             .publish(original, chunks.map { LoadAheadTests.scrambled($0) })
     }
 
-    /// What repeats would compress.
+    /// Scrambles `bytes`, because repeated data would compress.
     private static func scrambled(_ bytes: [UInt8]) -> [UInt8] {
         var state: UInt64 = UInt64(bytes[0]) &+ 1
         return bytes.map { byte in
@@ -32,7 +33,7 @@ import Worker
         }
     }
 
-    /// Counts bytes that were read, and lanes that were made and have ended.
+    /// Counts the bytes that are read, and the executors that are created and ended.
     private final class Meter: ExecutorFactory {
         let bytesRead = Atomic<Int>(0)
         let begun = Atomic<Int>(0)
@@ -81,7 +82,7 @@ import Worker
     private func expectAllEnded(_ meter: Meter) {
         #expect(folder.openDescriptors == 0, "the file is closed when the load returns")
         #expect(meter.begun.load(ordering: .relaxed) == 1 && meter.ended.load(ordering: .relaxed) == 1)
-        // Nothing reads on behind the load.
+        // No reads happen after the load has returned.
         let before = meter.bytesRead.load(ordering: .relaxed)
         usleep(20_000)
         #expect(meter.bytesRead.load(ordering: .relaxed) == before)
@@ -95,11 +96,12 @@ import Worker
         try vault.load(original) { (chunk) throws(SnapshotFailure) in
             sizes.append(chunk.count)
             let ahead = { meter.bytesRead.load(ordering: .relaxed) - taken }
-            // While the first one is in hand all that may be read ahead is.
+            // While the first chunk is being processed, wait for the read-ahead buffer to fill up.
             let until = ContinuousClock.now + .seconds(30)
             while taken == 0 && ahead() < SnapshotLoad.bytesAhead && ContinuousClock.now < until { usleep(1_000) }
             usleep(1_000)
-            // What may wait, the chunk in hand, the one that comes above the bound, heads, header and footer.
+            // Allow for the read-ahead limit, the current chunk, the chunk that crosses the limit, and the chunk heads,
+            // header and footer.
             #expect(ahead() <= SnapshotLoad.bytesAhead + 2 * 512 << 10 + 64 << 10)
             if taken == 0 { #expect(ahead() >= SnapshotLoad.bytesAhead, "nothing is read ahead") }
             taken += chunk.count
@@ -108,11 +110,11 @@ import Worker
         expectAllEnded(meter)
     }
 
-    /// The chunks before it are handed on, in order, and none behind it.
+    /// The chunks before the corrupt one are delivered in order, and none after it.
     @Test(arguments: [0, 1, 7, 39]) func aLaterChunkIsDamaged(damaged: Int) throws {
         let name = SnapshotName(original).text
         let size = try fileSize(name)
-        // Chunks are of one size, and before them is a header of some hundred bytes.
+        // All chunks have the same size, and the header before them is only a few hundred bytes.
         let each = (size - SnapshotFormat.footerBytes) / chunks.count
         try flip(name, at: damaged * each + each / 2)
         let meter = Meter()
@@ -145,7 +147,7 @@ import Worker
         expectAllEnded(meter)
     }
 
-    /// The disk says no while chunks wait.
+    /// A read fails while earlier chunks are still queued.
     @Test func aReadFailsAhead() throws {
         let meter = Meter()
         var calls = meter.calls
@@ -170,7 +172,7 @@ import Worker
         expectAllEnded(meter)
     }
 
-    /// Lanes of a process that is dead: nothing is waited for in vain.
+    /// The executors of a dead process never run anything. The load must fail instead of waiting forever.
     @Test func lanesThatDoNothingAnyMore() throws {
         final class Dead: ExecutorFactory, BackgroundExecutor {
             func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor { self }

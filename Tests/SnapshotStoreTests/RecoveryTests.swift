@@ -1,4 +1,4 @@
-// Recovery from snapshots that are no use: each is told, and none is passed over in silence.
+// Tests recovery with unusable snapshots. Each one must be reported, and none may be skipped silently.
 import Codec
 import Engine
 import Foundation
@@ -16,7 +16,7 @@ import Testing
         let folder = try TestFolder()
         let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let version = RecoveryTests.version(["t"])
-        // The journal was trimmed behind batch 1, of which there is a snapshot.
+        // The journal was trimmed and now starts at batch 1, which has a snapshot.
         let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
         var record = JournalRecord(
             genesis: genesis, shard: 0, batch: 1, slices: [], positions: ["t": 5], version: version.digest, clock: 7,
@@ -37,7 +37,7 @@ import Testing
         #expect(observer.events == [.snapshotUnusable(shard: 0, reason: "batch 1: there is no state in it")])
     }
 
-    /// A disk may give tomorrow what it does not give today: that is no loss for `--rebuild` to accept.
+    /// A read error may be transient, so it does not count as a loss that `--rebuild` may accept.
     @Test func aSnapshotThatCannotBeReadIsNotLost() throws {
         let folder = try TestFolder()
         let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    /// An rfmd before this one was stopped in a flood of deadlines: what it left undone is its own to do.
+    /// An older rfmd was stopped with a backlog of due timers. Only that rfmd may finish firing them.
     @Test(arguments: [true, false], [true, false])
     func whatAnotherEngineLeftUndoneIsRefused(isSettled: Bool, hasOtherLimits: Bool) throws {
         let folder = try TestFolder()
@@ -106,7 +106,8 @@ import Testing
         if let text { #expect(text.contains("was stopped while deadlines were due"), "\(text)") }
     }
 
-    /// Without a snapshot another engine's batches are its own to redo; but no rfmd can redo those of both, and `--rebuild` accepts that loss.
+    /// Without a snapshot, only the engine that wrote a batch can replay it. No rfmd can replay a journal that two
+    /// engines wrote, so that is a loss, which `--rebuild` accepts.
     @Test(arguments: [false, true]) func batchesOfTwoEnginesAreALoss(hasGoneOn: Bool) throws {
         let folder = try TestFolder()
         let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -141,7 +142,8 @@ import Testing
         }
     }
 
-    /// More customers than one slice fires deadlines, and a clock that is behind the first of each.
+    /// Adds more customers than one slice can fire timers for, then advances the clock past every customer's first
+    /// timer.
     private static func letAllBeDue(_ engine: Engine) {
         let day: Int64 = 86_400_000
         for number in 0..<Limits.deadlinesPerSlice + 100 {
@@ -156,7 +158,8 @@ import Testing
         engine.finishSlice(advancingTo: 40 * day)
     }
 
-    /// A version added an input, and what was read of it since is gone: with no snapshot after that the state cannot be made again.
+    /// A rules version added an input, and records that were read from it have since been deleted. Without a later
+    /// snapshot, the state cannot be recovered.
     @Test func recordsOfAnAddedInputThatAreGoneAreTold() throws {
         let folder = try TestFolder()
         let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
@@ -181,7 +184,7 @@ import Testing
             let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
             let book = VersionCache(source: "/rfmd/test")
             for version in [old, new] { try book.makeCurrent(version) }
-            // The rules of today do not name it any more.
+            // The current configuration no longer has that input.
             var recovery = RecoveryTests.recovery(old, vault, log, Notes(), history, book)
             var text: String?
             do throws(WorkerFailure) {
@@ -192,7 +195,7 @@ import Testing
         }
     }
 
-    /// A journal belongs to one group; of two that began in it at once, to the one whose genesis lies first.
+    /// A journal belongs to one consumer group. If two groups start writing to it at once, the first genesis wins.
     @Test func theJournalOfAnotherGroupIsRefused() throws {
         let (ours, theirs) = (RecoveryTests.journal(of: "rfmd", 1), RecoveryTests.journal(of: "other", 2))
         let sound: [[[UInt8]]] = [[], ours, ours + [theirs[0]], [ours[0], theirs[0], ours[1]]]
@@ -221,7 +224,7 @@ import Testing
         }
     }
 
-    /// A genesis and one batch.
+    /// Returns a journal with a genesis and one batch.
     private static func journal(of group: String, _ id: UInt64) -> [[UInt8]] {
         let genesis = Genesis(id: Digest(high: id, low: id), group: group, at: 0, emitFrom: .min, starts: ["t": 0])
         var chain = Digest.zero
@@ -242,7 +245,7 @@ import Testing
             money: MoneyRules(currency: "EUR", exponent: 2), mappings: topics.map { .native(topic: $0) })
     }
 
-    /// Of a shard whose whole journal is at hand.
+    /// Returns the recovery for a shard whose journal has already been read.
     static func recovery(
         _ version: Version, _ vault: FileSnapshotStorage, _ log: any LogReader, _ journal: JournalHistory,
         _ versions: VersionCache
@@ -271,12 +274,12 @@ import Testing
     }
 }
 
-/// A journal of some records, beside inputs of a hundred.
+/// Serves a fixed list of journal records. By default, every input appears to have 100 records.
 private final class FixedLog: LogReader {
     private let records: [[UInt8]]
-    /// First offsets that are kept, where that is not 0.
+    /// The log start offset of each topic. The default is 0.
     private let firsts: [String: Int64]
-    /// Ends, where that is not 100.
+    /// The end offset of each input. The default is 100.
     private let ends: [String: Int64]
 
     init(_ records: [[UInt8]], firsts: [String: Int64] = [:], ends: [String: Int64] = [:]) {

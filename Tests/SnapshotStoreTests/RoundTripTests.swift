@@ -1,4 +1,4 @@
-// What is written is what is read, under the name and in the order that were promised.
+// Tests that snapshots are read back as they were written, and are named and listed as documented.
 import Glibc
 import Model
 import TestSupport
@@ -19,7 +19,7 @@ import Worker
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
     func chunksComeBack(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
-        // Nothing, little, what compresses well and what does not.
+        // Mix empty, small, compressible and incompressible chunks.
         let chunks = (0..<20).map { index -> [UInt8] in
             switch index % 4 {
             case 0: return []

@@ -1,4 +1,5 @@
-// What the tests of snapshots share: a folder of their own, identities, random bytes, and files changed behind the vault's back.
+// Helpers for the snapshot tests: a temporary folder with direct access to its files, snapshot identities and random
+// bytes.
 import Glibc
 import Model
 import TestSupport
@@ -7,7 +8,7 @@ import Worker
 
 @testable import SnapshotStore
 
-/// A folder that is removed with everything in it.
+/// A temporary folder that is deleted, together with its files, when this object is released.
 final class TestFolder {
     let path: String
 
@@ -63,7 +64,7 @@ final class TestFolder {
         }
     }
 
-    /// Descriptors of this process that are open in this folder, removed files included.
+    /// The number of file descriptors that this process has open in this folder, including those of deleted files.
     var openDescriptors: Int {
         TestFolder.names("/proc/self/fd").filter { number in
             var target = [CChar](repeating: 0, count: 4_096)
@@ -94,7 +95,7 @@ func chunk(_ bytes: [UInt8]) -> ByteBuffer {
 }
 
 extension FileSnapshotStorage {
-    /// Writes a whole snapshot and gives it its name.
+    /// Writes a complete snapshot and publishes it.
     func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]]) throws {
         let sink = try beginFile(identity)
         for bytes in chunks { sink.write(chunk(bytes)) }

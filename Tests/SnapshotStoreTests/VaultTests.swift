@@ -1,4 +1,4 @@
-// Many snapshots in one folder: which are kept, what a crash leaves, and several processes at once.
+// Tests a folder that holds many snapshots: pruning, cleanup after a crash, and sharing between processes.
 import Dispatch
 import Glibc
 import Model
@@ -38,7 +38,7 @@ import Worker
             identity(batch: 1, shard: 33), identity(batch: 1, group: "rfmd2"), identity(batch: 1, group: "rfmd.x"),
         ]
         for other in others { try vault.publish(other, [[1]]) }
-        // The same shard with another set of inputs is the same shard.
+        // A snapshot of the same shard counts even if it has a different set of inputs.
         try vault.publish(identity(batch: 5, topics: ["shop.events"]), [[1]])
         for batch: UInt64 in [6, 7] { try vault.publish(identity(batch: batch), [[1]]) }
         try folder.write("notes.txt", [1])
@@ -78,7 +78,7 @@ import Worker
     }
 
     @Test func theGenesisBeforeARebuildDoesNotPushOutTheNewOne() throws {
-        // Before the rebuild batches 100 and 200, after it 50 and 150.
+        // Batches 100 and 200 are from before the rebuild. Batches 50 and 150 are from after it.
         for batch: UInt64 in [100, 200] { try vault.publish(identity(batch: batch, chain: 1), [[1]]) }
         for batch: UInt64 in [50, 150] { try vault.publish(identity(batch: batch, chain: 2), [[1]]) }
         let isCurrent = { (identity: SnapshotIdentity) in identity.chain.low == 2 }
@@ -99,7 +99,7 @@ import Worker
             .text
     }
 
-    /// As a crash between fsync and rename leaves it: whole, under its temporary name, locked by nobody.
+    /// A crash between fsync and rename leaves a complete, unlocked file under its temporary name.
     @Test func whatACrashLeftIsIgnoredAndCleared() throws {
         try vault.publish(identity(batch: 10), [[1]])
         let whole = try folder.read(folder.snapshots[0])
@@ -174,7 +174,7 @@ import Worker
         #expect(folder.openDescriptors == 0)
     }
 
-    // MARK: Several at once
+    // MARK: Concurrent access
 
     @Test func vaultsShareAFolder() throws {
         let (shards, rounds) = (6, 12)
@@ -186,7 +186,8 @@ import Worker
                 for round in 1...rounds {
                     let own = identity(batch: UInt64(round), shard: Int32(shard))
                     try vault.publish(own, [[UInt8(shard)], [UInt8](repeating: UInt8(round), count: 50_000)])
-                    // The neighbour's shard is being written and pruned meanwhile: whatever is listed is whole.
+                    // The neighbouring shard is being written and pruned concurrently. Every snapshot that is listed
+                    // must be complete.
                     let neighbour = vault.list(group: "rfmd", shard: Int32((shard + 1) % shards))
                     for failure in neighbour.damaged { problems.add("\(failure)") }
                     if vault.prune(group: "rfmd", shard: Int32(shard), keep: 2, isCurrent: { _ in true })
@@ -205,7 +206,7 @@ import Worker
         #expect(folder.openDescriptors == 0)
     }
 
-    /// Two vaults with one snapshot each way: the last rename wins, and it is whole whoever it was.
+    /// Two writers publish the same snapshot. The last rename wins, and the file is complete either way.
     @Test func twoWritersOfOneSnapshot() throws {
         let path = folder.path
         let problems = Problems()
@@ -223,7 +224,7 @@ import Worker
     }
 }
 
-/// What went wrong on other threads.
+/// Collects failure messages from other threads.
 final class Problems: @unchecked Sendable {
     private let lock = ConditionLock()
     private var texts: [String] = []

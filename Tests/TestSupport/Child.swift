@@ -1,11 +1,12 @@
-// Processes that tests start, and that end with the tests at the latest, also when those are killed.
+// Starts child processes that cannot outlive the test run, even if the test runner is killed.
 import Foundation
 import Synchronization
 
-/// Starts every process on one thread that never ends: the kernel kills a process that asked for it (setpriv --pdeathsig) when the thread
-/// that started it ends, and threads that run tests come and go.
+/// Starts every process from one long-lived thread. With `setpriv --pdeathsig`, the kernel kills a child when the
+/// thread that started it exits, and the threads that run tests can exit at any time.
 enum Spawner {
-    /// Handed from the thread that asks to the one that starts and back, one at a time.
+    /// A request to start a process. It passes from the caller to the spawner thread and back, so only one thread uses
+    /// it at a time.
     private final class Job: @unchecked Sendable {
         let process: Process
         let isDone = DispatchSemaphore(value: 0)
@@ -17,7 +18,7 @@ enum Spawner {
     private static let jobs = Mutex<[Job]>([])
     private static let arrived = DispatchSemaphore(value: 0)
     private static let thread: Void = {
-        // `swift test` may be killed and leave its runner behind: then the runner ends, and the kernel its children.
+        // Killing `swift test` can orphan its test runner. The runner then exits, and the kernel kills its children.
         let parent = getppid()
         Thread.detachNewThread {
             while getppid() == parent { sleep(1) }
@@ -35,7 +36,7 @@ enum Spawner {
         }
     }
 
-    /// Runs `process` with this program.
+    /// Starts `process` with the given program and arguments.
     static func run(_ process: Process, _ program: String, _ arguments: [String]) throws {
         _ = thread
         process.executableURL = URL(fileURLWithPath: "/usr/bin/setpriv")
@@ -48,7 +49,7 @@ enum Spawner {
     }
 }
 
-/// A process in the background whose output goes to a file.
+/// A background process whose output is appended to a file.
 package final class Child: @unchecked Sendable {
     package let process = Process()
     package var pid: pid_t { process.processIdentifier }
@@ -66,7 +67,7 @@ package final class Child: @unchecked Sendable {
 
     package func signal(_ number: Int32) { if process.isRunning { kill(pid, number) } }
 
-    /// The exit status; for one that was ended by a signal its negative number.
+    /// Waits for the process to exit and returns its exit status, or the negated signal number if a signal killed it.
     package func waitForEnd(seconds: Double = 60, context: () -> String = { "" }) throws -> Int32 {
         try wait(for: "process \(pid) to end", seconds: seconds, context: context()) { !process.isRunning }
         return process.terminationReason == .exit ? process.terminationStatus : -process.terminationStatus

@@ -1,4 +1,4 @@
-// Runs another program to its end and keeps what it wrote.
+// Runs another program to completion and captures its output.
 import Foundation
 
 package struct Command {
@@ -13,11 +13,11 @@ package struct Command {
         package var description: String
     }
 
-    /// `name` is a path, or looked up in PATH. `input` is written to its standard input.
+    /// Runs a program with `input` as its standard input. `name` is either a path or a name to look up in PATH.
     package static func run(_ name: String, _ arguments: [String], input: Data = Data()) throws -> Command {
         let folder = try TemporaryFolder()
         let process = Process()
-        // Files, not pipes: a full pipe would stop the program.
+        // Use files rather than pipes, because a full pipe would block the program.
         try input.write(to: folder.url("in"))
         for file in ["out", "err"] { try Data().write(to: folder.url(file)) }
         process.standardInput = try FileHandle(forReadingFrom: folder.url("in"))
@@ -42,6 +42,7 @@ package struct Command {
 }
 
 extension Process {
-    /// `waitUntilExit` takes a processor for itself as long as it waits, on any thread without a run loop.
+    /// Polls until the process exits. Foundation's `waitUntilExit` busy-waits on a thread without a run loop, which
+    /// occupies a whole core.
     package func awaitEnd() { while isRunning { usleep(2_000) } }
 }

@@ -1,4 +1,5 @@
-// A schema registry on loopback for tests: registry.py with the files that the test names.
+// A mock schema registry on the loopback interface. It runs registry.py, which serves the responses that the test
+// supplies.
 import Foundation
 
 package final class PlayedRegistry {
@@ -6,7 +7,7 @@ package final class PlayedRegistry {
     private let child: Child
     private let port: String
 
-    /// `answers` by their paths.
+    /// Starts the registry. `responses` maps each request path to its response body.
     package init(_ answers: [String: String], _ options: [String] = []) throws {
         let folder = try TemporaryFolder()
         for (path, text) in answers {
@@ -35,12 +36,12 @@ package final class PlayedRegistry {
 
     package func url(_ scheme: String = "http") -> String { "\(scheme)://localhost:\(port)" }
 
-    /// Paths that were asked for so far.
+    /// Returns the paths that have been requested so far.
     package func questions() throws -> [String] {
         try String(contentsOf: folder.url("log"), encoding: .utf8).split(separator: "\n").dropFirst().map { String($0) }
     }
 
-    /// One answer with a schema, as registries write it.
+    /// Returns the body of a registry response that contains `schema`.
     package static func page(_ schema: String, _ more: [String: Any] = [:]) throws -> String {
         let page = more.merging(["schema": schema]) { $1 }
         return String(decoding: try JSONSerialization.data(withJSONObject: page), as: UTF8.self)

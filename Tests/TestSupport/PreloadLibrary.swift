@@ -1,14 +1,15 @@
-// A library in C that a test preloads into rfmd (LD_PRELOAD).
+// Builds a C library that a test loads into rfmd with LD_PRELOAD.
 import Foundation
 import Synchronization
 
-/// Built once, by the C compiler that comes with Swift, and gone with its owner.
+/// A shared library that is built on first use with the Swift toolchain's C compiler. The file is deleted when this
+/// object is released.
 package final class PreloadLibrary: Sendable {
     private let source: String
     private let libraries: [String]
     private let built = Mutex<(folder: TemporaryFolder, path: String)?>(nil)
 
-    /// `source` lies below the project's root; `libraries` as the linker takes them.
+    /// `source` is relative to the repository root. `libraries` are passed to the linker unchanged.
     package init(_ source: String, libraries: [String] = []) {
         self.source = source
         self.libraries = libraries

@@ -1,15 +1,15 @@
-// Prometheus' own checks, where `make test` could get them.
+// Runs promtool, Prometheus' own checker, if `make test` was able to install it.
 import Foundation
 
 package enum Promtool {
-    /// nil if there is none.
+    /// The path of the executable, or nil if it is not installed.
     package static let path: String? = {
         let own = Repository.root.appending(path: ".build/promtool/promtool").path()
         let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
         return ([own] + folders.map { "\($0)/promtool" }).first { FileManager.default.isExecutableFile(atPath: $0) }
     }()
 
-    /// What it has to say; empty if it is content, or not there.
+    /// Runs promtool and returns its complaints. The result is empty if it has none or is not installed.
     package static func run(_ arguments: [String], input: String = "") throws -> String {
         guard let path else { return "" }
         let result = try Command.run(path, arguments, input: Data(input.utf8))

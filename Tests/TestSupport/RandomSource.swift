@@ -1,4 +1,4 @@
-// A small random generator for property tests: a failure names its seed, and the seed repeats it.
+// A small seeded random generator for property tests. A failing test reports its seed, which reproduces the failure.
 import Model
 
 package struct RandomSource: RandomNumberGenerator {
@@ -12,7 +12,7 @@ package struct RandomSource: RandomNumberGenerator {
 
     package mutating func int64(_ range: ClosedRange<Int64>) -> Int64 { Int64.random(in: range, using: &self) }
 
-    /// True once in `n`.
+    /// Returns true with a probability of 1 in `n`.
     package mutating func one(in n: Int) -> Bool { int(1...n) == 1 }
 
     package mutating func pick<Element>(_ elements: [Element]) -> Element { elements[int(0...elements.count - 1)] }

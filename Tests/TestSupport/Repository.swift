@@ -1,4 +1,4 @@
-// Where the project's files lie, and the binary that was built of them.
+// Locates the repository's files and the rfmd binary that was built from them.
 import Foundation
 
 package enum Repository {
@@ -9,7 +9,8 @@ package enum Repository {
         try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 
-    /// Paths below `folder` with one of these endings, relative to the root, sorted.
+    /// Returns the sorted paths of the files under `folder` that have one of these suffixes, relative to the repository
+    /// root.
     package static func files(_ folder: String, endings: [String]) throws -> [String] {
         let base = root.appending(path: folder)
         let found = try FileManager.default.subpathsOfDirectory(atPath: base.path())
@@ -21,7 +22,7 @@ package enum Repository {
         try files("Sources", endings: [".swift"]).filter { $0.split(separator: "/").dropFirst(2).first == target[...] }
     }
 
-    /// The binary under test: `$RFMD_BINARY`, which `make test` sets.
+    /// Returns the path of the binary under test. `make test` sets it in `$RFMD_BINARY`.
     package static func binary() throws -> String {
         let path =
             ProcessInfo.processInfo.environment["RFMD_BINARY"] ?? root.appending(path: ".build/release/rfmd").path()
@@ -32,6 +33,6 @@ package enum Repository {
         return path
     }
 
-    /// True if expected output is to be written anew (UPDATE=1), to be read and committed.
+    /// True if tests should regenerate their expected output (UPDATE=1), so that it can be reviewed and committed.
     package static var updates: Bool { ProcessInfo.processInfo.environment["UPDATE"] == "1" }
 }

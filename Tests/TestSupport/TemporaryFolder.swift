@@ -1,13 +1,13 @@
-// A folder for what a test writes.
+// A temporary folder for the files that a test writes.
 import Foundation
 
-/// A folder that is gone when its owner is.
+/// A folder that is deleted when this object is released.
 package final class TemporaryFolder {
     package let url: URL
 
     private static let removesOld: Void = removeOld()
 
-    /// Removes folders of test processes that were killed.
+    /// Removes the folders that killed test processes left behind.
     package static func removeOld() {
         let base = FileManager.default.temporaryDirectory
         let names = (try? FileManager.default.contentsOfDirectory(atPath: base.path)) ?? []
@@ -19,7 +19,8 @@ package final class TemporaryFolder {
         }
     }
 
-    /// Its name says which process it belongs to.
+    /// Creates the folder. Its name contains the process id, so that `removeOrphaned` can check whether its owner is
+    /// alive.
     package init() throws {
         _ = TemporaryFolder.removesOld
         url = FileManager.default.temporaryDirectory.appendingPathComponent(
@@ -28,7 +29,7 @@ package final class TemporaryFolder {
     }
 
     deinit {
-        // What is left in a temporary folder does no harm.
+        // Ignore errors, because leftovers in the temporary directory are harmless.
         try? FileManager.default.removeItem(at: url)
     }
 

@@ -1,4 +1,5 @@
-// How much a test does: a short form in every push, a long one for whoever changes what it is about (`make long`).
+// Selects how much work a test does. The short form runs on every push. Run the long form (`make long`) after changing
+// the code that the test covers.
 import Foundation
 
 package enum TestForm {

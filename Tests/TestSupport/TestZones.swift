@@ -1,11 +1,11 @@
-// Zones written out by hand, so that tests of pure code need no zone files.
+// Hard-coded time zones, so that tests of pure code do not need zone files.
 import Model
 
 package enum TestZones {
     private static let hour: Int64 = 3_600_000
     private static let minute: Int64 = 60_000
 
-    /// `local` is what the clock on the wall shows just before the change.
+    /// Builds a zone from its daylight saving transitions. `local` is the wall-clock time just before a transition.
     private static func zone(_ name: String, standard: Int64, _ changes: [(local: String, saving: Bool)]) -> ZoneTable {
         var transitions: [Int64] = []
         var offsets = [standard]
@@ -19,7 +19,7 @@ package enum TestZones {
         return ZoneTable(name: name, transitions: transitions, offsets: offsets)
     }
 
-    /// The clock goes from 02:00 to 03:00 and back from 03:00 to 02:00.
+    /// Clocks go forward from 02:00 to 03:00, and back from 03:00 to 02:00.
     package static let berlin = zone(
         "Europe/Berlin", standard: hour,
         [
@@ -27,7 +27,7 @@ package enum TestZones {
             ("2026-10-25T03:00:00", false), ("2027-03-28T02:00:00", true), ("2027-10-31T03:00:00", false),
         ])
 
-    /// The clock is set at one minute past midnight: forward to 01:01, and back to 23:01 of the day before.
+    /// Clocks change at 00:01. They go forward to 01:01, and back to 23:01 on the previous day.
     package static let backOverMidnight = zone(
         "America/St_Johns", standard: -3 * hour - 30 * minute,
         [
@@ -35,7 +35,7 @@ package enum TestZones {
             ("2026-11-01T00:01:00", false), ("2027-03-14T00:01:00", true), ("2027-11-07T00:01:00", false),
         ])
 
-    /// The clock goes from midnight to 01:00, so a day has no midnight, and back from midnight to 23:00.
+    /// Clocks go forward from midnight to 01:00, so one day has no midnight. They go back from midnight to 23:00.
     package static let noMidnight = zone(
         "Africa/Cairo", standard: 2 * hour,
         [

@@ -1,7 +1,7 @@
-// Waiting for a condition, with a limit that says what did not come.
+// Waits for a condition, and fails with a description of it after a timeout.
 import Foundation
 
-/// Something that a test relied on did not happen.
+/// An error thrown when something that a test relies on did not happen.
 package struct Missing: Error, CustomStringConvertible {
     package var description: String
 
@@ -10,7 +10,7 @@ package struct Missing: Error, CustomStringConvertible {
     }
 }
 
-/// Asks again and again until `condition` holds. `context` is added to the message if it never does.
+/// Polls until `condition` is true. On timeout, `context` is appended to the error message.
 package func wait(
     for what: String, seconds: Double = 60, context: @autoclosure () -> String = "", until condition: () throws -> Bool
 ) throws {

@@ -1,4 +1,4 @@
-// Asks a server on this machine, as any client would.
+// Sends HTTP requests to a local server, as an ordinary client would.
 import Foundation
 
 package struct Web {
@@ -6,7 +6,7 @@ package struct Web {
     package var headers: [String: String]
     package var body: String
 
-    /// Python's client: it shares no code with the server.
+    /// The client is written in Python so that it shares no code with the server.
     private static let client = """
         import json, sys, urllib.request, urllib.error
         request = urllib.request.Request(sys.argv[2], method=sys.argv[1])

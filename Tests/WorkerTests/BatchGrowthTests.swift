@@ -1,4 +1,5 @@
-// A worker that is behind lets its batch grow, and hands it over as soon as it is not, or when it is old enough.
+// Tests that a lagging worker lets its batch grow, and commits it once it has caught up or the batch reaches its
+// maximum age.
 import Model
 import Testing
 import Worker
@@ -6,7 +7,8 @@ import Worker
 @testable import Bench
 
 @Suite struct BatchGrowthTests {
-    /// Of a whole worker that finds 40,000 records, in full rounds and a last one that is not, while time stands still.
+    /// Runs a worker over 40,000 records with a frozen clock, and returns the number of batches. Every loop iteration
+    /// but the last is full.
     private func batches(_ change: (inout BatchBounds) -> Void = { _ in }) throws -> Int {
         let workload = Workload(customers: 500, mixed: 38_000)
         #expect(workload.count % 4_096 < Limits.recordsOfFullRound)
@@ -21,12 +23,13 @@ import Worker
         try run.wait(for: "the records") { run.position == workload.count }
         try run.stop()
         let journal = cluster.records(TopicPartition(topic: MemoryCluster.outputs.journal, partition: 0))
-        // The first one is the genesis.
+        // Do not count the genesis, which is the first record.
         return journal.count - 1
     }
 
     @Test func batchesGrowWhileRoundsAreFull() throws {
-        // The first one is handed over at once. What is applied while it commits grows on with all that comes.
+        // The first batch is submitted immediately. The second starts during that commit and grows to hold all
+        // remaining records.
         #expect(try batches() == 2)
         #expect(try batches { $0.recordsOfFullRound = 5_000 } > 2, "no round is full")
         #expect(try batches { $0.growMilliseconds = 0 } > 2, "every batch is old enough")

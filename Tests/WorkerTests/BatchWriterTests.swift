@@ -1,4 +1,4 @@
-// The messages of a batch: their order, and what becomes of those that the broker refuses for their size.
+// Tests the order of a batch's messages, and the handling of messages that the broker rejects as too large.
 import Codec
 import Model
 import Rules
@@ -20,7 +20,8 @@ private final class NoMembership: Membership {}
             headers: [RecordHeader(name: "own", value: [1])], rejection: Rejection(.notJSON))
     }
 
-    /// Messages 0 and 1 are journal records, the others letters of 1,000, 900, 400 and no bytes.
+    /// Returns a batch whose messages 0 and 1 are journal records. The others are dead letters of 1,000, 900, 400 and 0
+    /// bytes.
     private static func batch() -> SealedBatch {
         func part(_ shard: Int32, _ letters: [DeadLetter]) -> SealedBatch.Part {
             SealedBatch.Part(
@@ -51,7 +52,8 @@ private final class NoMembership: Membership {}
         #expect(sink.kept[2].headers.first == RecordHeader(name: "own", value: [1]) && sink.kept[2].headers.count == 12)
     }
 
-    /// The broker refuses messages together with the one that is too large, so the large letters go first, and only they: here one with a huge key.
+    /// The broker also rejects the messages that are sent together with an oversized one. So only the largest dead
+    /// letters are truncated on each attempt, starting here with the one that has a huge key.
     @Test func theLargestRefusedLettersAreShortenedUntilNoneIsRefused() throws {
         let (sink, writer) = BatchWriterTests.writer([
             .refused(tooLarge: [1, 2, 3, 4, 5]), .refused(tooLarge: [2, 4]), .committed(offsets: [1, 2]),
@@ -78,7 +80,7 @@ private final class NoMembership: Membership {}
         #expect(throws: TransportFailure.self) { try writer.commit(BatchWriterTests.batch()) }
     }
 
-    /// A record may be too large by its headers alone, and its letter must still come through.
+    /// A record's headers alone can make it too large, and its dead letter must still be delivered.
     @Test func aLetterWithoutAValueIsCutShortToo() throws {
         var letter = BatchWriterTests.letter(10, bytes: 0, key: [1])
         letter.value = nil
@@ -94,7 +96,7 @@ private final class NoMembership: Membership {}
         #expect(!sink.kept[3].headers.contains { $0.name == "trace" } && sink.kept[3].value != nil)
     }
 
-    /// A further transaction would fence the producer of whoever goes on in its place.
+    /// Another transaction would fence the producer that has replaced this one.
     @Test func aBatchThatWasGivenUpIsNotTriedAgain() {
         let (sink, writer) = BatchWriterTests.writer([.refused(tooLarge: [2]), .committed(offsets: [1, 2])])
         #expect(throws: TransportFailure.self) { try writer.commit(BatchWriterTests.batch()) { true } }
@@ -111,7 +113,8 @@ private final class NoMembership: Membership {}
         #expect(writer.truncated == 0 && sink.kept[14].value == sink.kept[2].value)
     }
 
-    /// A client adds partitions to a transaction one request after the other, each behind the first messages of those that are new.
+    /// The client adds partitions to a transaction in sequential requests, each triggered by the first message for a
+    /// new partition. So every partition should get a message early.
     @Test func everyPartitionHasAMessageEarlyAndKeepsItsOrder() throws {
         let rules = try Ruleset(
             ladders: [], warnings: [WarningSource(name: "quiet", severity: .low, rule: "idle > 1d")], zone: .utc,

@@ -1,4 +1,5 @@
-// The committer tells the result of a commit at once, and takes the next batch when it has rested.
+// Tests that the committer reports a commit's result immediately, but accepts the next batch only after waiting for the
+// transaction markers.
 import Codec
 import Synchronization
 import Testing
@@ -7,13 +8,13 @@ import Testing
 @testable import Worker
 
 @Suite struct CommitterTests {
-    /// Does at once what it is given.
+    /// Runs work synchronously on the caller's thread.
     private final class SameThread: BackgroundExecutor {
         func run(_ work: @escaping @Sendable () -> Void) { work() }
         func end() {}
     }
 
-    /// Never begins what it is given.
+    /// Never runs its work.
     private final class NoThread: BackgroundExecutor {
         func run(_ work: @escaping @Sendable () -> Void) {}
         func end() {}
@@ -48,7 +49,8 @@ import Testing
         #expect(committer.isIdle)
     }
 
-    /// A Kafka client may never return. Time in which the process itself stood still is not the client's.
+    /// A call into the Kafka client can block forever. Time during which the process was paused does not count towards
+    /// the timeout.
     @Test func aBatchThatIsNeverCommittedIsGivenUp() throws {
         let now = Now()
         let sink = KeepingSink()

@@ -1,4 +1,4 @@
-// What a shard takes into a slice: how many records, up to where, and for whom it waits.
+// Tests how a shard cuts a slice: how many records it takes, at which offsets it ends, and which inputs it waits for.
 import Codec
 import Engine
 import Model
@@ -10,7 +10,7 @@ import Testing
 @Suite struct CutTests {
     private static let reading: Int64 = 1_000_000
 
-    /// A shard of these inputs, each read from offset 0 on.
+    /// Returns a shard that reads these inputs from offset 0.
     private static func shard(_ topics: [String], _ change: (inout BatchBounds) -> Void = { _ in }) throws -> Shard {
         let version = Version(
             engineNumber: Engine.number, ladders: [], warnings: [], halfLives: [1, 2], zone: .utc, clockMode: .wall,
@@ -26,7 +26,7 @@ import Testing
             sealed: JournalPosition(batch: 0, chain: .zero, record: []))
     }
 
-    /// Reads `count` records of 100 bytes into an input; and then its end, if there is one.
+    /// Appends `count` records of 100 bytes to an input, then records its end offset if `end` is set.
     private static func read(_ shard: Shard, _ input: Int, _ count: Int, end: Int64? = nil) {
         let value = UnsafeRawBufferPointer(start: UnsafeRawPointer(bitPattern: 1), count: 100)
         for _ in 0..<count {
@@ -46,7 +46,8 @@ import Testing
         shard.cut(reading: reading, answers: answers)?.ranges
     }
 
-    /// A position before a marker that was deleted looks as if a record had been lost.
+    /// If the committed offset stopped before a transaction marker and that marker was later deleted, it would look
+    /// like a lost record.
     @Test func theMarkersBehindTheLastRecordArePassed() throws {
         let shard = try CutTests.shard(["a"])
         CutTests.read(shard, 0, 3, end: 5)
@@ -71,7 +72,8 @@ import Testing
         }
     }
 
-    /// One that was taken out may be deleted by now: brokers take no position of it, and the batch would never be committed.
+    /// An input that was removed from the configuration may have been deleted. Brokers reject offsets for a deleted
+    /// topic, so the batch would never commit.
     @Test func onlyPositionsOfWhatIsReadAreCommitted() throws {
         let shard = try CutTests.shard(["a", "b"])
         #expect(shard.seal().positions.map(\.0.topic) == ["a", "b"])
@@ -81,7 +83,8 @@ import Testing
         #expect(shard.seal().positions.map(\.0.topic) == ["c"], "without any the group could not refuse a zombie")
     }
 
-    /// A purchase may lie in the input that cannot be read: the other one's records would take its customer for silent.
+    /// The unreadable input may hold a purchase. Applying the other input's records would advance the clock and make
+    /// that customer look inactive.
     @Test func recordsWaitForAnInputThatDoesNotAnswerAnyMore() throws {
         let shard = try CutTests.shard(["a", "b"])
         CutTests.read(shard, 0, 2)

@@ -1,4 +1,4 @@
-// An input whose end nobody tells is told, and one that answers is not.
+// Tests that an input is reported when its end offset requests get no response, and again when it recovers.
 import Testing
 
 @testable import Worker
@@ -18,7 +18,7 @@ import Testing
         answer = EndAnswer(offset: 7, askedAt: 1_015_300)
         #expect(event(15_400) == .inputsAnswer)
         #expect(event(30_300) == nil)
-        // Its last answer is as old as that.
+        // The reported duration is the age of the last response.
         #expect(event(30_301) == .inputsSilent([partition], milliseconds: 15_001))
     }
 }

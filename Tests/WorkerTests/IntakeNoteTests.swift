@@ -1,4 +1,5 @@
-// What the intake writes down is read again as it was, whatever shops and orders are called.
+// Tests that the intake's state records survive encoding and decoding, whatever bytes the source names and order ids
+// contain.
 import Testing
 
 @testable import Worker

@@ -1,4 +1,4 @@
-// What is told of records that come to nothing.
+// Tests how the intake reports source records that produce no events.
 import Codec
 import Testing
 

@@ -1,14 +1,14 @@
-// A sink that shows what it was given.
+// A fake transaction sink for tests.
 import Model
 import Worker
 
-/// Keeps copies of what it is given, and answers as it was told.
+/// Records the messages that it is given, and returns the scripted `outcomes` from `commit`.
 final class KeepingSink: TransactionSink {
     struct Kept: Equatable {
         var topic: String
         var partition: Int32
         var key: [UInt8]?
-        /// Its digest, which a failure can show.
+        /// The digest of the value, which is short enough to print when a test fails.
         var value: Digest?
         var headers: [RecordHeader]
         var isTracked: Bool

@@ -1,4 +1,4 @@
-// A worker's life takes the steps that are drawn in SessionStage.swift, and no other.
+// Tests that a worker session allows only the transitions in the diagram in SessionStage.swift.
 import Testing
 
 @testable import Worker
@@ -12,7 +12,7 @@ import Testing
             ("assigned", .assigned(Assignment(partitions: [], membership: Member()), kept: [:])),
             ("recovering", .recovering), ("stopping", .stopping(nil)), ("ended", .ended),
         ]
-        // `running` needs shards with clients: the simulator takes its steps.
+        // `running` needs shards with clients, so the simulator covers its transitions.
         let steps = stages.map { from in
             "\(from.name): " + stages.filter { from.stage.mayBecome($0.stage) }.map(\.name).joined(separator: " ")
         }

@@ -1,4 +1,5 @@
-// Who placed an order is known for as long as the order is, of each shop by itself.
+// Tests the index from orders to their customers. Each source has its own entries, which are kept for as long as the
+// order is.
 import Testing
 
 @testable import Worker
@@ -30,7 +31,7 @@ import Testing
         #expect(book.takeNotes().isEmpty)
     }
 
-    /// A sale at a till, for which somebody gives his name later.
+    /// An anonymous sale at a till is attributed to the customer who claims it later.
     @Test func nobodyGivesWayToSomebody() {
         let book = OrderOwnerIndex()
         for customer in ["-", "-", "ann", "-", "bob"] { remember(book, customer, "1001", "north") }
@@ -38,7 +39,7 @@ import Testing
         #expect(book.takeNotes().count == 2)
     }
 
-    /// An order that is no longer known is forgotten, and that is written down.
+    /// An expired order is removed from the index, and a tombstone is written for it.
     @Test func ordersAreForgottenAfterTheirTime() {
         let book = OrderOwnerIndex()
         let now = 500 * OwnerBookTests.day

@@ -1,4 +1,4 @@
-// What a recovery makes of the brokers' answers about topics.
+// Tests how recovery interprets the brokers' responses about topics.
 import Codec
 import Engine
 import Model
@@ -10,7 +10,7 @@ import Testing
 @testable import Worker
 
 @Suite struct RecoveryQuestionTests {
-    /// Of the topic of events it knows this; there is no other.
+    /// A reader for a cluster whose only topic is `events`, with one event for each of these timestamps.
     private final class Reader: LogReader {
         static let instants = ["2026-02-04T00:00:00.000Z", "2026-02-05T00:00:00.000Z", "2026-02-03T00:00:00.000Z"]
 
@@ -49,7 +49,8 @@ import Testing
         let milliseconds = Atomic<Int64>(0)
     }
 
-    /// An input that was taken out may have been deleted: that is a loss, which somebody may accept, and nothing to try for ever.
+    /// An input that was removed from the configuration may have been deleted. That is a loss, which the operator may
+    /// accept, so recovery must not retry forever.
     @Test func aDeletedInputThatIsReadNoMoreIsALoss() throws {
         let now = Now()
         let context = RecoveryContext(
@@ -68,13 +69,13 @@ import Testing
             }
             #expect(text.contains("'gone'"))
         }
-        // One that is read is waited for by the next life.
+        // A missing input that is still configured is not a loss. The next session waits for it.
         do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: MemoryCluster.input, partition: 0))
         } catch { if case .lost = error { Issue.record("\(error)") } }
     }
 
-    /// By the event that tells the latest instant, not by the last one.
+    /// The result is the latest `decided_at` of all events, which need not be that of the last event.
     @Test func eventsTellUntilWhenTheyWereSent() throws {
         let latest = try SentEvents.latest(
             in: [TopicPartition(topic: "events", partition: 0)], Reader(), progress: {})

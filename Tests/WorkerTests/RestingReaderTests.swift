@@ -1,4 +1,4 @@
-// A worker goes on to serve the clients that it reads whole partitions and commits with, also when there is nothing to do.
+// Tests that an idle worker keeps serving the callbacks of its partition reader and its producer.
 import Codec
 import Glibc
 import Model
@@ -31,7 +31,7 @@ import Testing
         func close() {}
     }
 
-    /// Its brokers are away at the start, until the reader was served some times.
+    /// A sink whose brokers are unavailable at start-up, until the reader has been served three times.
     private final class Sink: TransactionSink {
         private let real: MemorySink
         private let served: Served

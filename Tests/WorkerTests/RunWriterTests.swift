@@ -1,4 +1,5 @@
-// The way of a transaction's messages through bounded memory: nothing is lost or changes places, numbers go on, memory is used again.
+// Tests how a transaction's messages pass through a bounded buffer. None may be lost or reordered, message indexes
+// continue across flushes, and memory is reused.
 import Model
 import Testing
 import Worker
@@ -7,7 +8,7 @@ import Worker
     private static let header = RecordHeader(name: "own", value: [1])
     private static let shared = RecordHeader(name: "shared", value: nil)
 
-    /// Of message `number`, of any length up to 40,000.
+    /// Returns the value of the given message: nil, or up to 40,000 bytes.
     private static func value(_ number: Int) -> [UInt8]? {
         if number % 7 == 0 { return nil }
         return [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: number * 7_919 % 40_000)
@@ -42,7 +43,7 @@ import Worker
         #expect(try run.commit(.none) == .committed(offsets: [1]))
         #expect(sink.kept == (0..<2_000).map(RunWriterTests.message))
         #expect(sink.runBytes.allSatisfy { $0 < 128 << 10 + 40_001 } && sink.runBytes.count > 200)
-        // The next transaction counts from 0 again.
+        // The next transaction's message indexes start at 0 again.
         run.removeAll()
         sink.kept = []
         try RunWriterTests.write(30..<32, to: run)

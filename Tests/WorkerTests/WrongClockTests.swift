@@ -1,4 +1,4 @@
-// What a machine's clock that is wrong costs: nothing, as long as it may be set right.
+// Tests that a wrong system clock does no harm while there is still time to correct it.
 import Codec
 import Engine
 import Model
@@ -19,7 +19,7 @@ import Testing
         return RecordApplier(engine: Engine(rules: try version.ruleset(), key: 1), version: version)
     }
 
-    /// Applies a click of that instant, in a record of that Kafka timestamp, on a machine with that clock.
+    /// Applies an event (a click by default) with the given event time, Kafka timestamp and system clock time.
     private static func apply(
         at occurred: Int64, timestamp: Int64, reading: Int64, _ more: String = "\"type\":\"click\""
     ) throws -> Disposition {
@@ -46,7 +46,7 @@ import Testing
         #expect(try Self.apply(at: ahead, timestamp: ahead, reading: Self.now) == early, "its producer is wrong, too")
     }
 
-    /// It would hold against everything that is told of the order until then.
+    /// An `updated_at` in the future would override every update of that order until then.
     @Test func anOrderThatWasChangedInTheFutureIsRejected() throws {
         func order(updatedAt: Int64) throws -> Disposition {
             try Self.apply(
@@ -62,7 +62,7 @@ import Testing
         #expect(rejection.reason == .tooFarInFuture && rejection.field == "updated_at")
     }
 
-    /// At first, and while a jump is in doubt.
+    /// The clock is not steady just after start-up, or while a jump is unconfirmed.
     @Test func aClockIsSteadyWhenItHasBeenSoForAWhile() {
         let time = Mutex((real: Self.now, monotonic: Int64(0)))
         let clock = TrustedClock(agreement: 30_000, sources: { time.withLock { $0 } })

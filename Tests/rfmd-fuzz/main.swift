@@ -1,4 +1,5 @@
-// `make fuzz`: one target under libFuzzer, which gets the other arguments.
+// The program behind `make fuzz`. It runs one target under libFuzzer and passes the remaining arguments on to
+// libFuzzer.
 import CFuzzer
 import Fuzzing
 import Glibc
@@ -9,7 +10,8 @@ private func fail(_ message: String) -> Never {
     exit(64)
 }
 
-// libFuzzer starts itself again to merge and to minimize, and knows of its own arguments only: the name is in the environment then.
+// libFuzzer re-executes this program to merge and minimise inputs, and passes only its own arguments. So the target's
+// name is also kept in the environment.
 private let variable = "RFMD_FUZZ_TARGET"
 private var count = CommandLine.argc
 private var arguments: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>? = CommandLine.unsafeArgv
