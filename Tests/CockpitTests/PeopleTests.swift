@@ -38,7 +38,7 @@ import Testing
         for name in ["mei", "nobody"] {
             for _ in 0..<5 { #expect(people.signIn(name, password: "falsch") == .wrong) }
             guard case .wait(let seconds) = people.signIn(name, password: "12345678") else {
-                Issue.record("\(name) need not wait")
+                Issue.record("\(name) was not locked out")
                 continue
             }
             #expect((55...60).contains(seconds))

@@ -48,6 +48,7 @@ import Testing
     @Test func whatCannotBeMeasuredIsSaid() throws {
         let result = try bench(["engines"])
         #expect(
-            result.status == 64 && result.errorText.contains("'engines' cannot be measured; there are engine, decode"))
+            result.status == 64 && result.errorText.contains("'engines' is not a benchmark; choose from engine, decode")
+        )
     }
 }

@@ -77,15 +77,15 @@ import Testing
 
                     """, "\(run.errorText)")
             #expect(try user(path, "bo", "--remove").status == 0)
-            #expect(try user(path, "bo", "--remove").errorText.contains("there is nobody called 'bo'"))
+            #expect(try user(path, "bo", "--remove").errorText.contains("there is no user called 'bo'"))
         }
     }
 
     /// Without users, the cockpit does not even open its port on an address other than loopback.
     @Test func beyondThisMachineOnlyPeopleAreHeard() throws {
         try withCockpit(listen: "0.0.0.0:0") { _, log in
-            #expect(log().contains("nobody can reach the cockpit"))
-            #expect(!log().contains("the cockpit answers"))
+            #expect(log().contains("code=cockpit_no_users"))
+            #expect(!log().contains("code=cockpit_listening"))
         }
     }
 }

@@ -76,7 +76,7 @@ import Testing
             }
             if line.hasPrefix("#") { continue }
             #expect(line.wholeMatch(of: #/[a-z_]+(\{([a-z]+="[^"\\]*",?)+\})? (-?[0-9.e+-]+|\+Inf)/#) != nil, "\(line)")
-            #expect(seen.insert(line.prefix { $0 != " " }).inserted, "\(line) twice")
+            #expect(seen.insert(line.prefix { $0 != " " }).inserted, "duplicate sample: \(line)")
             let name = String(line.prefix { $0 != "{" && $0 != " " })
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
             #expect(described[name] != nil || described[family] == "histogram", "\(name) is not described")
@@ -117,7 +117,7 @@ import Testing
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {
             for match in try Repository.text("docs/alerts/\(file)").matches(of: #/\b(rfmd|process)_[a-z_]+/#) {
                 count += 1
-                #expect(there.contains(String(match.0)), "docs/alerts/\(file): there is no \(match.0)")
+                #expect(there.contains(String(match.0)), "docs/alerts/\(file): unknown metric \(match.0)")
             }
         }
         #expect(count > 60)

@@ -38,7 +38,7 @@ import Testing
         let memory = try shell("ulimit -v 400000; exec RFMD \(verb)")
         #expect(memory.status == 1)
         #expect(
-            memory.errorText.contains("only 390 MiB of addresses are allowed, and at least 2048 MiB"),
+            memory.errorText.contains("the address space is limited to 390 MiB, and at least 2048 MiB"),
             "\(memory.errorText)")
     }
 
@@ -50,7 +50,8 @@ import Testing
         let lines = crash.errorText.split(separator: "\n")
         #expect(
             lines.contains(
-                "rfmd: ended by a defect, or because there is no memory left. SWIFT_BACKTRACE=enable=yes shows where."))
+                "rfmd: crashed because of a bug or a lack of memory. Set SWIFT_BACKTRACE=enable=yes for a stack trace.")
+        )
         #expect(!crash.errorText.contains("Backtrace") && !crash.errorText.contains("Thread 0"), "\(crash.errorText)")
         #expect(lines.last.flatMap { Int($0) }.map { $0 > 128 } == true, "\(crash.errorText)")
     }

@@ -79,12 +79,12 @@ import Worker
     @Test(arguments: [
         ("EUR, rates: { USD: \"0.9\" }", "USD", "money.currency cannot change from EUR to USD"),
         ("workers: 1", "activity: { half_lives: [1d, 2d] }", "activity.half_lives cannot change"),
-        ("workers: 1", "warnings: [{ name: w, when: \"orders(200d) < 2\" }]", "wants a window longer than the 90 days"),
+        ("workers: 1", "warnings: [{ name: w, when: \"orders(200d) < 2\" }]", "needs a window longer than the 90 days"),
     ]) func whatCannotFollowIsNamed(old: String, new: String, reason: String) throws {
         let (before, next) = (try load([]), try load([(old, new)]))
         let problem = VersionSuccession.problem(
             of: (next.version, next.rules), after: (before.version, before.rules))
-        #expect(problem?.contains(reason) == true, "\(problem ?? "nothing")")
+        #expect(problem?.contains(reason) == true, "\(problem ?? "no problem was reported")")
         #expect(
             VersionSuccession.problem(of: (before.version, before.rules), after: (before.version, before.rules)) == nil)
     }

@@ -83,9 +83,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("gzip", "compressed by gzip", "zcat"), ("zstd", "compressed by zstd", "zstdcat"),
+        ("gzip", "compressed with gzip", "zcat"), ("zstd", "compressed with zstd", "zstdcat"),
         ("zip", "a ZIP archive", "unzip -p"), ("UTF-32LE", "in UTF-32", "iconv"), ("array", "a JSON array", "jq"),
-        ("pretty", "JSON over several lines", "jq -c ."),
+        ("pretty", "multi-line JSON", "jq -c ."),
         ("table", "a table (CSV)", "rfmd import -o -"), ("workbook", "a workbook (XLSX)", "rfmd import -o -"),
     ])
     func aFileThatIsNoNDJSONIsNamed(form: String, what: String, remedy: String) throws {
@@ -108,7 +108,7 @@ import Testing
         try Data(bytes).write(to: folder.url("events"))
         let result = try replay(path)
         #expect(result.status == 1 && result.output.isEmpty)
-        let begin = "rfmd replay: '\(path)' is \(what), where NDJSON is read, one event a line: "
+        let begin = "rfmd replay: '\(path)' is \(what), not NDJSON (one event per line). Convert it: "
         let advice = String(result.errorText.dropFirst(begin.count).dropLast())
         #expect(result.errorText.hasPrefix(begin + remedy))
         #expect(advice.hasSuffix(" \(path) | rfmd replay --config \(configuration) -"), "\(advice)")
@@ -145,7 +145,9 @@ import Testing
         #expect(times.count > 3 && times == times.sorted())
         #expect(try run("--input", "orders=\(orders)", "--input", "visits=\(visits)").output == both.output)
         #expect(try run("--input", "visits", visits).errorText.contains("{\"consumed\":8,\"accepted\":8,"))
-        #expect(try run("--input", "shop", visits).errorText.contains("'shop' is no input; there are orders, visits"))
+        #expect(
+            try run("--input", "shop", visits).errorText.contains(
+                "'shop' is not a configured input; the inputs are orders, visits"))
         let nothing = try run()
         #expect(nothing.status == 64 && nothing.errorText.contains("expected FILE...|-"))
     }
@@ -182,7 +184,7 @@ import Testing
         #expect(none.status == 1)
         #expect(
             none.errorText.hasSuffix(
-                "rfmd replay: none of 2 records could be used (1 rejected: missing_field; 1 skipped, of other kinds: visit). 'rfmd validate' with --sample or --topic shows why\n"
+                "rfmd replay: none of 2 records could be used (1 rejected: missing_field; 1 skipped, with unmapped event types: visit). 'rfmd validate' with --sample or --topic shows why\n"
             ), "\(none.errorText)")
         let empty = try replay("/dev/null")
         #expect(empty.status == 1 && empty.errorText.hasSuffix("rfmd replay: there are no records\n"))
@@ -194,7 +196,7 @@ import Testing
         #expect(zeros.status == 1)
         #expect(
             zeros.errorText
-                == "rfmd replay: '/dev/zero', line 1, is longer than \(Limits.replayLineBytes) bytes: a file for replay is NDJSON, one event a line\n"
+                == "rfmd replay: '/dev/zero', line 1, is longer than \(Limits.replayLineBytes) bytes: expected NDJSON, one event per line\n"
         )
     }
 
@@ -234,7 +236,7 @@ import Testing
         for state in [events, link, folder.url("./events").path] {
             let result = try replay(events, "--state", state)
             #expect(result.status == 1 && result.output.isEmpty)
-            #expect(result.errorText.contains("is a file of events to read"), "\(result.errorText)")
+            #expect(result.errorText.contains("is also an input file"), "\(result.errorText)")
         }
         #expect(try String(contentsOfFile: events, encoding: .utf8) == ReplayVerbTests.line)
     }

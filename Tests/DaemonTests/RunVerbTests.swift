@@ -17,7 +17,7 @@ import Testing
 
         func await(_ text: String) throws {
             try wait(for: "'\(text)'", seconds: 20, context: "\((try? output()) ?? "")") {
-                if !child.process.isRunning { throw Missing("it ended: \(try output())") }
+                if !child.process.isRunning { throw Missing("the process exited: \(try output())") }
                 return try output().contains(text)
             }
         }
@@ -64,23 +64,23 @@ import Testing
     @Test func aRefusedConnectionIsToldAtOnceAndAStopIsHeardAtOnce() throws {
         let began = Date()
         let run = try stopped(
-            ["run", "--config", try configuration("127.0.0.1:1")], after: "no broker can be reached: waiting")
+            ["run", "--config", try configuration("127.0.0.1:1")], after: "code=brokers_unreachable")
         #expect(Date().timeIntervalSince(began) - run.seconds < 5)
         #expect(run.status == 0 && run.seconds < 1.5, "\(run)")
         #expect(run.output.contains("Connection refused"))
-        #expect(run.output.contains("stopping: nothing was begun yet") && run.output.contains("NOTICE stopped"))
+        #expect(run.output.contains("code=stopping_before_start") && run.output.contains("code=stopped\n"))
     }
 
     /// systemd's watchdog sends SIGABRT from outside, so no faulting instruction raises the signal again after the
     /// handler returns.
     @Test func anAbortFromOutsideEndsIt() throws {
         let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
-        try running.await("no broker can be reached")
+        try running.await("code=brokers_unreachable")
         running.child.signal(SIGABRT)
-        try wait(for: "its end", seconds: 10) { !running.child.process.isRunning }
+        try wait(for: "the process to exit", seconds: 10) { !running.child.process.isRunning }
         #expect(running.child.process.terminationReason == .uncaughtSignal)
         #expect(running.child.process.terminationStatus == SIGABRT)
-        #expect(try running.output().contains("ended by a defect"))
+        #expect(try running.output().contains("crashed because of a bug"))
     }
 
     /// When a terminal closes, the kernel sends SIGHUP to the process that was started in it.
@@ -94,25 +94,25 @@ import Testing
         let terminal = try start(
             ["-c", "import pty, sys; pty.spawn(['/bin/sh', '-c', sys.argv[1]])", command], of: "/usr/bin/python3")
         let inside = Running(child: terminal.child, log: log)
-        try inside.await("no broker can be reached")
+        try inside.await("code=brokers_unreachable")
         try expectAnAnswer(toReloadOf: try String(contentsOf: process, encoding: .utf8))
         terminal.child.signal(SIGKILL)
-        try wait(for: "its end", seconds: 20) { try inside.output().contains("NOTICE stopped") }
+        try wait(for: "the process to exit", seconds: 20) { try inside.output().contains("code=stopped\n") }
     }
 
     /// Outside a terminal, SIGHUP requests a configuration reload, and `rfmd reload` receives the result.
     @Test func aHangupEndsNoService() throws {
         let path = try configuration("127.0.0.1:1")
         let service = try start(["run", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
-        try service.await("no broker can be reached")
+        try service.await("code=brokers_unreachable")
         service.child.signal(SIGHUP)
-        try service.await("a new configuration is refused, and the one before stays in force")
+        try service.await("code=config_rejected")
         try expectAnAnswer(toReloadOf: String(service.child.pid))
         #expect(service.stop().status == 0)
         let cockpit = try start(["cockpit", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
-        try cockpit.await("the cockpit answers")
+        try cockpit.await("code=cockpit_listening")
         cockpit.child.signal(SIGHUP)
-        try cockpit.await("the cockpit reads a new configuration at its next start")
+        try cockpit.await("code=cockpit_reload_unsupported")
         #expect(
             try Command.run(try Repository.binary(), ["reload", String(cockpit.child.pid)]).errorText.contains(
                 "restart it"))
@@ -123,7 +123,7 @@ import Testing
     @Test func aReloadGoesToNobodyElse() throws {
         let other = try start(["60"], of: "/bin/sleep")
         let reload = try Command.run(try Repository.binary(), ["reload", String(other.child.pid)])
-        #expect(reload.status == 1 && reload.errorText.contains("is no rfmd"), "\(reload)")
+        #expect(reload.status == 1 && reload.errorText.contains("is not rfmd"), "\(reload)")
         #expect(other.child.process.isRunning)
         #expect(try Command.run(try Repository.binary(), ["reload", "rfmd"]).status == 64)
     }
@@ -132,13 +132,13 @@ import Testing
     /// them terminates the process.
     @Test func signalsThatMeanNothingChangeNothing() throws {
         let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
-        try running.await("no broker can be reached")
+        try running.await("code=brokers_unreachable")
         for number in [SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGPWR, SIGSTKFLT, 34, 64] {
             running.child.signal(number)
         }
         let (status, _) = running.stop()
         #expect(running.child.process.terminationReason == .exit && status == 0)
-        #expect(try running.output().contains("NOTICE stopped"))
+        #expect(try running.output().contains("code=stopped\n"))
     }
 
     /// `nohup` ignores SIGHUP before it starts the program.
@@ -146,7 +146,7 @@ import Testing
         let running = try start(
             ["-c", "trap '' HUP; exec '\(try Repository.binary())' run --config \(try configuration("127.0.0.1:1"))"],
             of: "/bin/sh")
-        try running.await("no broker can be reached")
+        try running.await("code=brokers_unreachable")
         running.child.signal(SIGHUP)
         // rfmd checks for signals ten times a second.
         usleep(500_000)
@@ -157,7 +157,7 @@ import Testing
 
     private func expectAnAnswer(toReloadOf process: String) throws {
         let reload = try Command.run(try Repository.binary(), ["reload", process])
-        #expect(reload.status == 1 && reload.errorText.contains("rfmd has not begun to work yet"), "\(reload)")
+        #expect(reload.status == 1 && reload.errorText.contains("rfmd is still starting"), "\(reload)")
     }
 
     /// Setting librdkafka's `debug` property makes its debug output appear in the log.
@@ -169,24 +169,24 @@ import Testing
             snapshots: { folder: \(folder.url("snapshots").path) }
             """, to: "debug.yaml")
         let run = try stopped(["run", "--config", path], after: "facility=CONNECT")
-        #expect(run.status == 0 && run.output.contains("INFO librdkafka facility="))
+        #expect(run.status == 0 && run.output.contains("INFO librdkafka code=librdkafka facility="))
     }
 
     /// The port accepts connections but never responds.
     @Test func aBrokerThatDoesNotAnswerHoldsUpNoStop() throws {
         let listener = try Listener()
         let run = try stopped(
-            ["run", "--config", try configuration("127.0.0.1:\(listener.port)")], after: "rfmd starts")
+            ["run", "--config", try configuration("127.0.0.1:\(listener.port)")], after: "code=starting")
         #expect(run.status == 0 && run.seconds < 1.5, "\(run)")
-        #expect(run.output.contains("NOTICE stopped"))
+        #expect(run.output.contains("code=stopped\n"))
     }
 
     /// Stops the demo both before rfmd has joined its group and while it is processing records.
-    @Test(arguments: ["once rfmd has joined", "(by an event)"])
+    @Test(arguments: ["once rfmd has joined", "(caused by an event)"])
     func theDemoStopsSoonWheneverItIsAsked(text: String) throws {
         let demo = try stopped(["demo", "--duration", "60s"], after: text)
         #expect(demo.status == 0 && demo.seconds < 4, "\(demo)")
-        #expect(demo.output.contains("stopping, as asked") && demo.output.contains("\nlag  "))
+        #expect(demo.output.contains("stopping on request") && demo.output.contains("\nlag  "))
     }
 
     @Test func theDemoSaysWhatRejectedMeans() throws {

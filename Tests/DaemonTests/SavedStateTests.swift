@@ -52,7 +52,9 @@ import Testing
         let best = try rfmd("query", "--state", state, "--csv", "--sort", "-spend_total", "--limit", "10002")
         let ids = best.outputText.split(whereSeparator: \.isNewline).dropFirst().map { $0.prefix { $0 != "," } }
         #expect(ids.count == 10_002 && ids.first == "c100002" && ids.last == "c90001")
-        #expect(try rfmd("query", "--state", state, "--csv", "--limit", "100001").errorText.contains("at most 100000"))
+        #expect(
+            try rfmd("query", "--state", state, "--csv", "--limit", "100001").errorText.contains(
+                "the maximum is 100000"))
         #expect(try rfmd("query", "--state", state, "--csv").output.count { $0 == 0x0A } == 100_003)
     }
 
@@ -69,7 +71,8 @@ import Testing
     @Test func whatIsNoStateIsSaid() throws {
         let text = try rfmd("query", "--state", try replayed("all.ndjson"))
         #expect(
-            text.status == 1 && text.errorText.contains("give 'rfmd replay --state' a name that ends with .snapshot"))
+            text.status == 1
+                && text.errorText.contains("give 'rfmd replay --state' a file name that ends with .snapshot"))
         #expect(try rfmd("query", "--state", folder.url("none").path).errorText.contains("there is no such file"))
         let state = try replayed("cut.snapshot")
         let bytes = try Data(contentsOf: URL(filePath: state))

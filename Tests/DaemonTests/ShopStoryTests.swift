@@ -51,20 +51,20 @@ private let euros = "money: { currency: USD, rates: { EUR: \"1.08\", JPY: \"0.00
 private let stories: [Story] = [
     // Individual orders are retained for 400 days.
     Story(
-        name: "lines of an order that is seven months old are one order", input: "same_order: add",
+        name: "the lines of a seven-month-old order add up to one order", input: "same_order: add",
         records: [click("k1", "bo", "2025-12-01")]
             + (1...3).map { purchase("l\($0)", "ida", "7", "2025-05-05", "20.00") }
             + [purchase("l2", "ida", "7", "2025-05-05", "20.00")],
         customers: ["ida": "1 60.00 churned"], duplicates: 1),
     Story(
-        name: "an order of years ago and its refund are no order",
+        name: "a refund applies to an order that is years old",
         records: [
             click("k1", "bo", "2025-12-01"), purchase("p1", "ida", "7", "2022-05-05", "100.00"),
             refund("r1", "ida", "7", "2022-05-09", "100.00"), refund("r2", "jon", "8", "2022-05-09", "30.00"),
             purchase("p2", "jon", "8", "2022-05-05", "100.00"),
         ], customers: ["ida": "0 0.00 prospect", "jon": "1 70.00 churned"]),
     Story(
-        name: "a shop that sends everything again after half a year, and again after a year, has no new orders",
+        name: "orders that are resent after six months, and again a year later, are duplicates",
         records: [
             purchase("p1", "ida", "7", "2024-01-05", "30.00"), purchase("p2", "ida", "8", "2024-02-05", "30.00"),
             click("k1", "ida", "2024-07-10"), purchase("p1", "ida", "7", "2024-01-05", "30.00"),
@@ -72,21 +72,21 @@ private let stories: [Story] = [
             purchase("p2", "ida", "8", "2024-02-05", "30.00"),
         ], customers: ["ida": "2 60.00 churned"], duplicates: 3),
     Story(
-        name: "what was forgotten and comes again is no new order, and a later one is",
+        name: "a resent rolled-up order is a duplicate, but a later order is new",
         records: [
             purchase("p1", "ida", "7", "2022-01-05", "30.00"), purchase("p2", "ida", "8", "2022-03-05", "30.00"),
             click("k1", "ida", "2024-07-10"), purchase("p2", "ida", "8", "2022-03-05", "30.00"),
             purchase("p1", "ida", "7", "2022-01-05", "30.00"), purchase("p3", "ida", "9", "2022-06-05", "40.00"),
         ], customers: ["ida": "3 100.00 churned"], duplicates: 2, raised: ["ida 2024-07-10T10:00:00.000Z"]),
     Story(
-        name: "money that goes back after four months, or a year, has gone back",
+        name: "refunds apply after four months and after a year",
         records: [
             purchase("p1", "ida", "7", "2024-01-10", "100.00"), purchase("p2", "jon", "8", "2024-01-10", "100.00"),
             purchase("p3", "kim", "9", "2024-01-10", "100.00"), refund("r1", "ida", "7", "2024-05-08", "100.00"),
             refund("r2", "jon", "8", "2024-05-08", "40.00"), refund("r3", "kim", "9", "2025-02-12"),
         ], customers: ["ida": "0 0.00 prospect", "jon": "1 60.00 churned", "kim": "0 0.00 prospect"]),
     Story(
-        name: "an order that was given back and is paid again counts, and what is sent again does not open one",
+        name: "a refunded order counts if it is paid again, but not if it is only resent",
         records: [
             purchase("p1", "ida", "7", "2025-03-03", "100.00"), refund("r1", "ida", "7", "2025-03-04", "100.00"),
             purchase("p2", "ida", "7", "2025-03-05", "80.00"), purchase("p2", "ida", "7", "2025-03-05", "80.00"),
@@ -96,7 +96,7 @@ private let stories: [Story] = [
 
     // Amounts and currencies.
     Story(
-        name: "a foreign order that goes back in parts leaves nothing", more: euros,
+        name: "partial refunds of a foreign-currency order leave no rounding remainder", more: euros,
         records: [purchase("p1", "ida", "7", "2025-03-03", "\"10.00\"", "EUR")]
             + ["3.29", "3.29", "3.42"].enumerated().map { refund("r\($0)", "ida", "7", "2025-03-04", $1, "EUR") }
             + [
@@ -105,7 +105,7 @@ private let stories: [Story] = [
             ],
         customers: ["ida": "0 0.00 prospect", "jon": "1 7.57 new"]),
     Story(
-        name: "a refund that names no currency is in that of its order, also if it comes first", more: euros,
+        name: "a refund without a currency uses that of its order, even if it arrives first", more: euros,
         records: [
             purchase("p1", "ida", "7", "2025-03-03", "100.00", "EUR"), refund("r1", "ida", "7", "2025-03-05", "100.00"),
             refund("r2", "jon", "8", "2025-03-05", "40"), purchase("p2", "jon", "8", "2025-03-03", "100", "JPY"),
@@ -115,7 +115,7 @@ private let stories: [Story] = [
         ],
         customers: ["ida": "0 0.00 prospect", "jon": "1 0.42 new", "kim": "1 60.00 new", "lea": "1 54.00 new"]),
     Story(
-        name: "amounts are what they mean: with the noise of binary numbers, with zeros, with a minus", more: euros,
+        name: "amounts may have floating-point noise or trailing zeros, and refunds a minus sign", more: euros,
         records: [
             purchase("p1", "ida", "7", "2025-03-03", "29.970000000000002"),
             purchase("p2", "jon", "8", "2025-03-03", "59.699999999999996"),
@@ -129,7 +129,7 @@ private let stories: [Story] = [
             "nat": "nobody",
         ], rejected: 2),
     Story(
-        name: "a refund that lists products gives those back", input: "format: segment",
+        name: "a refund that lists products refunds only those products", input: "format: segment",
         records: ["ida", "jon", "kim"].flatMap { customer in
             let products = [
                 "ida": ",\"products\":[{\"price\":10.0,\"quantity\":2,\"name\":\"a ] \\\" {\"},{\"price\":\"0.50\"}]",
@@ -143,7 +143,7 @@ private let stories: [Story] = [
 
     // Placeholder or implausible timestamps and customer ids.
     Story(
-        name: "the zero of a clock is no date",
+        name: "placeholder timestamps such as the epoch are rejected",
         records: [
             purchase("p1", "ida", "7", "1970-01-01T00:00:00Z", "20.00"),
             purchase("p2", "ida", "8", "1900-01-01T00:00:00Z", "20.00"),
@@ -151,12 +151,12 @@ private let stories: [Story] = [
             purchase("p4", "ida", "6", "2025-03-03", "20.00"),
         ], customers: ["ida": "1 20.00 new"], rejected: 3),
     Story(
-        name: "strangers are no customer",
+        name: "placeholder customer ids are rejected",
         records: ["undefined", "null", "0", "NULL", "None", "", "00000000-0000-0000-0000-000000000000", "nullo"].map {
             purchase("p1", $0, "7", "2025-03-03", "20.00")
         }, customers: ["undefined": "nobody", "null": "nobody", "0": "nobody", "nullo": "1 20.00 new"], rejected: 7),
     Story(
-        name: "one clock that is far ahead does not lead everybody's",
+        name: "a timestamp in the far future does not advance the clock",
         records: [
             purchase("p1", "ida", "7", "2025-03-03", "20.00"), click("k1", "jon", "2190-01-01"),
             purchase("p2", "ida", "8", "2025-03-05", "20.00"),
@@ -164,11 +164,11 @@ private let stories: [Story] = [
 
     // The default warnings.
     Story(
-        name: "three orders of one evening are no rhythm",
+        name: "three orders in one evening do not establish a purchase interval",
         records: (0...2).map { purchase("p\($0)", "ida", "\($0)", "2025-03-03T19:0\($0):00Z", "15.00") },
         until: "2025-05-30T19:00:00Z", customers: ["ida": "3 45.00 active"]),
     Story(
-        name: "who came every week is overdue after three, and who came every day after two",
+        name: "a weekly customer is overdue after three weeks, and a daily customer after two weeks",
         records: (1...3).flatMap {
             [
                 purchase("p\($0)", "ida", "\($0)", "2025-03-\(7 * $0 < 10 ? "0" : "")\(7 * $0)", "15.00"),

@@ -36,7 +36,7 @@ import Worker
         let refused = try Command.run(Repository.binary(), [verb, "--config", away])
         #expect(refused.status == 1)
         if verb == "status" {
-            #expect(refused.errorText.contains("no daemon answers at http://127.0.0.1:"))
+            #expect(refused.errorText.contains("cannot reach the daemon at http://127.0.0.1:"))
             #expect(refused.errorText.contains("Is it running (systemctl status rfmd)"))
         }
     }
@@ -53,11 +53,11 @@ import Worker
             child.signal(SIGKILL)
             child.process.awaitEnd()
         }
-        try wait(for: "an answer", seconds: 20) {
+        try wait(for: "the daemon to respond", seconds: 20) {
             try Command.run(Repository.binary(), ["status", "--config", config]).status == 0
         }
         let told = try Command.run(Repository.binary(), ["status", "--config", config]).outputText
-        #expect(told.contains("\nnot ready: brokers failed: none has answered yet\n"), "\(told)")
+        #expect(told.contains("\nnot ready: brokers failed: no broker has responded yet\n"), "\(told)")
         #expect(told.contains("\nrecords     0: 0 accepted, 0 duplicate, 0 skipped, 0 rejected\n"), "\(told)")
         let json = try Command.run(Repository.binary(), ["status", "--json", "--config", config]).output
         let object = try #require(try JSONSerialization.jsonObject(with: json) as? [String: Any])
@@ -89,7 +89,7 @@ import Worker
             """
         let run = try Command.run("python3", ["-c", script, Repository.binary(), "top", "--config", config])
         #expect(run.status == 0, "\(run.errorText)")
-        #expect(run.outputText.hasSuffix("\u{1B}[?25h\u{1B}[?1049l"), "the terminal is as it was")
+        #expect(run.outputText.hasSuffix("\u{1B}[?25h\u{1B}[?1049l"), "the terminal must be restored")
         return run.outputText
     }
 
@@ -106,10 +106,11 @@ import Worker
         let text = second.text(at: "here", since: first, rows: 1)
         #expect(text.contains("\nready\n\n"))
         let outdated = DaemonView(askedAt: 0, metrics: "rfmd_config_last_reload_successful 0", readiness: readiness)
-        #expect(outdated.text(at: "here").contains("the last reload was refused"))
-        #expect(text.contains("3,001 (1,500 a second): 3,000 accepted, 0 duplicate, 0 skipped, 1 rejected"), "\(text)")
+        #expect(outdated.text(at: "here").contains("the last reload was rejected"))
+        #expect(
+            text.contains("3,001 (1,500 per second): 3,000 accepted, 0 duplicate, 0 skipped, 1 rejected"), "\(text)")
         #expect(text.contains("lag         10 records, the oldest 1 min 30 s old"), "\(text)")
         #expect(text.contains("rejected    not_json 1\n"), "\(text)")
-        #expect(text.contains("\nand 1 more that are less behind\n"), "\(text)")
+        #expect(text.contains("\nand 1 more with less lag\n"), "\(text)")
     }
 }

@@ -51,7 +51,7 @@ import Worker
         func told(_ replicas: Int32, _ changes: [String: String] = [:]) -> [String] {
             TopicPreparation.weaknesses(
                 ["a", "b"], ["a": replicas, "b": 3], ["a": good.merging(changes) { $1 }, "b": good]
-            ).map { String($0.prefix { $0 != ":" }) }
+            ).map { String($0.message.prefix { $0 != ":" }) }
         }
         #expect(told(3) == [])
         #expect(told(1, ["min.insync.replicas": "1"]) == ["'a' has one replica"])

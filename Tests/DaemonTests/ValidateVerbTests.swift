@@ -38,7 +38,7 @@ import Testing
                   time      2026-01-02T10:00:00.000Z          /time
 
                 line 2
-                  skipped   /type is 'com.shop.visit', which is no kind of the mapping
+                  skipped   /type is 'com.shop.visit', which is not an event type in the mapping
 
                 line 3
                   rejected  wrong_field: occurred_at: expected
@@ -53,12 +53,13 @@ import Testing
             "{\"type\":\"click\",\"event_id\":\"e1\",\"customer_id\":\"c7\",\"occurred_at\":\"2026-01-02T10:00:00Z\"}"
         let other = try validate("  - topic: t", "order-1\t\(click)\nc7\t\(click)\nc8\tnull\n")
         #expect(other.status == 0, "\(other.errorText)")
-        #expect(other.outputText.contains("  key       order-1                           not the customer\n"))
         #expect(
-            other.outputText.contains("  key       c7                                the customer, as it is to be\n"))
+            other.outputText.contains("  key       order-1                           does not match the customer id\n"))
+        #expect(
+            other.outputText.contains("  key       c7                                matches the customer id\n"))
         #expect(other.outputText.contains("  skipped   it has no value\n"))
         #expect(
-            other.outputText.contains("1 have a key that is not their customer: one has the key 'order-1'")
+            other.outputText.contains("1 have a key that is not the customer id. For example, the key is 'order-1'")
                 && other.outputText.contains("rfmd.yaml:4") && other.outputText.hasSuffix("\n\n    intake: true\n"),
             "\(other.outputText)")
         // There is no advice if the intake is already enabled, or if all keys are correct.
@@ -76,7 +77,7 @@ import Testing
         #expect(missing.status == 1)
         #expect(
             missing.outputText.replacing("\n", with: " ").contains(
-                "which nothing looks at: orders_id, customers_id, date_purchased."))
+                "fields that the mapping does not read: orders_id, customers_id, date_purchased."))
         #expect(
             missing.outputText.hasSuffix("\n\n    fields: { order_id: /…, customer_id: /…, occurred_at: /… }\n"),
             "\(missing.outputText)")
@@ -85,7 +86,9 @@ import Testing
             #"{"id":7,"customer_id":51,"total":"33.00","status":"paid","refund_state":"no","deleted_at":"2026-10-06","colour":"red","created_at":"2026-10-05T09:00:00Z"}"#
         )
         #expect(others.status == 0)
-        #expect(others.outputText.contains("\nNot looked at: refund_state, deleted_at. If"), "\(others.outputText)")
+        #expect(
+            others.outputText.contains("\nThe mapping does not read these fields: refund_state, deleted_at. If"),
+            "\(others.outputText)")
     }
 
     @Test func aMappingTellsWhatItLookedAt() throws {
@@ -118,12 +121,12 @@ import Testing
                   customer  a@b.example                       /buyer/mail
                   order     17                                /no
                   amount    6.00 USD
-                            sum of /lines/*/price, each times its number, the mapping
+                            sum of /lines/*/price, each times its quantity, the mapping
                   status    counts
                   time      2026-01-02T10:00:00.000Z          /at
 
                 line 2
-                  skipped   none of the mapping's events: /event is 'visit\\u{1b}[2J', /live is not there
+                  skipped   it matches no event in the mapping: /event is 'visit\\u{1b}[2J', /live is missing
 
                 line 3
                   rejected  missing_field: customer_id: expected a value (at /buyer/id or /buyer/mail)
@@ -140,7 +143,7 @@ import Testing
             told.outputText.contains("line 1\n  skipped   an order that is not paid yet: /status is 'pending'\n"),
             "\(told.outputText)")
         let edited = try validate("  - { topic: t, format: shopify }", "{\"order_edit\":{\"id\":1}}\n")
-        #expect(edited.outputText.contains("  skipped   the mapping says so: /order_edit is there\n"))
+        #expect(edited.outputText.contains("  skipped   the mapping skips it: /order_edit is present\n"))
     }
 
     /// Each of these records is read correctly once its input has `intake: true`.
@@ -149,7 +152,7 @@ import Testing
         (
             "cloudevents",
             "{\"type\":\"purchase\",\"id\":\"e1\",\"subject\":\"c7\",\"time\":\"2026-01-02T10:00:00Z\",\"data\":\"{\\\"amount\\\":8.25}\"}",
-            "they hold documents in texts"
+            "they contain JSON documents inside strings"
         ),
     ])
     func recordsThatOnlyTheIntakeReadsRightAreNamed(format: String, record: String, why: String) throws {
@@ -157,7 +160,7 @@ import Testing
         #expect(told.outputText.replacing("\n", with: " ").contains(why), "\(told.outputText)")
         #expect(told.outputText.hasSuffix("\n\n    intake: true\n"), "\(told.outputText)")
         if format == "native" { return }
-        #expect(told.outputText.contains("which is read once"), "\(told.outputText)")
+        #expect(told.outputText.contains("To read it, set 'intake: true'"), "\(told.outputText)")
         let mended = try validate("  - { topic: t, format: \(format), intake: true }", record)
         #expect(mended.outputText.contains("  amount    8.25 "), "\(mended.outputText)")
     }
@@ -188,7 +191,8 @@ import Testing
         let told = try validate("  - { topic: t, format: shopify }", order, more: "money: { currency: SEK }")
         #expect(told.outputText.hasSuffix("\n1 record:\n     1  order\n"), "\(told.outputText)")
         let other = try validate("  - { topic: t, format: shopify }", order, more: "money: { currency: EUR }")
-        #expect(other.outputText.contains("expected EUR (money.currency)") && other.outputText.contains("this is SEK"))
+        #expect(
+            other.outputText.contains("expected EUR (money.currency)") && other.outputText.contains("but found SEK"))
     }
 
     /// Some shops push several orders in one record.
@@ -268,13 +272,16 @@ import Testing
             #expect(told.status == 64)
             return String(told.errorText.prefix { $0 != "\n" })
         }
-        #expect(try mistake(path, "--config", path) == "rfmd validate: either FILE or --config FILE, not both")
+        #expect(
+            try mistake(path, "--config", "other.yaml")
+                == "rfmd validate: '\(path)' and --config 'other.yaml' name different configurations; give only one")
+        #expect(try Command.run(try Repository.binary(), ["validate", path, "--config", path]).status == 0)
         #expect(
             try mistake(path, "--sample", "-", "--topic", "t")
                 == "rfmd validate: either --sample FILE or --topic TOPIC, not both")
         #expect(
             try mistake(path, "--topic", "u")
-                == "rfmd validate: --topic: 'u' is no input; there are t. Name one of them with --input to read the topic by its mapping"
+                == "rfmd validate: --topic: 'u' is not a configured input; the inputs are t. Name one of them with --input to read the topic with that input's mapping"
         )
     }
 }

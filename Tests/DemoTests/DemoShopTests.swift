@@ -38,7 +38,8 @@ import Testing
             var messages: [Message] = []
             while Int64(messages.count) < ends.reduce(0, +) {
                 let message = try #require(
-                    rd_kafka_consumer_poll(client, 30_000), "only \(messages.count) of \(ends) came")
+                    rd_kafka_consumer_poll(client, 30_000),
+                    "received only \(messages.count) records; the end offsets are \(ends)")
                 defer { rd_kafka_message_destroy(message) }
                 try #require(message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR)
                 func text(_ base: UnsafeMutableRawPointer?, _ count: Int) -> String {
@@ -119,9 +120,9 @@ import Testing
         #expect(shop.changes.tierChanges == 2 && shop.changes.warningsRaised == 1 && shop.changes.warningsResolved == 1)
         #expect(
             Set(shown) == [
-                "2026-02-04  a\\\"x: tier potential -> lost  (nothing happened, and it was due)",
-                "2026-02-04  b: warning overdue, medium  (nothing happened, and it was due)",
-                "2026-02-04  b: warning overdue is over  (by an event)",
+                "2026-02-04  a\\\"x: tier potential -> lost  (caused by a timer)",
+                "2026-02-04  b: warning overdue, medium  (caused by a timer)",
+                "2026-02-04  b: warning overdue resolved  (caused by an event)",
             ])
     }
 

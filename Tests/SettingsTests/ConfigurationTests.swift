@@ -51,7 +51,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
             try actual.write(to: Repository.root.appending(path: expected), atomically: true, encoding: .utf8)
         }
         let committed = try Repository.text(expected)
-        #expect(actual == committed, "read the difference, then: UPDATE=1 swift test --filter ConfigurationTests")
+        #expect(actual == committed, "review the difference, then run: UPDATE=1 swift test --filter ConfigurationTests")
         #expect((actual == "ok\n") == path.contains("/good-"), "\(path)")
         // A single error is reported exactly once.
         if path.contains("/bad-") {
@@ -111,7 +111,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
                 "kafka:\n  bootstrap: b\n  properties: { security.protocol: sasl_ssl, sasl.mechanism: \(mechanism), "
                 + "sasl.username: u, sasl.password: p }\ninputs: [{ topic: t }]\n"
             let told = try withFile(text) { try Configuration.load($0).doubts.map(\.message) }
-            #expect(told.count == count && told.allSatisfy { $0.contains("Kafka 4 refuses SCRAM") }, "\(told)")
+            #expect(told.count == count && told.allSatisfy { $0.contains("Kafka 4 rejects SCRAM") }, "\(told)")
         }
     }
 
@@ -227,15 +227,15 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(try zone("$RFMD_TEST_NONE") == "the environment variable 'RFMD_TEST_NONE' is not set")
         #expect(
             try zone("${RFMD_TEST_EMPTY:?set it}") == "the environment variable 'RFMD_TEST_EMPTY' is not set: set it")
-        #expect(try zone("${RFMD_TEST_ZONE") == "'${' has no '}'; a dollar sign is written '$$'")
-        #expect(try zone("$") == "'$' names no variable; a dollar sign is written '$$'")
+        #expect(try zone("${RFMD_TEST_ZONE") == "'${' has no closing '}'; write '$$' for a literal dollar sign")
+        #expect(try zone("$") == "'$' is not followed by a variable name; write '$$' for a literal dollar sign")
         #expect(
             try zone("${RFMD_TEST_ZONE!x}")
                 == "'${RFMD_TEST_ZONE!x}' is not of the form ${V}, ${V:-default} or ${V:?error}")
         #expect(try zone("$$x").contains("'$x'"))
         // The value of a variable cannot inject keys.
         setenv("RFMD_TEST_ZONE", "UTC\nworkers: 7", 1)
-        #expect(try zone("$RFMD_TEST_ZONE").contains("the system knows no zone"))
+        #expect(try zone("$RFMD_TEST_ZONE").contains("unknown time zone"))
     }
 
     @Test func secretsComeFromTheirOwnersFilesOnly() throws {
@@ -254,7 +254,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         let shared = try withFile("hunter2", mode: 0o640) { try password("{ file: \($0) }") }
         #expect(shared.contains("can be read by others: chmod 600 it"))
         #expect(try withFile("hunter2\r\n") { try password("{ file: \($0) }") } == "hunter2")
-        for (content, problem) in [("", "is empty"), ("\n", "is empty"), ("a\0b", "is no text of UTF-8")] {
+        for (content, problem) in [("", "is empty"), ("\n", "is empty"), ("a\0b", "is not UTF-8 text")] {
             let told = try withFile(content) { try password("{ file: \($0) }") }
             #expect(told.contains(problem), "\(told)")
         }
@@ -296,7 +296,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
             let properties = "{ sasl.password: { file: \(path) } }"
             let found = try problems(
                 ofText: "kafka: { bootstrap: b, properties: \(properties) }\ninputs: [{ topic: t }]\n")
-            #expect(found.map(\.message) == ["'\(path)' is no file of at most 65536 bytes"])
+            #expect(found.map(\.message) == ["'\(path)' is not a regular file of at most 65536 bytes"])
         }
     }
 

@@ -36,7 +36,7 @@ import Testing
                 f:3:1: error: wokers: there is no such key (did you mean 'workers'?); known here: activity, cockpit, emit_from, http, inputs, instance, kafka, ladders, limits, money, outputs, partitions, preset, schema_registry, snapshots, time, warnings, workers
                     wokers: 1
                     ^
-                f:5:33: error: warnings[0].when: expected a feature, a number, a text or '(', found the end of the rule
+                f:5:33: error: warnings[0].when: expected a feature, a number, a string or '(', found the end of the rule
                       - { name: w, when: "recency < " }
                                                     ^
                 """, "\(told)")
@@ -97,7 +97,7 @@ import Testing
         let found = try problems(Array("kafka:\n  客 ".utf8) + [0xFF] + Array("x\n".utf8))
         #expect(
             found.map(\.description) == [
-                "f:2:5: error: not valid UTF-8: save the file in this encoding\n      客 \u{FFFD}x\n         ^"
+                "f:2:5: error: not valid UTF-8: save the file as UTF-8\n      客 \u{FFFD}x\n         ^"
             ])
         #expect(try problems([0xE5, 0xAE]).map(\.place) == [FileLocation(line: 1, column: 1)])
     }
@@ -110,7 +110,7 @@ import Testing
                     error.problems.map(\.description) == ["\(name): error: cannot be read: No such file or directory"])
                 continue
             }
-            Issue.record("'\(path)' was read")
+            Issue.record("loading '\(path)' should have failed")
         }
     }
 

@@ -79,7 +79,7 @@ import Testing
         let file = try folder.write("", to: "file")
         #expect(
             told("inputs: [{ topic: t }]\nsnapshots: { folder: \(file) }\n")
-                == "snapshots.folder: '\(file)' is no folder")
+                == "snapshots.folder: '\(file)' is not a folder")
         func doubts(_ folder: String) throws -> [String] {
             try Configuration.load(
                 text: "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\nsnapshots: { folder: \(folder) }\n", file: "f"

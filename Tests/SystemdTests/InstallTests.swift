@@ -47,7 +47,7 @@ import Testing
         #expect(version.outputText.hasPrefix("rfmd "))
 
         #expect(try make("uninstall", "DESTDIR=\(folder.url.path)", "PREFIX=/opt/rfmd").status == 0)
-        #expect(Array(try files(folder.url).keys) == ["etc/rfmd/rfmd.yaml"], "the configuration stays")
+        #expect(Array(try files(folder.url).keys) == ["etc/rfmd/rfmd.yaml"], "uninstalling must keep the configuration")
         #expect(!FileManager.default.fileExists(atPath: folder.url("opt/rfmd/lib/systemd/system/rfmd.service.d").path))
     }
 
