@@ -1,4 +1,4 @@
-// docs/ARCHITECTURE.md: who may import whom, as Package.swift allows and the files do; and names that exist.
+// Checks that docs/ARCHITECTURE.md matches the dependencies in Package.swift, the imports and the names in Sources.
 import TestSupport
 import Testing
 
@@ -8,7 +8,7 @@ import Testing
         var system: Set<String>
     }
 
-    /// The table, by target.
+    /// Returns the rows of the dependency table, keyed by target.
     private static func table() throws -> [String: Row] {
         var rows: [String: Row] = [:]
         let lines = try Repository.text("docs/ARCHITECTURE.md").split(separator: "\n")
@@ -51,7 +51,7 @@ import Testing
 }
 
 @Suite struct ArchitectureTests {
-    /// Names of types, functions and files that the page names are in the sources.
+    /// Checks that each type, function and file that the page mentions exists in the sources.
     @Test func everyNameThatIsNamedExists() throws {
         let paths = try Repository.files("Sources", endings: [".swift"])
         let files = Set(paths.map { String($0.dropFirst("Sources/".count).dropLast(".swift".count)) })

@@ -1,4 +1,4 @@
-// The documentation says what the program does: features, examples, limits, keys.
+// Checks the documentation against the program: rule features, examples, configuration keys, test names and links.
 import Foundation
 import Rules
 import Settings
@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    /// What the loader knows in one section: it says so when it is asked for something else.
+    /// Returns the keys that the loader accepts in one section. They are taken from its error for an unknown key.
     private func known(_ section: String, _ text: String) throws -> [String] {
         var message: String?
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "test") } catch {
@@ -110,7 +110,7 @@ import Testing
         return tests
     }
 
-    /// A promise names the tests that hold it.
+    /// Checks that each guarantee names the tests that verify it, and that those tests exist.
     @Test func thePromisesNameTestsThatExist() throws {
         let tests = try testNames()
         let text = try Repository.text("docs/guarantees.md")
@@ -122,7 +122,7 @@ import Testing
         }
     }
 
-    /// A fault names, in the last column, the tests that inject it.
+    /// Checks that the last column of each fault names the tests that inject it, and that those tests exist.
     @Test func theFaultsNameTestsThatExist() throws {
         let tests = try testNames()
         var rows = 0
@@ -136,7 +136,7 @@ import Testing
         #expect(rows > 40)
     }
 
-    /// Files that documents and comments point to are there.
+    /// Checks that each path under docs/ that a document or comment refers to exists.
     @Test func everyDocumentThatIsNamedExists() throws {
         let files =
             try Repository.files("docs", endings: [".md"]) + Repository.files("Sources", endings: [".swift"])

@@ -1,4 +1,4 @@
-// House rules that no compiler checks, by text.
+// Checks the project conventions that the compiler cannot enforce, by searching the source text.
 import TestSupport
 import Testing
 
@@ -7,7 +7,7 @@ import Testing
         try Repository.files("Sources", endings: [".swift"]).map { ($0, try Repository.text($0)) }
     }
 
-    /// The core is pure: what it needs it is given.
+    /// The core must be deterministic, so its callers pass in the time and any randomness.
     @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Import"])
     func theCoreAsksTheSystemNothing(target: String) throws {
         let files = try Repository.sources(of: target).map { ($0, try Repository.text($0)) }
@@ -19,10 +19,11 @@ import Testing
         }
     }
 
-    /// C objects have one owner each, in the target that wraps their library.
+    /// Each C object has one owner, in the target that wraps its library.
     @Test func opaquePointersStayWithTheirOwners() throws {
-        // Beside librdkafka's: a raw record on its way to the decoder (a real one, or the simulation's number of one),
-        // simdjson's handles, the mock broker of the demo, the plain clients of a measurement, and the stack of a simulated thread.
+        // Besides librdkafka's handles, these files hold a raw record for the decoder (in the simulation, the record's
+        // number), simdjson's handles, the demo's mock broker, the plain clients of a benchmark, and the stack of a
+        // simulated thread.
         let allowed = [
             "Sources/Runtime/KafkaTransport/", "Sources/Runtime/Worker/Ports/Ports.swift",
             "Sources/Core/Codec/Records/RecordDecoder.swift",
@@ -60,7 +61,7 @@ import Testing
         }
     }
 
-    /// The project explains itself: no document that is not in it.
+    /// The repository must be self-contained, so no file may refer to a design document outside it.
     @Test func nothingPointsOutside() throws {
         let files =
             try Repository.files("Sources", endings: [".swift", ".h", ".cpp"])

@@ -1,4 +1,4 @@
-// docs/inputs.md says where each format has its fields, docs/rules.md what the preset holds: as the code does.
+// Checks that the field paths in docs/inputs.md and the preset in docs/rules.md match the code.
 import Codec
 import Foundation
 import Rules
@@ -13,7 +13,7 @@ import Testing
         ("### `segment`, `rudderstack`", .segment(topic: "t")), ("### `debezium`", .debezium(topic: "t")),
     ]
 
-    /// The text below a heading up to the next one.
+    /// Returns the text between `heading` and the next heading.
     private static func section(_ heading: String, of text: String) throws -> String {
         let start = try #require(text.range(of: "\n\(heading)\n"), "\(heading) is missing")
         let rest = text[start.upperBound...]
@@ -53,7 +53,8 @@ import Testing
         }
     }
 
-    /// The table of the four events against the decoder: what is required is rejected when it is not there.
+    /// Checks the table of the four events against the decoder. A record that lacks a field must be rejected if, and
+    /// only if, the table marks that field as required.
     @Test func whatIsRequiredIsRequired() throws {
         let section = try InputsDocumentationTests.section(
             "## The four events", of: try Repository.text("docs/inputs.md"))

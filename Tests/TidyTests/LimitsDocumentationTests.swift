@@ -1,4 +1,4 @@
-// docs/limits.md names every limit of the program, and its value.
+// Checks that docs/limits.md lists every limit with its value.
 import Model
 import TestSupport
 import Testing
@@ -72,7 +72,7 @@ import Testing
         ("leastAddressBytes", Int64(Limits.leastAddressBytes)),
     ]
 
-    /// The value of a cell: a number with its unit, or an instant.
+    /// Parses the value at the start of a cell, which is a number with its unit or a timestamp.
     private static func value(of cell: Substring) -> Int64? {
         if let instant = cell.prefixMatch(of: /\d{4}-\d\d-\d\dT[0-9:.]+Z/) { return CivilTime.parse(String(instant.0)) }
         guard let match = cell.prefixMatch(of: /(\d[\d,]*)(?: (MiB|KiB))?/) else { return nil }
@@ -99,7 +99,7 @@ import Testing
         #expect(documented.count == limits.count, "docs/limits.md has rows that are no limits")
     }
 
-    /// A limit that is named and documented holds only if something asks for it.
+    /// Checks that the code uses each limit, because a limit that is only declared and documented has no effect.
     @Test func everyLimitIsRead() throws {
         let used = try Repository.files("Sources", endings: [".swift"]).filter {
             $0 != "Sources/Core/Model/Limits.swift"

@@ -1,4 +1,4 @@
-// README.md and the documents: their commands do what they say. Those that need a broker are run by BrokerTests/FirstRunTests.
+// Checks the commands in README.md and the docs. BrokerTests/FirstRunTests runs those that need a broker.
 import Foundation
 import TestSupport
 import Testing
@@ -12,7 +12,8 @@ import Testing
             .replacing("--state state.ndjson", with: "--state \(folder.url("state.ndjson").path)")
         let result = try Command.run("bash", ["-c", "cd \(Repository.root.path) && \(command)"])
         #expect(result.status == 0, "\(result.errorText)")
-        // "Twelve events of three customers go in, and fifteen changes come out, seven of them long after the last event".
+        // The README describes this run: twelve events of three customers cause fifteen changes, seven of them long
+        // after the last event.
         #expect(
             result.errorText.contains("{\"consumed\":12,\"accepted\":9,\"duplicates\":1,\"rejected\":1,\"skipped\":1,"))
         #expect(result.errorText.contains("\"reason\":\"unknown_currency\""))
