@@ -28,7 +28,7 @@ import Testing
         let package = try Repository.text("Package.swift")
         let libraries = package.matches(of: /library\(\s*"\w+\/(\w+)",\s*\[([^\]]*)\]/)
         #expect(libraries.count > 10)
-        #expect(Set(libraries.map { String($0.1) }) == Set(table.keys), "the table has a row for every library")
+        #expect(Set(libraries.map { String($0.1) }) == Set(table.keys), "the table must have one row per library")
         for library in libraries {
             let allowed = Set(ImportTests.names(library.2))
             #expect(table[String(library.1)]?.libraries == allowed, "\(library.1): Package.swift and the table differ")
@@ -45,7 +45,7 @@ import Testing
                     #expect(row.libraries.contains(name) || row.system.contains(name), "\(path) imports \(name)")
                 }
             }
-            #expect(row.libraries.union(row.system).subtracting(used) == [], "\(target) needs less than it may import")
+            #expect(row.libraries.union(row.system).subtracting(used) == [], "\(target) has unused dependencies")
         }
     }
 }

@@ -19,7 +19,7 @@ import Testing
     @Test func rulesNamesEveryFeatureAndItsExamplesCompile() throws {
         let text = try Repository.text("docs/rules.md")
         let message = try #require(compile("nothing < 3"))
-        let names = message.split(separator: "there are ")[1].split(separator: ", ")
+        let names = message.split(separator: "Known names: ")[1].split(separator: ", ")
         #expect(names.count >= 12)
         for name in names where name != "tier" {
             #expect(
@@ -85,7 +85,7 @@ import Testing
                 documented += 1
             }
         }
-        #expect(documented == rows.filter { $0.key.contains(".") }.count, "a key is documented that there is not")
+        #expect(documented == rows.filter { $0.key.contains(".") }.count, "an unknown key is documented")
         let rung = "{ name: b, zzz: 1 }"
         let within = [
             ("inputs[].kind", "kafka: { bootstrap: b }\ninputs: [ { topic: t, kind: { zzz: 1 } } ]\n"),
@@ -118,7 +118,7 @@ import Testing
         #expect(named.count > 25)
         for name in named { #expect(tests.contains(name), "docs/guarantees.md: there is no test '\(name)'") }
         for line in text.split(separator: "\n") where line.prefixMatch(of: /\| \d/) != nil {
-            #expect(line.contains(/`[a-z][A-Za-z]{12,}`/), "a promise without a test: \(line)")
+            #expect(line.contains(/`[a-z][A-Za-z]{12,}`/), "this guarantee names no test: \(line)")
         }
     }
 
@@ -130,7 +130,7 @@ import Testing
         where line.hasPrefix("| ") && !line.hasSuffix("| tests |") {
             rows += 1
             let named = (line.split(separator: "|").last ?? "").matches(of: /`(\w+)`/).map { String($0.1) }
-            #expect(!named.isEmpty, "a fault without a test: \(line)")
+            #expect(!named.isEmpty, "this fault names no test: \(line)")
             for name in named { #expect(tests.contains(name), "faults.md: there is no test '\(name)'") }
         }
         #expect(rows > 40)
@@ -148,7 +148,7 @@ import Testing
                 let name = String(match.0)
                 count += 1
                 let isThere = known.contains { $0 == name || $0.hasPrefix("\(name)/") || $0.hasPrefix("\(name)-") }
-                #expect(isThere, "\(path) names \(name)")
+                #expect(isThere, "\(path) refers to \(name), which does not exist")
             }
         }
         #expect(count > 40)

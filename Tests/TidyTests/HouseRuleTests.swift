@@ -14,7 +14,7 @@ import Testing
         #expect(!files.isEmpty)
         for (path, text) in files {
             for word in ["Date()", ".random(", "SystemRandomNumberGenerator", "ContinuousClock", "async ", "await "] {
-                #expect(!text.contains(word), "\(path) holds '\(word)'")
+                #expect(!text.contains(word), "\(path) contains '\(word)'")
             }
         }
     }
@@ -36,7 +36,7 @@ import Testing
             "Sources/Tools/Simulator/Scheduler/Fiber.swift",
         ]
         for (path, text) in try sources() where text.contains("OpaquePointer") {
-            #expect(allowed.contains { path.hasPrefix($0) }, "\(path) holds an OpaquePointer")
+            #expect(allowed.contains { path.hasPrefix($0) }, "\(path) contains an OpaquePointer")
         }
     }
 
@@ -46,7 +46,7 @@ import Testing
         #expect(files.count > 60)
         for path in files {
             let lines = try Repository.text(path).split(separator: "\n", omittingEmptySubsequences: false)
-            #expect(lines[0].hasPrefix("// ") && lines[0].count > 20, "\(path): the first line says the purpose")
+            #expect(lines[0].hasPrefix("// ") && lines[0].count > 20, "\(path): the first line must state its purpose")
             #expect(lines.count <= 501, "\(path) has \(lines.count) lines")
         }
     }
@@ -57,7 +57,7 @@ import Testing
             + Repository.files("Tests", endings: [".swift"])
         {
             let text = try Repository.text(path)
-            for word in banned { #expect(!text.contains(word), "\(path) holds '\(word)'") }
+            for word in banned { #expect(!text.contains(word), "\(path) contains '\(word)'") }
         }
     }
 
@@ -69,7 +69,8 @@ import Testing
         let outside = try Regex("\\b" + "DESI" + "GN\\b")
         for path in files {
             #expect(
-                try Repository.text(path).firstMatch(of: outside) == nil, "\(path) names a document that is not here")
+                try Repository.text(path).firstMatch(of: outside) == nil,
+                "\(path) refers to a document outside the repository")
         }
     }
 }

@@ -24,7 +24,7 @@ import Testing
 
     private static func places(_ source: Mapping.Source?) throws -> String {
         guard case .pointers(let pointers)? = source else {
-            Issue.record("a ready format has a constant")
+            Issue.record("expected JSON pointers in a built-in format, not a constant")
             return ""
         }
         return code(pointers)

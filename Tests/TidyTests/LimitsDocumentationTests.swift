@@ -20,9 +20,9 @@ import Testing
         ("importSharedBytes", Int64(Limits.importSharedBytes)),
         ("customersPerShard", Int64(Limits.customersPerShard)),
         ("entriesPerCustomer", Int64(Limits.entriesPerCustomer)),
-        ("agedOrders", Int64(Limits.agedOrders)),
+        ("rolledUpOrders", Int64(Limits.agedOrders)),
         ("orderMinorUnits", Limits.orderMinorUnits),
-        ("ordersKnown", Int64(Limits.ordersKnown)),
+        ("orderRetentionDays", Int64(Limits.ordersKnown)),
         ("paidRates", Int64(Limits.paidRates)),
         ("spendMinorUnits", Int64(Limits.spendMinorUnits)),
         ("configurationBytes", Int64(Limits.configurationBytes)),
@@ -30,9 +30,9 @@ import Testing
         ("configurationDepth", Int64(Limits.configurationDepth)),
         ("secretBytes", Int64(Limits.secretBytes)),
         ("windowDays", Int64(Limits.windowDays)),
-        ("leastLongestWindow", Int64(Limits.leastLongestWindow)),
+        ("minLongestWindowDays", Int64(Limits.leastLongestWindow)),
         ("windows", Int64(Limits.windows)),
-        ("questionWindows", Int64(Limits.questionWindows)),
+        ("queryWindows", Int64(Limits.questionWindows)),
         ("ladders", Int64(Limits.ladders)),
         ("rungsPerLadder", Int64(Limits.rungsPerLadder)),
         ("warnings", Int64(Limits.warnings)),
@@ -47,12 +47,12 @@ import Testing
         ("recordsWaiting", Int64(Limits.recordsWaiting)),
         ("recordBytesPerSlice", Int64(Limits.recordBytesPerSlice)),
         ("recordBytesWaiting", Int64(Limits.recordBytesWaiting)),
-        ("endAnswerMilliseconds", Limits.endAnswerMilliseconds),
+        ("endOffsetMaxAgeMilliseconds", Limits.endAnswerMilliseconds),
         ("slicesPerBatch", Int64(Limits.slicesPerBatch)),
         ("recordsPerBatch", Int64(Limits.recordsPerBatch)),
         ("effectBytesPerBatch", Int64(Limits.effectBytesPerBatch)),
         ("batchMilliseconds", Int64(Limits.batchMilliseconds)),
-        ("recordsOfFullRound", Int64(Limits.recordsOfFullRound)),
+        ("recordsPerFullIteration", Int64(Limits.recordsOfFullRound)),
         ("batchGrowMilliseconds", Limits.batchGrowMilliseconds),
         ("commitMilliseconds", Limits.commitMilliseconds),
         ("waitingRecords", Int64(Limits.waitingRecords)),
@@ -61,15 +61,15 @@ import Testing
         ("returnedRecords", Int64(Limits.returnedRecords)),
         ("returnedKilobytes", Int64(Limits.returnedKilobytes)),
         ("unconfirmedKilobytes", Int64(Limits.unconfirmedKilobytes)),
-        ("letterMarginBytes", Int64(Limits.letterMarginBytes)),
+        ("deadLetterMarginBytes", Int64(Limits.letterMarginBytes)),
         ("drainMilliseconds", Int64(Limits.drainMilliseconds)),
         ("lastSnapshotMilliseconds", Int64(Limits.lastSnapshotMilliseconds)),
         ("snapshotBufferBytes", Int64(Limits.snapshotBufferBytes)),
         ("snapshotChunkBytes", Int64(Limits.snapshotChunkBytes)),
         ("snapshotIdentityBytes", Int64(Limits.snapshotIdentityBytes)),
         ("snapshotAbandonedSeconds", Int64(Limits.snapshotAbandonedSeconds)),
-        ("leastOpenFiles", Int64(Limits.leastOpenFiles)),
-        ("leastAddressBytes", Int64(Limits.leastAddressBytes)),
+        ("minOpenFiles", Int64(Limits.leastOpenFiles)),
+        ("minAddressSpaceBytes", Int64(Limits.leastAddressBytes)),
     ]
 
     /// Parses the value at the start of a cell, which is a number with its unit or a timestamp.
@@ -87,7 +87,7 @@ import Testing
     @Test func theTableHasEveryLimitWithItsValue() throws {
         let source = try Repository.text("Sources/Core/Model/Limits.swift")
         let names = source.matches(of: /static let (\w+)/).map { String($0.1) }
-        #expect(limits.map(\.name) == names, "this test lists every limit")
+        #expect(limits.map(\.name) == names, "this test must list every limit, in declaration order")
         var documented: [String: Int64] = [:]
         for line in try Repository.text("docs/limits.md").split(separator: "\n") where line.hasPrefix("| `") {
             let cells = line.split(separator: "|").map { $0.trimmingPrefix(" ") }
@@ -96,7 +96,7 @@ import Testing
         }
         for (name, value) in documented where name.hasSuffix("Kilobytes") { documented[name] = value >> 10 }
         for (name, value) in limits { #expect(documented[name] == value, "docs/limits.md: \(name)") }
-        #expect(documented.count == limits.count, "docs/limits.md has rows that are no limits")
+        #expect(documented.count == limits.count, "docs/limits.md lists unknown limits")
     }
 
     /// Checks that the code uses each limit, because a limit that is only declared and documented has no effect.

@@ -25,7 +25,7 @@ import Testing
         }
         #expect(ann.suffix(6) == ["high_value", "slipping", "overdue", "ordinary", "lost", "dormant"])
         let state = try String(contentsOf: folder.url("state.ndjson"), encoding: .utf8)
-        #expect(state.split(separator: "\n").count == 2, "nothing of eve was accepted")
+        #expect(state.split(separator: "\n").count == 2, "eve must be absent, because none of her events is accepted")
     }
 
     @Test func everyVerbThatIsNamedExists() throws {
@@ -38,7 +38,7 @@ import Testing
             for match in try Repository.text(path).matches(of: #/(?:`|    |release/)rfmd (\w+)/#) {
                 count += 1
                 let verb = String(match.1)
-                #expect(verbs.contains(verb) || ["VERB", "cannot"].contains(verb), "\(path): rfmd \(verb)")
+                #expect(verbs.contains(verb) || ["COMMAND", "cannot"].contains(verb), "\(path): rfmd \(verb)")
             }
         }
         #expect(count > 8)
