@@ -48,8 +48,8 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: the intake waits for a record that it cannot read yet
-          description: "All deadlines wait, too. The log of {{ $labels.instance }} names the record and the reason."
+          summary: the intake is blocked by a record that it cannot read yet
+          description: "All timers are paused too. The log of {{ $labels.instance }} names the record and the reason."
           runbook_url: "file:///usr/share/doc/rfmd/operating.md#RfmdIntakeWaits"
       - alert: RfmdRecordsRejected
         expr: >-
@@ -80,15 +80,15 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: a shard holds nearly as much as it may
+          summary: a shard is close to its size limit
           description: "Shard {{ $labels.shard }} uses {{ $value | humanizePercentage }} of limits.bytes_per_shard. At the limit new customers are rejected."
           runbook_url: "file:///usr/share/doc/rfmd/operating.md#RfmdStateNearLimit"
       - alert: RfmdCockpitDefect
         expr: increase(rfmd_cockpit_defects_total[1d]) > 0
         labels: { severity: critical }
         annotations:
-          summary: the cockpit found a defect of rfmd
-          description: "A batch that the daemon committed came out otherwise at {{ $labels.instance }}, though all of its records were there."
+          summary: the cockpit found a bug in rfmd
+          description: "{{ $labels.instance }} replayed a committed batch with all of its records, and the digest did not match the daemon's."
           runbook_url: "file:///usr/share/doc/rfmd/operating.md#RfmdCockpitDefect"
       - alert: RfmdCockpitBehind
         expr: max by (instance) (rfmd_cockpit_behind_seconds) > 300 or max by (instance) (rfmd_cockpit_shards_away) > 0
@@ -103,14 +103,14 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: a new configuration of rfmd was refused
-          description: "{{ $labels.instance }} goes on with the one before. At its next start it reads the file again, and may refuse to work."
+          summary: rfmd rejected a new configuration
+          description: "{{ $labels.instance }} keeps using the previous configuration. Its next start reads the file again, and may fail."
           runbook_url: "file:///usr/share/doc/rfmd/operating.md#RfmdConfigurationRefused"
       - alert: RfmdRecoversOften
         expr: >-
           increase(rfmd_recoveries_total[1h]) > 3 or changes(process_start_time_seconds{job="rfmd"}[1h]) > 3
         labels: { severity: warning }
         annotations:
-          summary: rfmd begins anew again and again
+          summary: rfmd keeps restarting
           description: "{{ $labels.instance }} recovered or was started {{ $value | humanize }} times in an hour. Nothing is lost; the log names the reason."
           runbook_url: "file:///usr/share/doc/rfmd/operating.md#RfmdRecoversOften"
