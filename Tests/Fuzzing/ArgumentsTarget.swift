@@ -16,7 +16,7 @@ extension FuzzTarget {
             }
             switch CommandLineParser.parse(arguments) {
             case .help(let text), .usage(let text):
-                try Finding.require(text.hasSuffix("\n") && text.count > 10, "it is not explained: \(text)")
+                try Finding.require(text.hasSuffix("\n") && text.count > 10, "incomplete help or usage text: \(text)")
             case .run(let invocation): try ArgumentsCheck.check(invocation)
             }
             for argument in arguments {
@@ -33,7 +33,7 @@ extension FuzzTarget {
 private enum ArgumentsCheck {
     static func check(_ invocation: Invocation) throws(Finding) {
         guard let verb = OptionTable.verbs.first(where: { $0.name == invocation.verb }) else {
-            throw Finding("there is no verb \(invocation.verb)")
+            throw Finding("unknown command \(invocation.verb)")
         }
         for name in invocation.values.keys {
             try Finding.require(

@@ -52,11 +52,12 @@ private struct AvroCheck {
         object.append(contentsOf: "{\"a\":")
         object.append(contentsOf: once)
         object.append(contentsOf: "}")
-        try Finding.require(StrictJSON.isObject(object.bytes, depth: Limits.jsonDepth + 1), "no JSON")
+        try Finding.require(
+            StrictJSON.isObject(object.bytes, depth: Limits.jsonDepth + 1), "the output is not valid JSON")
         // The last value that is written may exceed the limit.
         let most = Limits.avroTextBytes + 64 * record.count + 10_000
-        try Finding.require(once.count <= most, "\(record.count) bytes make \(once.count)")
-        try Finding.require(try json() == once, "another time it is something else")
+        try Finding.require(once.count <= most, "\(record.count) bytes expand to \(once.count)")
+        try Finding.require(try json() == once, "decoding it again gives a different result")
     }
 
     /// Returns the record as JSON, or nil if it is rejected.
@@ -65,7 +66,7 @@ private struct AvroCheck {
         do throws(AvroFailure) {
             try AvroReader(RegisteredSchema(text: schema)).json(record, into: text)
         } catch {
-            try Finding.require(!error.message.isEmpty, "refused without a reason")
+            try Finding.require(!error.message.isEmpty, "rejected without a reason")
             return nil
         }
         return text.array

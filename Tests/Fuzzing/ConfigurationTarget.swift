@@ -55,7 +55,7 @@ private struct ConfigurationCheck {
         do throws(SettingsProblems) {
             configuration = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
         } catch {
-            try Finding.require(!error.problems.isEmpty, "refused without a problem")
+            try Finding.require(!error.problems.isEmpty, "rejected without a reported problem")
             for problem in error.problems { try check(problem) }
             return
         }
@@ -63,8 +63,8 @@ private struct ConfigurationCheck {
         let again: Configuration
         do throws(SettingsProblems) {
             again = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
-        } catch { throw Finding("refused when it is read again: \(error)") }
-        try Finding.require(again.version == configuration.version, "it means something else when it is read again")
+        } catch { throw Finding("rejected on the second load: \(error)") }
+        try Finding.require(again.version == configuration.version, "the second load gives a different rules version")
     }
 
     private func check(_ problem: SettingsProblem) throws(Finding) {
@@ -72,7 +72,7 @@ private struct ConfigurationCheck {
         if let place = problem.place {
             try Finding.require(
                 (1...lines.count).contains(place.line) && (1...lines[place.line - 1] + 1).contains(place.column),
-                "\(place) is outside: \(problem.description)")
+                "\(place) is outside the file: \(problem.description)")
         }
         for scalar in problem.description.unicodeScalars where scalar != "\n" && scalar != "\t" {
             try Finding.require(!scalar.steersTerminal, "\\u{\(String(scalar.value, radix: 16))} is printed")

@@ -83,17 +83,18 @@ private struct DecoderCheck {
             let wide = [UInt8](repeating: filler, count: record.count + 200)
             _ = wide.withUnsafeBytes { used.decode($0) }
             let behind = try outcome(of: used.decode(record, headers: headers), by: used)
-            try Finding.require(behind == once, "with \(filler) behind it: \(behind), else \(once)")
+            try Finding.require(behind == once, "followed by byte \(filler): \(behind), expected \(once)")
         }
-        try Finding.require(again == once, "after other records: \(again), else \(once)")
+        try Finding.require(again == once, "after other records: \(again), expected \(once)")
         // Records that are read ahead together with this one must not affect the result.
         let run = DecoderCheck.before + [Array(record)] + DecoderCheck.before.reversed() + [Array(record)]
         let among = try outcomes(of: run, by: used)
         let apart = try run.map { bytes throws(Finding) in try outcomes(of: [bytes], by: fresh)[0] }
-        try Finding.require(among == apart, "among other records: \(among), apart: \(apart)")
+        try Finding.require(among == apart, "among other records: \(among), separately: \(apart)")
         let isJSON = StrictJSON.isObject(record, depth: Limits.jsonDepth)
         let isRefused = once == RejectionReason.notJSON.name
-        try Finding.require(isJSON != isRefused, "\(isJSON ? "JSON" : "no JSON"), and the decoder says \(once)")
+        try Finding.require(
+            isJSON != isRefused, "\(isJSON ? "valid" : "invalid") JSON, but the decoder returns \(once)")
     }
 
     /// Decodes `run` while letting the decoder read ahead as far as it wants. Returns a description of each result.
@@ -147,7 +148,7 @@ private struct DecoderCheck {
 
     private func text(_ standing: OrderState) throws(Finding) -> String {
         if let returned = standing.returned {
-            try Finding.require((0...Limits.amountMinorUnits).contains(returned), "what went back is \(returned)")
+            try Finding.require((0...Limits.amountMinorUnits).contains(returned), "the refunded amount is \(returned)")
         }
         if let updated = standing.updatedAt {
             try Finding.require(

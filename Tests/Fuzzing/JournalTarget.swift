@@ -25,7 +25,7 @@ private enum JournalCheck {
         let written = copy.seal(after: .zero)
         // Ignore the chain digest at the end, because it depends on the previous record, which is unknown here.
         try Finding.require(
-            written.dropLast(16).elementsEqual(bytes.dropLast(16)), "another form is taken for the same: \(record)")
+            written.dropLast(16).elementsEqual(bytes.dropLast(16)), "a non-canonical encoding was accepted: \(record)")
         copy.chain = record.chain
         try Finding.require(copy == record, "sealing changed more than the chain")
     }
@@ -36,13 +36,13 @@ private enum JournalCheck {
         let bytes = record.seal(after: previous)
         let read = bytes.withUnsafeBytes { JournalRecord($0) }
         try Finding.require(read == record, "written \(record), read \(read.map { "\($0)" } ?? "nothing")")
-        try Finding.require(record.follows(previous), "it does not follow the record before")
+        try Finding.require(record.follows(previous), "the record does not chain to the previous one")
         let other = Digest(high: previous.high, low: previous.low &+ 1)
-        try Finding.require(!record.follows(other), "it follows any record")
+        try Finding.require(!record.follows(other), "the record chains to a wrong digest")
         // No prefix of the encoding may decode as a record.
         let length = Int(choices.number(UInt16.self)) % bytes.count
         let beginning = bytes[..<length].withUnsafeBytes { JournalRecord($0) }
-        try Finding.require(beginning == nil, "\(length) of \(bytes.count) bytes are taken for a record")
+        try Finding.require(beginning == nil, "\(length) of \(bytes.count) bytes decode as a record")
     }
 
     private static func made(_ choices: inout Choices) -> JournalRecord {

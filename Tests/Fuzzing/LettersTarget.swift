@@ -56,7 +56,7 @@ private enum LettersCheck {
             DeadLetterText.appendJSON(letter, whole: whole, to: buffer)
             try Finding.require(
                 StrictJSON.isObject(buffer.bytes, depth: 8) && buffer.bytes.dropLast().allSatisfy { $0 >= 0x20 },
-                "no line of JSON: \(String(decoding: buffer.bytes, as: UTF8.self))")
+                "not a single line of JSON: \(String(decoding: buffer.bytes, as: UTF8.self))")
         }
     }
 
@@ -68,6 +68,6 @@ private enum LettersCheck {
             try Finding.require(!scalar.steersTerminal, "\\u{\(String(scalar.value, radix: 16))} is printed")
         }
         let count = text.unicodeScalars.filter { $0 == "\n" }.count
-        if let lines { try Finding.require(count == lines, "\(count) lines in place of \(lines)") }
+        if let lines { try Finding.require(count == lines, "\(count) lines instead of \(lines)") }
     }
 }

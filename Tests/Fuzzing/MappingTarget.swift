@@ -90,7 +90,7 @@ private struct MappingCheck {
             }
         }
         let again = try outcome(used)
-        try Finding.require(once == again, "after other records: \(again), else \(once)")
+        try Finding.require(once == again, "after other records: \(again), expected \(once)")
     }
 
     private static let before = [
@@ -115,15 +115,16 @@ private struct MappingCheck {
                 let read = decoder.event.pointee
                 try Finding.require(
                     read.customer.elementsEqual(event.customer) && read.occurredAt == event.occurredAt,
-                    "is read otherwise: \(text)")
-            case .skipped: try Finding.require(text.contains("\"status\":\"pending\""), "is skipped: \(text)")
+                    "a shard decodes a different customer or time: \(text)")
+            case .skipped:
+                try Finding.require(text.contains("\"status\":\"pending\""), "a shard skips the event: \(text)")
             // Whether an amount is too large depends on the exchange rate, which only shards know.
             case .rejected(let rejection):
                 try Finding.require(rejection.reason == .amountOutOfRange, "\(rejection.message): \(text)")
             }
             texts.append(text)
         }
-        try Finding.require(!texts.isEmpty, "events, and there are none")
+        try Finding.require(!texts.isEmpty, "the mapper reported events but produced none")
         return texts
     }
 }

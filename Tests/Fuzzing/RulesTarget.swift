@@ -47,7 +47,9 @@ private struct RulesCheck {
                 "a problem at byte \(error.offset) of '\(text)': \(error.message)")
             return
         }
-        guard let rule = RuleReader.read(text) else { throw Finding("'\(text)' is accepted, and cannot be read") }
+        guard let rule = RuleReader.read(text) else {
+            throw Finding("'\(text)' compiles, but the reference parser rejects it")
+        }
         var result = (holds: false, until: Int64.max)
         var holds = false
         customer.withFeatures(at: now, scope: scope) { features, constants in
@@ -55,14 +57,15 @@ private struct RulesCheck {
             result = (outlook.holds, outlook.until)
             holds = compiled.holds(features, constants)
         }
-        try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), and its outlook says \(result.holds)")
+        try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), but its outlook says \(result.holds)")
         try Finding.require(result.until > now, "'\(text)' changes at \(result.until), which is not after \(now)")
         for instant in samples(until: result.until) {
             let expected = rule.holds(customer, at: instant)
             if expected == .close { continue }
             try Finding.require(
                 (expected == .yes) == result.holds,
-                "'\(text)' is \(result.holds) from \(now) until \(result.until), and slowly \(expected) at \(instant)")
+                "'\(text)' is \(result.holds) from \(now) until \(result.until), but the reference gives \(expected) at \(instant)"
+            )
         }
     }
 

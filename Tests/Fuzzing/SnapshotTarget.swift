@@ -45,9 +45,10 @@ struct SnapshotCheck {
             throw Finding("\(identity) cannot be written")
         }
         let read = load(identity)
-        try Finding.require(read == .success(chunks), "what was written is read as \(read)")
+        try Finding.require(read == .success(chunks), "the intact snapshot loads as \(read)")
         let listed = vault.list(group: identity.group, shard: identity.shard)
-        try Finding.require(listed.usable == [identity] && listed.damaged.isEmpty, "it is not listed: \(listed)")
+        try Finding.require(
+            listed.usable == [identity] && listed.damaged.isEmpty, "the snapshot is not listed: \(listed)")
 
         var changed = bytes
         let place = Int(choices.number(UInt16.self)) % bytes.count
@@ -59,11 +60,11 @@ struct SnapshotCheck {
         }
         disk.files[name] = changed
         switch load(identity) {
-        case .success: throw Finding("a change at byte \(place) of \(bytes.count) is not found")
+        case .success: throw Finding("a change at byte \(place) of \(bytes.count) was not detected")
         case .failure(.damaged(_, let reason)): try Finding.require(!reason.isEmpty, "damage without a reason")
         // The file could only look like another format version if the corruption also produced a matching 32-bit
         // checksum.
-        case .failure(let failure): throw Finding("no damage, but: \(failure.text)")
+        case .failure(let failure): throw Finding("expected a damaged file, but got: \(failure.text)")
         }
     }
 
@@ -76,14 +77,16 @@ struct SnapshotCheck {
         let chunks: [[UInt8]]
         switch load(identity) {
         case .success(let read): chunks = read
-        case .failure(.io(_, let reason)): throw Finding("no damage, but: \(reason)")
+        case .failure(.io(_, let reason)): throw Finding("expected a damaged file, but got: \(reason)")
         case .failure: return
         }
         // Content that loaded must survive being written and loaded again.
         disk.files[name] = nil
-        guard disk.publish(identity, chunks, in: vault) == name else { throw Finding("it cannot be written again") }
+        guard disk.publish(identity, chunks, in: vault) == name else {
+            throw Finding("the loaded content cannot be written again")
+        }
         let again = load(identity)
-        try Finding.require(again == .success(chunks), "what was read is written otherwise: \(again)")
+        try Finding.require(again == .success(chunks), "the content changed in a round trip: \(again)")
     }
 }
 

@@ -29,7 +29,7 @@ struct StateCheck {
             return try Ruleset(
                 ladders: Presets.fourTierLadders, warnings: warnings, zone: .utc, currencyExponent: 2,
                 halfLives: [7 * 86_400_000, 28 * 86_400_000])
-        } catch { preconditionFailure("the preset is refused: \(error)") }
+        } catch { preconditionFailure("the preset does not compile: \(error)") }
     }
 
     static func engine() -> Engine { Engine(rules: rules, key: 7) }
@@ -41,7 +41,7 @@ struct StateCheck {
         do throws(Engine.DamagedState) {
             try restore(engine, header, customers)
         } catch {
-            try Finding.require(!error.reason.isEmpty, "a refusal without a reason")
+            try Finding.require(!error.reason.isEmpty, "rejected without a reason")
             try StateCheck.isModest(engine, bytes.count)
             return
         }
@@ -50,20 +50,21 @@ struct StateCheck {
         try Finding.require(
             // The input header has format 2. The field that format 3 adds is still zero.
             written.header.bytes.elementsEqual(header + [UInt8](repeating: 0, count: 8)),
-            "another header is written: \(written.header.array)")
+            "the written header differs: \(written.header.array)")
         try Finding.require(
-            written.customers.array == StateCheck.inOrder(customers), "other customers are written than were read")
+            written.customers.array == StateCheck.inOrder(customers),
+            "the written customers differ from the restored ones")
         let again = StateCheck.engine()
         do throws(Engine.DamagedState) {
             try restore(again, written.header.bytes, written.customers.bytes)
-        } catch { throw Finding("what was written is refused: \(error.reason)") }
+        } catch { throw Finding("the engine's own snapshot is rejected: \(error.reason)") }
         try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs")
         // Both engines must make the same decisions from here on.
         var rules = (now: StateCheck.rules, before: StateCheck.oldRules)
         for engine in [engine, again] where StateCheck.goOn(engine) {
             rules = (StateCheck.oldRules, StateCheck.rules)
         }
-        try Finding.require(engine.effects.array == again.effects.array, "the two decide differently")
+        try Finding.require(engine.effects.array == again.effects.array, "the two engines produce different effects")
         try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs at the end")
         // The resulting state must also survive a snapshot and a restore.
         let later = StateCheck.snapshot(engine)
@@ -72,7 +73,7 @@ struct StateCheck {
             try last.restoreHeader(later.header.bytes, oldRules: rules.before)
             try last.restoreCustomers(later.customers.bytes)
             try last.finishRestore()
-        } catch { throw Finding("what it wrote at the end is refused: \(error.reason)") }
+        } catch { throw Finding("the final snapshot is rejected: \(error.reason)") }
         try Finding.require(last.stateDigest() == engine.stateDigest(), "the last digest differs")
     }
 

@@ -36,9 +36,9 @@ private enum TablesCheck {
             now: now, zones: { name in TestZones.all.first { $0.name == name } }, progress: { _, _ in })
         let importer: Importer
         do throws(Refusal) { importer = try Importer([Bytes(bytes)], choices, surroundings) } catch {
-            return try Finding.require(error.message.count > 10, "it is refused without a reason")
+            return try Finding.require(error.message.count > 10, "rejected without a reason")
         }
-        try Finding.require(!importer.report.isEmpty, "nothing is told")
+        try Finding.require(!importer.report.isEmpty, "the import report is empty")
         let rates = Dictionary(
             uniqueKeysWithValues: importer.currencies.map { code in
                 (
@@ -59,7 +59,7 @@ private enum TablesCheck {
                 throw Finding("\(outcome): \(String(decoding: event, as: UTF8.self))")
             }
             let time = decoder.event.pointee.occurredAt
-            try Finding.require(time >= last, "not in order of time: \(String(decoding: event, as: UTF8.self))")
+            try Finding.require(time >= last, "not in time order: \(String(decoding: event, as: UTF8.self))")
             last = time
         }
     }

@@ -10,7 +10,7 @@ extension FuzzTarget {
         check: { bytes throws(Finding) in
             guard let version = Version(encoded: bytes) else { return }
             try VersionCheck.works(version)
-            try Finding.require(version.encoded.elementsEqual(bytes), "another form is taken for the same")
+            try Finding.require(version.encoded.elementsEqual(bytes), "a non-canonical encoding was accepted")
         })
 }
 
@@ -20,7 +20,7 @@ enum VersionCheck {
     static func works(_ version: Version) throws(Finding) {
         let bytes = version.encoded
         let again = bytes.withUnsafeBytes { Version(encoded: $0) }
-        try Finding.require(again == version, "a version is read otherwise than it was written")
+        try Finding.require(again == version, "the rules version changed in a round trip")
         for instant in [Limits.earliestTime, 0, 1_761_000_000_000, Limits.latestTime] {
             _ = version.zone.day(of: instant)
         }

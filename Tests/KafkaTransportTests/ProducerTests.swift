@@ -28,7 +28,10 @@ import Worker
     }
 
     @Test(arguments: [
-        (RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT, "transaction.timeout.ms: 1800000 in kafka.properties"),
+        (
+            RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT,
+            "transaction.timeout.ms (1800000) is higher than the brokers allow. Lower it in kafka.properties"
+        ),
         (RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "transactional ids that begin with 'shop/'"),
     ]) func whatNoWaitingMendsIsToldWithTheWayOut(error: rd_kafka_resp_err_t, way: String) throws {
         let broker = try Broker(error)
@@ -39,7 +42,7 @@ import Worker
         defer { producer.close() }
         do throws(TransportFailure) {
             try producer.initialize { false }
-            Issue.record("it was not refused")
+            Issue.record("initialisation succeeded, but should have been denied")
         } catch {
             guard case .denied(let text) = error else {
                 Issue.record("\(error)")
@@ -71,7 +74,7 @@ import Worker
         try produce()
         #expect(try producer.commit(.none) == .again)
         isGivenUp = true
-        #expect(throws: TransportFailure.abort("given up")) { try produce() }
+        #expect(throws: TransportFailure.abort("cancelled")) { try produce() }
     }
 
     /// Kafka allows a heartbeat interval of up to a third of session.timeout.ms.

@@ -16,7 +16,7 @@ private func compare(_ arguments: [String]) throws -> Command {
 @Suite("State and every decision equal an independent oracle")
 struct OracleTests {
     /// Covers every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py can generate.
-    @Test("made-up workloads", arguments: [(1, 11), (21, 31), (41, 51)])
+    @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)])
     func randomWorkloads(firstSeeds: (Int, Int)) async throws {
         let seeds = TestForm.choose(short: "3", long: "10")
         try await agrees(
@@ -39,7 +39,7 @@ struct OracleTests {
     }
 
     /// A comparison that cannot fail proves nothing, so this test gives the oracle different rules from rfmd.
-    @Test("a difference is seen, and how to see it again is told")
+    @Test("a difference is detected and reported with a command to reproduce it")
     func differenceIsSeen() throws {
         let run = try compare(["--seed", "7", "--mutate"])
         #expect(run.status == 1, "\(run.outputText) \(run.errorText)")

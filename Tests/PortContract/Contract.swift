@@ -73,7 +73,7 @@ extension BrokerBench {
     func waitFor(_ what: String, _ condition: () throws -> Bool) throws {
         let limit = HalfAMinute(self)
         while !(try condition()) {
-            if limit.isOver { throw Broken("waited in vain for \(what)") }
+            if limit.isOver { throw Broken("timed out waiting for \(what)") }
             pause()
         }
     }
@@ -100,7 +100,7 @@ func require(_ condition: Bool, _ otherwise: @autoclosure () throws -> String) t
 func mustFail(_ what: String, _ isMeant: (TransportFailure) -> Bool, _ body: () throws -> Void) throws {
     do { try body() } catch let failure as TransportFailure {
         if isMeant(failure) { return }
-        throw Broken("\(what): failed otherwise: \(failure)")
+        throw Broken("\(what): failed with an unexpected error: \(failure)")
     }
     throw Broken("\(what): did not fail")
 }

@@ -57,7 +57,7 @@ extension BrokerBench {
     }
 
     func membership(_ member: Member) throws -> any Membership {
-        guard let membership = member.membership else { throw Broken("it is no member") }
+        guard let membership = member.membership else { throw Broken("the consumer is not a member of the group") }
         return membership
     }
 
@@ -74,7 +74,7 @@ private func incompressible(_ count: Int) -> [UInt8] {
 }
 
 package let sinkContract: [Clause<any BrokerBench>] = [
-    Clause("a transaction is seen whole, in order, with the offsets that are told") { bench in
+    Clause("a committed transaction is visible in full and in order, at the reported offsets") { bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
         defer { sink.close() }
@@ -91,7 +91,8 @@ package let sinkContract: [Clause<any BrokerBench>] = [
             // The previous iteration left a transaction marker after its messages in each partition.
             let before = Int64(round * 3)
             let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
-            try require(outcome == .committed(offsets: [Int64(round * 2), before + 1]), "round \(round): \(outcome)")
+            try require(
+                outcome == .committed(offsets: [Int64(round * 2), before + 1]), "transaction \(round): \(outcome)")
         }
         let seen = try bench.read(bench.outputs[0])
         try require(seen.map(\.offset) == [0, 1, 3, 4], "offsets \(seen.map(\.offset))")
@@ -99,21 +100,22 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         try require(seen[1].timestamp == 1_700_000_000_000, "timestamp \(seen[1].timestamp ?? -1)")
         let empty = try bench.read(bench.outputs[1])
         try require(
-            empty.map(\.key) == [[], []] && empty.map(\.value) == [[], []], "an empty part is not a missing one")
-        try require(try bench.read(wide).map(\.key) == [nil, nil], "a key that nobody sent")
+            empty.map(\.key) == [[], []] && empty.map(\.value) == [[], []], "an empty key or value was not preserved")
+        try require(try bench.read(wide).map(\.key) == [nil, nil], "a null key was not preserved")
     },
-    Clause("positions are committed with their transaction") { bench in
+    Clause("offsets are committed with their transaction") { bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
         defer { sink.close() }
-        try require(try member.source.committed([bench.first, bench.second]).isEmpty, "positions that nobody sent")
+        try require(
+            try member.source.committed([bench.first, bench.second]).isEmpty, "the group already has committed offsets")
         let transaction = ContractTransaction(
             messages: [(bench.outputs[0], ContractRecord("a"))], positions: [(bench.first, 7)])
         _ = try transaction.commit(to: sink, as: try bench.membership(member))
         let committed = try member.source.committed([bench.first, bench.second])
         try require(committed == [bench.first: 7], "committed \(committed)")
     },
-    Clause("an aborted transaction has arrived, nothing of it is seen, and the producer goes on") { bench in
+    Clause("an aborted transaction reaches the broker but is invisible, and the producer stays usable") { bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
         defer { sink.close() }
@@ -128,14 +130,14 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
         // Offsets 0 and 1 hold the aborted message and its marker.
         try require(outcome == .committed(offsets: [2]), "\(outcome)")
-        try require(try bench.read(bench.outputs[0]).map(\.offset) == [2], "what was aborted is seen")
+        try require(try bench.read(bench.outputs[0]).map(\.offset) == [2], "an aborted message is visible")
         try transaction.abort(on: sink, as: try bench.membership(member))
-        try bench.waitFor("the marker of the abort") { try reader.openTransactions(in: bench.outputs).isEmpty }
-        try require(try bench.read(bench.outputs[1]).count == 1, "what was aborted is seen")
+        try bench.waitFor("the abort marker") { try reader.openTransactions(in: bench.outputs).isEmpty }
+        try require(try bench.read(bench.outputs[1]).count == 1, "an aborted message is visible")
         let committed = try member.source.committed([bench.first])
         try require(committed == [bench.first: 7], "committed \(committed)")
     },
-    Clause("positions of an earlier generation are refused, and their transaction with them") { bench in
+    Clause("offsets from an earlier generation are rejected, which fails their transaction") { bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
         defer { sink.close() }
@@ -157,12 +159,13 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         let next = try bench.sink("a")
         defer { next.close() }
         try next.initialize { false }
-        try require(try bench.read(bench.outputs[0]).isEmpty, "what was refused is seen")
-        try require(try member.source.committed([bench.first, bench.second]).isEmpty, "its positions are committed")
+        try require(try bench.read(bench.outputs[0]).isEmpty, "the rejected transaction is visible")
+        try require(try member.source.committed([bench.first, bench.second]).isEmpty, "its offsets were committed")
         _ = try transaction.commit(to: next, as: try bench.membership(member))
-        try require(try bench.read(bench.outputs[0]).map(\.text) == ["no"], "the present generation is not heard")
+        try require(
+            try bench.read(bench.outputs[0]).map(\.text) == ["no"], "the current generation's commit is missing")
     },
-    Clause("a second producer of the same name fences the first") { bench in
+    Clause("a second producer with the same transactional id fences the first") { bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
         defer { sink.close() }
@@ -171,13 +174,14 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         try second.initialize { false }
         let transaction = ContractTransaction(
             messages: [(bench.outputs[0], ContractRecord("x"))], positions: [(bench.first, 1)])
-        try mustFail("a commit of the first", { if case .fenced = $0 { true } else { false } }) {
+        try mustFail("a commit by the first producer", { if case .fenced = $0 { true } else { false } }) {
             _ = try transaction.commit(to: sink, as: try bench.membership(member))
         }
         _ = try transaction.commit(to: second, as: try bench.membership(member))
-        try require(try bench.read(bench.outputs[0]).map(\.text) == ["x"], "not the second's alone")
+        try require(
+            try bench.read(bench.outputs[0]).map(\.text) == ["x"], "expected only the second producer's message")
     },
-    Clause("a message that is too large is told, nothing is committed, and the producer goes on") { bench in
+    Clause("an oversized message is reported, nothing is committed, and the producer stays usable") { bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
         defer { sink.close() }
@@ -188,19 +192,19 @@ package let sinkContract: [Clause<any BrokerBench>] = [
                 (narrow, ContractRecord(key: [1], value: incompressible(3_000))),
             ], positions: [(bench.first, 3)], tracked: [0])
         guard case .refused(let large) = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("it was committed")
+            throw Broken("the oversized message was not rejected")
         }
         try require(large.contains(1), "\(large)")
-        try require(try bench.read(bench.outputs[0]).isEmpty, "the small one is seen")
-        try require(try member.source.committed([bench.first]).isEmpty, "the positions are committed")
+        try require(try bench.read(bench.outputs[0]).isEmpty, "the small message is visible")
+        try require(try member.source.committed([bench.first]).isEmpty, "the offsets were committed")
         transaction.messages[1].record.value = [120]
         guard case .committed = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("refused again")
+            throw Broken("the retry was not committed")
         }
-        try require(try bench.read(narrow).map(\.value) == [[120]], "not the short one")
-        try require(try bench.read(bench.outputs[0]).map(\.text) == ["small"], "not the small one")
+        try require(try bench.read(narrow).map(\.value) == [[120]], "expected only the shortened message")
+        try require(try bench.read(bench.outputs[0]).map(\.text) == ["small"], "expected the small message once")
     },
-    Clause("a message that is too large is told also when much more follows it, and what follows is not seen") {
+    Clause("an oversized message is reported even if many messages follow it, and those stay invisible") {
         bench in
         let (member, sink) = try bench.pair("a")
         defer { member.source.close() }
@@ -213,15 +217,16 @@ package let sinkContract: [Clause<any BrokerBench>] = [
             messages: [(narrow, ContractRecord(key: [1], value: incompressible(3_000)))]
                 + (0..<40_000).map { _ in (bench.outputs[0], more) }, positions: [(bench.first, 3)])
         guard case .refused(let large) = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("it was committed")
+            throw Broken("the oversized message was not rejected")
         }
         try require(large == [0], "\(large)")
         transaction.messages.removeLast(39_999)
         transaction.messages[0].record.value = [120]
         guard case .committed = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("refused again")
+            throw Broken("the retry was not committed")
         }
-        try require(try bench.read(narrow).map(\.value) == [[120]], "not the short one")
-        try require(try bench.read(bench.outputs[0]).map(\.value) == [more.value], "not the one that followed")
+        try require(try bench.read(narrow).map(\.value) == [[120]], "expected only the shortened message")
+        try require(
+            try bench.read(bench.outputs[0]).map(\.value) == [more.value], "expected only the message from the retry")
     },
 ]

@@ -72,7 +72,7 @@ final class Member {
 
     /// Reads until the source reports `end` as the partition's end offset.
     func read(_ partition: TopicPartition, to end: Int64) throws -> [ReadRecord] {
-        try bench.waitFor("the end of \(partition) at \(end) (last told: \(ends[partition] ?? -1))") {
+        try bench.waitFor("the end of \(partition) at \(end) (last reported: \(ends[partition] ?? -1))") {
             try serve(timeout: 0)
             source.wait(timeout: 50)
             try take(partition)
@@ -110,7 +110,7 @@ extension BrokerBench {
 }
 
 package let sourceContract: [Clause<any BrokerBench>] = [
-    Clause("a partition is open as long as a transaction there is") { bench in
+    Clause("a partition is reported as open while it has an open transaction") { bench in
         let reader = try bench.reader()
         defer { reader.close() }
         let partitions = [bench.first, bench.second]
@@ -125,7 +125,7 @@ package let sourceContract: [Clause<any BrokerBench>] = [
             try bench.waitFor("the end of the transaction") { try reader.openTransactions(in: partitions).isEmpty }
         }
     },
-    Clause("records come in offset order, with everything that they hold") { bench in
+    Clause("records arrive in offset order, with their key, value, timestamp and headers") { bench in
         let header = RecordHeader(name: "h", value: [1, 2])
         let sent = [
             ContractRecord(key: [1], value: [2], timestamp: 1_700_000_000_000, headers: [header]),
@@ -147,17 +147,17 @@ package let sourceContract: [Clause<any BrokerBench>] = [
                 "sent \(sent), read \(record)")
             try require(sent.timestamp == nil || record.timestamp == sent.timestamp, "timestamp of \(record)")
         }
-        try require(try member.read(bench.second, to: 0).isEmpty, "an empty partition gave a record")
+        try require(try member.read(bench.second, to: 0).isEmpty, "an empty partition returned a record")
     },
-    Clause("reading begins where it was assigned") { bench in
+    Clause("reading starts at the assigned offset") { bench in
         try bench.send((0..<5).map { ContractRecord("\($0)") }, to: bench.first)
         let member = try Member(bench, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
         try member.source.assign([bench.first: 3, bench.second: 0])
-        try require(try member.read(bench.first, to: 5).map(\.offset) == [3, 4], "not what is at 3 and 4")
+        try require(try member.read(bench.first, to: 5).map(\.offset) == [3, 4], "expected offsets 3 and 4")
     },
-    Clause("aborted records are not seen, and the end lies behind control records") { bench in
+    Clause("aborted records are invisible, and the end offset counts control records") { bench in
         try bench.send([ContractRecord("plain")], to: bench.first)
         try bench.sendOpen([ContractRecord("no")], to: bench.first)(.aborted)
         try bench.sendOpen([ContractRecord("yes")], to: bench.first)(.committed)
@@ -170,7 +170,7 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         let read = try member.read(bench.first, to: end)
         try require(read.map(\.text) == ["plain", "yes"], "read \(read.map(\.text))")
     },
-    Clause("an open transaction holds the end back, and not the high watermark") { bench in
+    Clause("an open transaction holds back the end offset, but not the high watermark") { bench in
         try bench.send([ContractRecord("a")], to: bench.first)
         let end = try bench.sendOpen([ContractRecord("b")], to: bench.first)
         try bench.send([ContractRecord("c")], to: bench.first)
@@ -179,63 +179,64 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
         try member.source.assign([bench.first: 0, bench.second: 0])
-        try require(try member.read(bench.first, to: 1).map(\.text) == ["a"], "more than what is stable")
-        try bench.waitFor("the answer that it ends at 1") {
+        try require(try member.read(bench.first, to: 1).map(\.text) == ["a"], "read past the last stable offset")
+        try bench.waitFor("an end offset of 1") {
             try member.serve()
             return member.source.end(of: bench.first)?.offset == 1
         }
         try end(.committed)
-        try require(try member.read(bench.first, to: 4).map(\.text) == ["a", "b", "c"], "not all in their order")
-        try bench.waitFor("the answer that it ends at 4") {
+        try require(try member.read(bench.first, to: 4).map(\.text) == ["a", "b", "c"], "expected a, b and c")
+        try bench.waitFor("an end offset of 4") {
             try member.serve()
             return member.source.end(of: bench.first)?.offset == 4
         }
     },
-    Clause("an end is as old as its question, and asked for twice a second") { bench in
+    Clause("the end offset is requested twice a second, and carries the time of its request") { bench in
         let member = try Member(bench, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
         let before = bench.clock
         try member.source.assign([bench.first: 0, bench.second: 0])
-        try require(member.source.end(of: bench.first) == nil, "an answer of an assignment before")
-        try bench.waitFor("an answer") {
+        try require(member.source.end(of: bench.first) == nil, "an end offset from an earlier assignment is visible")
+        try bench.waitFor("an end offset") {
             try member.serve()
             return member.source.end(of: bench.first) != nil
         }
         try bench.send([ContractRecord("a")], to: bench.first)
         let acknowledged = bench.clock
         for _ in 0..<5 {
-            guard let last = member.source.end(of: bench.first) else { throw Broken("an answer is gone") }
-            try require(last.askedAt >= before && last.askedAt <= bench.clock, "asked at \(last.askedAt)")
-            try bench.waitFor("a newer answer") {
+            guard let last = member.source.end(of: bench.first) else { throw Broken("the end offset has disappeared") }
+            try require(last.askedAt >= before && last.askedAt <= bench.clock, "requested at \(last.askedAt)")
+            try bench.waitFor("a newer end offset") {
                 try member.serve()
                 return (member.source.end(of: bench.first)?.askedAt ?? 0) > last.askedAt
             }
-            guard let next = member.source.end(of: bench.first) else { throw Broken("an answer is gone") }
+            guard let next = member.source.end(of: bench.first) else { throw Broken("the end offset has disappeared") }
             // Requests are sent twice a second, but allow for a busy machine.
-            try require(next.askedAt - last.askedAt < 3_000, "\(next.askedAt - last.askedAt) ms between two questions")
+            try require(next.askedAt - last.askedAt < 3_000, "\(next.askedAt - last.askedAt) ms between two requests")
             try require(
-                next.askedAt <= acknowledged || next.offset == 1, "asked after the record was acknowledged: \(next)")
+                next.askedAt <= acknowledged || next.offset == 1,
+                "a request after the record was acknowledged missed it: \(next)")
         }
     },
-    Clause("records that are gone are told as a failure, and nothing is skipped") { bench in
+    Clause("deleted records cause a failure, and are not skipped") { bench in
         try bench.send((0..<5).map { ContractRecord("\($0)") }, to: bench.first)
         try bench.deleteRecords(before: 3, of: bench.first)
         let member = try Member(bench, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
         try member.source.assign([bench.first: 1, bench.second: 0])
-        try mustFail("reading what is gone", { if case .fatal = $0 { true } else { false } }) {
+        try mustFail("reading deleted records", { if case .fatal = $0 { true } else { false } }) {
             _ = try member.read(bench.first, to: 5)
         }
     },
-    Clause("wake ends a wait, also one that begins later") { bench in
+    Clause("wake interrupts a wait, even one that begins later") { bench in
         let member = try Member(bench, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
         try member.source.assign([bench.first: 0, bench.second: 0])
         // Wait until the source is idle, so that only `wake` can end the next wait early.
-        try bench.waitFor("rest") {
+        try bench.waitFor("the source to be idle") {
             try member.serve(timeout: 0)
             let before = bench.clock
             member.source.wait(timeout: 500)
@@ -246,46 +247,47 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         member.source.wait(timeout: 20_000)
         try require(bench.clock - before < 10_000, "waited \(bench.clock - before) ms")
     },
-    Clause("members share the partitions, and each is told what is taken from it") { bench in
+    Clause("members share the partitions, and each is notified of revocations") { bench in
         let one = try Member(bench, "a", assigns: true)
         defer { one.source.close() }
         try one.awaitAssignment(of: 2)
         let other = try Member(bench, "b", assigns: true)
         defer { other.source.close() }
-        try bench.waitFor("a part for each") {
+        try bench.waitFor("each member to get a partition") {
             try one.serve()
             try other.serve()
             return one.assigned.count == 1 && other.assigned.count == 1
         }
         try require(one.revocations == 1, "\(one.revocations) revocations")
-        try require(Set(one.assigned + other.assigned) == [bench.first, bench.second], "one partition twice")
+        try require(
+            Set(one.assigned + other.assigned) == [bench.first, bench.second], "both members have the same partition")
     },
-    Clause("an instance that another replaces is told so") { bench in
+    Clause("an instance is fenced when another one replaces it") { bench in
         let old = try Member(bench, "a", assigns: true)
         defer { old.source.close() }
         try old.awaitAssignment(of: 2)
         let new = try Member(bench, "a", assigns: true)
         defer { new.source.close() }
-        try bench.waitFor("the old one to be fenced, and the new one to have its part") {
+        try bench.waitFor("the old instance to be fenced, and the new one to get its partitions") {
             try old.serve()
             try new.serve()
             if case .fenced? = old.failure { return new.assigned.count == 2 }
             return false
         }
-        try require(new.failure == nil, "the new one failed: \(String(describing: new.failure))")
+        try require(new.failure == nil, "the new instance failed: \(String(describing: new.failure))")
     },
 ]
 
 package let readerContract: [Clause<any BrokerBench>] = [
-    Clause("a reader sees committed records only, up to the end that it is given") { bench in
+    Clause("a reader sees committed records only, up to the given end offset") { bench in
         try bench.send([ContractRecord("a")], to: bench.first)
         try bench.sendOpen([ContractRecord("no")], to: bench.first)(.aborted)
         try bench.sendOpen([ContractRecord("b")], to: bench.first)(.committed)
-        try require(try bench.read(bench.first).map(\.text) == ["a", "b"], "not a and b")
-        try require(try bench.read(bench.first, from: 1).map(\.text) == ["b"], "not b alone")
+        try require(try bench.read(bench.first).map(\.text) == ["a", "b"], "expected a and b")
+        try require(try bench.read(bench.first, from: 1).map(\.text) == ["b"], "expected only b")
         try require(try bench.read(bench.second).isEmpty, "an empty partition holds a record")
     },
-    Clause("a reader waits for open transactions below its end") { bench in
+    Clause("a reader waits for open transactions below its end offset") { bench in
         let end = try bench.sendOpen([ContractRecord("late")], to: bench.first)
         var isOpen = true
         let read = try bench.read(bench.first) {
@@ -294,10 +296,10 @@ package let readerContract: [Clause<any BrokerBench>] = [
         }
         try require(read.map(\.text) == ["late"], "read \(read.map(\.text))")
     },
-    Clause("a reader begins at the first record that is kept") { bench in
+    Clause("a reader starts at the log start offset") { bench in
         try bench.send((0..<4).map { ContractRecord("\($0)") }, to: bench.first)
         try bench.deleteRecords(before: 2, of: bench.first)
         try require(try bench.range(of: bench.first) == (2, 4), "range \(try bench.range(of: bench.first))")
-        try require(try bench.read(bench.first).map(\.offset) == [2, 3], "not what is at 2 and 3")
+        try require(try bench.read(bench.first).map(\.offset) == [2, 3], "expected offsets 2 and 3")
     },
 ]

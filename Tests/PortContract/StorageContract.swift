@@ -22,7 +22,7 @@ extension VaultBench {
             if try condition() { return }
             pause()
         }
-        throw Broken("waited in vain for \(what)")
+        throw Broken("timed out waiting for \(what)")
     }
 
     /// Returns the content of a batch's snapshot, in chunks of different sizes.
@@ -48,7 +48,7 @@ extension VaultBench {
     func publish(_ identity: SnapshotIdentity, to vault: any SnapshotStorage) throws {
         let sink = try write(identity, to: vault)
         sink.publish()
-        try waitFor("the name to be on disk") {
+        try waitFor("the snapshot to be published") {
             if let failure = sink.failure { throw failure }
             return sink.isPublished
         }
@@ -62,7 +62,7 @@ extension VaultBench {
 }
 
 package let vaultContract: [Clause<any VaultBench>] = [
-    Clause("what is published is listed, and holds what was written, for every process") { bench in
+    Clause("every process can list and load a published snapshot") { bench in
         let vault = try bench.vault("a")
         let identity = bench.identity(5)
         try bench.publish(identity, to: vault)
@@ -73,44 +73,44 @@ package let vaultContract: [Clause<any VaultBench>] = [
             try vault.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 bytes.append([UInt8](chunk))
             }
-            try require(bytes == bench.chunks(5), "other chunks than were written")
+            try require(bytes == bench.chunks(5), "the loaded chunks differ from the written ones")
         }
     },
-    Clause("what is not published is not listed, and a dropped one is gone") { bench in
+    Clause("unpublished and dropped snapshots are not listed") { bench in
         let vault = try bench.vault("a")
         let sink = try bench.write(bench.identity(5), to: vault)
-        try require(!sink.isPublished && sink.pending == 0, "published by itself")
+        try require(!sink.isPublished && sink.pending == 0, "published too early, or bytes are still pending")
         try require(try bench.batches(vault).isEmpty, "listed before it was published")
         sink.drop()
         try bench.publish(bench.identity(6), to: vault)
-        try require(try bench.batches(vault) == [6], "not the published one alone")
+        try require(try bench.batches(vault) == [6], "expected only the published snapshot")
     },
-    Clause("the newest comes first, and each shard and group has its own") { bench in
+    Clause("snapshots are listed newest first, separately for each shard and group") { bench in
         let vault = try bench.vault("a")
         for batch in [5, 9, 7] { try bench.publish(bench.identity(UInt64(batch)), to: vault) }
         try bench.publish(bench.identity(6, shard: 1), to: vault)
         try bench.publish(bench.identity(8, group: "h"), to: vault)
         try require(try bench.batches(vault) == [9, 7, 5], "\(try bench.batches(vault))")
-        try require(try bench.batches(vault, shard: 1) == [6], "the other shard")
-        try require(try bench.batches(vault, group: "h") == [8], "the other group")
+        try require(try bench.batches(vault, shard: 1) == [6], "wrong snapshots for the other shard")
+        try require(try bench.batches(vault, group: "h") == [8], "wrong snapshots for the other group")
     },
     Clause("pruning keeps the newest, and removes nothing while there are fewer") { bench in
         let vault = try bench.vault("a")
         try bench.publish(bench.identity(5), to: vault)
-        try require(vault.prune(group: "g", shard: 0, keep: 2) { _ in true } == nil, "one of two is enough")
+        try require(vault.prune(group: "g", shard: 0, keep: 2) { _ in true } == nil, "pruned with too few snapshots")
         for batch in [7, 9] { try bench.publish(bench.identity(UInt64(batch)), to: vault) }
         try bench.publish(bench.identity(6, shard: 1), to: vault)
-        try require(vault.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "not behind the oldest kept")
+        try require(vault.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "expected the oldest kept batch")
         try require(try bench.batches(vault) == [9, 7], "\(try bench.batches(vault))")
-        try require(try bench.batches(vault, shard: 1) == [6], "another shard's was pruned")
+        try require(try bench.batches(vault, shard: 1) == [6], "another shard's snapshot was pruned")
     },
-    Clause("snapshots of another journal do not push out those of the present one") { bench in
+    Clause("snapshots of another journal do not displace those of the current one") { bench in
         let vault = try bench.vault("a")
         for batch in [3, 4, 90, 95] { try bench.publish(bench.identity(UInt64(batch)), to: vault) }
-        try require(vault.prune(group: "g", shard: 0, keep: 2) { $0.batch < 90 } == 3, "not behind batch 3")
+        try require(vault.prune(group: "g", shard: 0, keep: 2) { $0.batch < 90 } == 3, "expected batch 3")
         try require(try bench.batches(vault).suffix(2) == [4, 3], "\(try bench.batches(vault))")
     },
-    Clause("evidence is kept beside, and is no snapshot") { bench in
+    Clause("diagnostics are saved, and are not listed as a snapshot") { bench in
         let vault = try bench.vault("a")
         let path = try vault.keepEvidence(group: "g", shard: 0, batch: 5, bytes: [1, 2, 3])
         try require(!path.isEmpty, "no path")

@@ -40,11 +40,12 @@ import Testing
         for seed: UInt64 in 1...90 { all.add(Simulation.run(seed).statistics) }
         for (count, what) in [
             (all.kills, "kills"), (all.resets, "resets"), (all.fromSnapshot, "recoveries from a snapshot"),
-            (all.fromGenesis, "from the genesis"), (all.fromMemory, "from memory"), (all.redone, "batches again"),
-            (all.unusable, "snapshots lost"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
-            (all.jumps, "jumps"), (all.versions, "versions"), (all.letters, "letters"), (all.events, "events"),
-            (all.intakes, "intakes"), (all.intakeWaits, "waits of the intake"),
-            (all.asked, "questions to followers"), (all.letGo, "shards that followers let go of"),
+            (all.fromGenesis, "from the genesis"), (all.fromMemory, "from memory"), (all.redone, "replayed batches"),
+            (all.unusable, "unusable snapshots"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
+            (all.jumps, "clock jumps"), (all.versions, "versions"), (all.letters, "dead letters"),
+            (all.events, "events"),
+            (all.intakes, "intakes"), (all.intakeWaits, "times the intake was blocked"),
+            (all.asked, "follower queries"), (all.letGo, "shards dropped by followers"),
         ] { #expect(count > 5, "\(what): \(count)") }
     }
 
@@ -76,7 +77,7 @@ import Testing
         let seeds = 1...UInt64(mutation.seeds)
         #expect(
             seeds.contains { !Simulation.run($0, mutation: mutation).passed },
-            "\(mutation.rawValue) is not found in \(mutation.seeds) seeds")
+            "\(mutation.rawValue) was not detected in \(mutation.seeds) seeds")
     }
 
     /// A follower reports the mismatch while the daemon is running, without any recovery taking place.

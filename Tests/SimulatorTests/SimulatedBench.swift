@@ -27,7 +27,7 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
         var steps = 0
         while result == nil && steps < 1_000_000 && own.world.schedule.step() { steps += 1 }
         defer { own.world.dispose() }
-        guard let result else { throw Broken("no end after \(steps) steps") }
+        guard let result else { throw Broken("the clause did not finish in \(steps) steps") }
         try result.get()
     }
 

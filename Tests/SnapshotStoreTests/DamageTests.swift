@@ -42,8 +42,8 @@ import Worker
 
     @Test func cutAtEveryLength() throws {
         for length in 0..<bytes.count {
-            try expectRefused(Array(bytes[..<length]), "cut to \(length) bytes")
-            #expect(vault.batches() == [], "cut to \(length) bytes")
+            try expectRefused(Array(bytes[..<length]), "truncated to \(length) bytes")
+            #expect(vault.batches() == [], "truncated to \(length) bytes")
         }
     }
 
@@ -69,7 +69,7 @@ import Worker
 
     @Test func somethingBehindTheEnd() throws {
         try expectRefused(bytes + [0], "one more byte")
-        try expectRefused(bytes + bytes, "twice the file")
+        try expectRefused(bytes + bytes, "the whole file repeated")
     }
 
     @Test func chunksExchangedOrLeftOut() throws {
@@ -82,9 +82,9 @@ import Worker
         }
         try #require(starts.count == 4 && at == bytes.count - SnapshotFormat.footerBytes)
         let (first, second, third) = (bytes[starts[0]..<starts[1]], bytes[starts[1]..<starts[2]], bytes[starts[2]...])
-        try expectRefused(Array(bytes[..<starts[0]] + second + first + third), "first two exchanged")
-        try expectRefused(Array(bytes[..<starts[0]] + second + third), "first left out")
-        try expectRefused(Array(bytes[..<starts[2]] + second + third), "second twice")
+        try expectRefused(Array(bytes[..<starts[0]] + second + first + third), "first two chunks swapped")
+        try expectRefused(Array(bytes[..<starts[0]] + second + third), "first chunk missing")
+        try expectRefused(Array(bytes[..<starts[2]] + second + third), "second chunk duplicated")
     }
 
     /// Returns the file with a different format version and a matching version checksum.
@@ -133,7 +133,7 @@ import Worker
     @Test func whatIsNoFileIsNotRead() throws {
         unlink(folder.file(name))
         #expect(mkfifo(folder.file(name), 0o600) == 0)
-        #expect(throws: SnapshotFailure.damaged(file: folder.file(name), reason: "this is no regular file")) {
+        #expect(throws: SnapshotFailure.damaged(file: folder.file(name), reason: "this is not a regular file")) {
             _ = try vault.chunks(of: original)
         }
         unlink(folder.file(name))
@@ -168,6 +168,6 @@ import Worker
     @Test func aHeaderThatLies() throws {
         var changed = bytes
         for byte in 16..<20 { changed[byte] = 0xFF }
-        try expectRefused(changed, "length of the header 4 GiB")
+        try expectRefused(changed, "a header length of 4 GiB")
     }
 }

@@ -74,7 +74,7 @@ import Worker
             errno = code
             return code == 0 ? 0 : -1
         }
-        let reason = code == 0 ? "the disk takes nothing" : String(cString: strerror(code))
+        let reason = code == 0 ? "the disk accepted no bytes" : String(cString: strerror(code))
         #expect(DiskFaultTests.isIO(try failure(try vault(calls)), "cannot be written: \(reason)"))
         #expect(folder.names == [])
     }
@@ -106,7 +106,7 @@ import Worker
             return Glibc.write(descriptor, copy, count)
         }
         guard case .damaged = try failure(try vault(calls)) else {
-            Issue.record("write \(place) lied, and nobody noticed")
+            Issue.record("write \(place) was corrupted, but that was not detected")
             return
         }
         #expect(folder.names == [])
@@ -197,10 +197,10 @@ import Worker
             var blocked = sigset_t()
             pthread_sigmask(SIG_BLOCK, nil, &blocked)
             for signal in [SIGXFSZ, SIGTERM, SIGHUP] where sigismember(&blocked, signal) != 1 {
-                problems.add("signal \(signal) reaches the writer")
+                problems.add("signal \(signal) is not blocked on the writer's thread")
             }
             for fault in [SIGSEGV, SIGILL, SIGTRAP] where sigismember(&blocked, fault) != 0 {
-                problems.add("a fault of the writer (\(fault)) ends the process without a word")
+                problems.add("signal \(fault) is blocked, so a crash of the writer would not be reported")
             }
             return Glibc.write(descriptor, bytes, count)
         }
@@ -231,7 +231,7 @@ import Worker
     }
 
     /// Fills up a real file system. This runs only where the tests are allowed to mount one.
-    @Test(.enabled(if: Tmpfs.canMount, "a file system can only be mounted by root, outside a container's limits"))
+    @Test(.enabled(if: Tmpfs.canMount, "mounting a file system needs root and an unrestricted container"))
     func theDiskIsFull() throws {
         let disk = try Tmpfs(bytes: 1 << 20)
         var random = RandomSource(seed: 5)

@@ -31,7 +31,7 @@ import Worker
             return try Ruleset(
                 ladders: Presets.fourTierLadders, warnings: warnings, zone: .utc, currencyExponent: 2,
                 halfLives: [7 * 86_400_000, 28 * 86_400_000])
-        } catch { preconditionFailure("the preset is refused: \(error)") }
+        } catch { preconditionFailure("the preset does not compile: \(error)") }
     }
 
     /// Applies `slice` and returns its effects.
@@ -65,7 +65,7 @@ import Worker
             sink.write(part)
             parts += 1
         }
-        try #require(isComplete, "the story is too short for \(limit) bytes a slice")
+        try #require(isComplete, "too few slices to finish the snapshot at \(limit) bytes per slice")
         engine.endSnapshot()
         sink.finish()
         sink.waitUntilDone()
@@ -110,7 +110,7 @@ import Worker
         for (index, slice) in story.slices[point...].enumerated() {
             try #require(
                 apply(slice, to: restored) == expected.effects[index],
-                "seed \(seed), slice \(point + index) decides otherwise")
+                "seed \(seed), slice \(point + index) has different effects")
         }
         #expect(restored.stateDigest() == engine.stateDigest())
     }
@@ -123,7 +123,7 @@ import Worker
         for slice in story.slices[..<20] { _ = apply(slice, to: engine) }
         let later = try #require(engine.clock) + 400 * Story.day
         _ = apply(Story.Slice(events: [], advancingTo: later), to: engine)
-        #expect(!engine.isSettled, "a flood is meant to be on")
+        #expect(!engine.isSettled, "timers should still be due")
         try compare(engine, story, seed, rules: EngineRoundTripTests.rules, oldRules: nil)
     }
 
@@ -136,7 +136,7 @@ import Worker
         while !engine.isSettled { engine.finishSlice(advancingTo: nil) }
         engine.install(EngineRoundTripTests.laterRules, limits: engine.limits)
         _ = apply(Story.Slice(events: [], advancingTo: nil), to: engine)
-        #expect(!engine.isSettled, "the version is meant to be on its way")
+        #expect(!engine.isSettled, "the new rules version should be only partly applied")
         let lost = Engine(rules: EngineRoundTripTests.laterRules, key: seed)
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
@@ -156,7 +156,7 @@ import Worker
         for (index, slice) in rest.enumerated() {
             try #require(
                 apply(slice, to: restored) == expected.effects[index],
-                "seed \(seed), slice \(20 + index) decides otherwise")
+                "seed \(seed), slice \(20 + index) has different effects")
         }
         #expect(restored.stateDigest() == engine.stateDigest())
     }

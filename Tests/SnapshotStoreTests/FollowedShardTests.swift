@@ -134,7 +134,7 @@ import Testing
         _ = try follow(engine: Engine.number - 1, snapshots: 1) { shard, vault in
             do throws(FollowedShard.Doubt) {
                 _ = try shard.begin()
-                Issue.record("it follows another engine")
+                Issue.record("the follower accepted batches of another engine")
             } catch {
                 #expect(!error.isDifference && error.reason.hasSuffix("restart the older one"), "\(error.reason)")
             }

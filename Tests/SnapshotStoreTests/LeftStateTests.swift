@@ -128,7 +128,7 @@ import Testing
         guard Engine.number != 6 else { return }
         do {
             _ = try left.recover()
-            Issue.record("it was recovered")
+            Issue.record("recovery succeeded, but should have been refused")
         } catch WorkerFailure.refused(let text) {
             #expect(text.contains("engine 6"), "\(text)")
         }

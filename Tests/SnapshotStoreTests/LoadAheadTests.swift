@@ -127,7 +127,7 @@ import Worker
             Issue.record("\(String(describing: failure))")
             return
         }
-        #expect(reason.hasPrefix("a chunk is not what was written"))
+        #expect(reason.hasPrefix("a chunk does not match its checksum"))
         #expect(seen == chunks[..<damaged].map { LoadAheadTests.scrambled($0) })
         expectAllEnded(meter)
     }
@@ -168,7 +168,7 @@ import Worker
             Issue.record("\(String(describing: failure))")
             return
         }
-        #expect(seen == 10, "those before it")
+        #expect(seen == 10, "the chunks before the failed read are delivered")
         expectAllEnded(meter)
     }
 
@@ -182,8 +182,8 @@ import Worker
         }
         let vault = try FileSnapshotStorage(folder: folder.path, instance: "one", lanes: Dead())
         let path = folder.file(SnapshotName(original).text)
-        #expect(throws: SnapshotFailure.io(file: path, reason: "the load was given up")) {
-            try vault.load(original) { (_) throws(SnapshotFailure) in Issue.record("nothing was read") }
+        #expect(throws: SnapshotFailure.io(file: path, reason: "loading was cancelled")) {
+            try vault.load(original) { (_) throws(SnapshotFailure) in Issue.record("no chunk should have been read") }
         }
         #expect(folder.openDescriptors == 0)
     }

@@ -34,7 +34,7 @@ import Testing
         #expect(throws: WorkerFailure.self) {
             _ = try recovery.recover()
         }
-        #expect(observer.events == [.snapshotUnusable(shard: 0, reason: "batch 1: there is no state in it")])
+        #expect(observer.events == [.snapshotUnusable(shard: 0, reason: "batch 1: the snapshot contains no state")])
     }
 
     /// A read error may be transient, so it does not count as a loss that `--rebuild` may accept.
@@ -60,7 +60,7 @@ import Testing
         var recovery = RecoveryTests.recovery(version, ill, log, Notes(), history, book)
         do throws(WorkerFailure) {
             _ = try recovery.recover()
-            Issue.record("it was recovered")
+            Issue.record("recovery succeeded, but should have been refused")
         } catch {
             guard case .refused(let text) = error else {
                 Issue.record("\(error)")
@@ -103,7 +103,7 @@ import Testing
             _ = try recovery.recover()
         } catch { if case .refused(let refusal) = error { text = refusal } else { text = "\(error)" } }
         #expect((text == nil) == isSettled, "\(text ?? "recovered")")
-        if let text { #expect(text.contains("was stopped while deadlines were due"), "\(text)") }
+        if let text { #expect(text.contains("was stopped while timers were due"), "\(text)") }
     }
 
     /// Without a snapshot, only the engine that wrote a batch can replay it. No rfmd can replay a journal that two
@@ -131,14 +131,14 @@ import Testing
         var recovery = RecoveryTests.recovery(new, vault, log, Notes(), history, book)
         do throws(WorkerFailure) {
             _ = try recovery.recover()
-            Issue.record("it was recovered")
+            Issue.record("recovery succeeded, but should have been refused")
         } catch {
             guard case .refused(let text) = error else {
                 Issue.record("\(error)")
                 return
             }
             #expect(text.contains("--rebuild") == hasGoneOn, "\(text)")
-            #expect(text.contains("start that one once more") != hasGoneOn, "\(text)")
+            #expect(text.contains("start that rfmd again") != hasGoneOn, "\(text)")
         }
     }
 
@@ -178,7 +178,7 @@ import Testing
         records.append(second.seal(after: first.chain))
         for (kept, end, told) in [
             (Int64(3), Int64(7), nil), (4, 100, "records 3 to 3 of u[0] were deleted"),
-            (0, 2, "u[0] ends at 2, but was read up to 7: it was deleted and made anew"),
+            (0, 2, "u[0] ends at offset 2, but was read up to 7: it was deleted and recreated"),
         ] {
             let log = FixedLog(records, firsts: ["u": kept], ends: ["u": end])
             let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
@@ -211,14 +211,15 @@ import Testing
         for records in foreign {
             do throws(WorkerFailure) {
                 _ = try read(records)
-                Issue.record("a journal of another group was read")
+                Issue.record("another group's journal was accepted")
             } catch {
                 guard case .refused(let text) = error else {
                     Issue.record("\(error)")
                     continue
                 }
                 #expect(
-                    text.hasPrefix("journal[0] is the journal of the group 'other', and this is the group 'rfmd'"),
+                    text.hasPrefix(
+                        "journal[0] is the journal of the group 'other', but this rfmd uses the group 'rfmd'"),
                     "\(text)")
             }
         }

@@ -141,7 +141,7 @@ import Worker
     @Test func saysWhyThereIsNoFolder() throws {
         try folder.write("file", [])
         for (path, reason) in [
-            (folder.file("file"), "this is no folder"),
+            (folder.file("file"), "this is not a folder"),
             (folder.file("file/below"), "the folder cannot be created: Not a directory"),
             ("", "the folder cannot be created: No such file or directory"),
             ("/proc/snapshots", "the folder cannot be created: No such file or directory"),

@@ -25,7 +25,7 @@ import Worker
     @Test func keepsTheNewest() throws {
         #expect(prune(keep: 2) == nil)
         try vault.publish(identity(batch: 10), [[1]])
-        #expect(prune(keep: 2) == nil, "with fewer than are to be kept the journal is the other way back")
+        #expect(prune(keep: 2) == nil, "with too few snapshots, the journal must be kept as the fallback")
         #expect(prune(keep: 1) == 10)
         for batch: UInt64 in [40, 20, 30] { try vault.publish(identity(batch: batch), [[1]]) }
         #expect(prune(keep: 4) == 10 && vault.batches() == [40, 30, 20, 10])
@@ -74,7 +74,8 @@ import Worker
         #expect(folder.snapshots.count == 4, "there are only two good ones: nothing is removed")
         #expect(prune(keep: 1) == 30)
         #expect(
-            folder.snapshots.map { SnapshotName($0)?.batch } == [30, 40], "a damaged one that is newer is evidence")
+            folder.snapshots.map { SnapshotName($0)?.batch } == [30, 40],
+            "a newer damaged snapshot is kept for diagnosis")
     }
 
     @Test func theGenesisBeforeARebuildDoesNotPushOutTheNewOne() throws {
@@ -193,10 +194,10 @@ import Worker
                     if vault.prune(group: "rfmd", shard: Int32(shard), keep: 2, isCurrent: { _ in true })
                         != (round == 1 ? nil : UInt64(round - 1))
                     {
-                        problems.add("shard \(shard), round \(round): pruned to another batch")
+                        problems.add("shard \(shard), round \(round): prune returned the wrong batch")
                     }
                     if try vault.chunks(of: own).first != [UInt8(shard)] {
-                        problems.add("shard \(shard) has another's content")
+                        problems.add("shard \(shard) has the content of another shard")
                     }
                 }
             } catch { problems.add("shard \(shard): \(error)") }
@@ -215,7 +216,9 @@ import Worker
                 let vault = try FileSnapshotStorage(folder: path, instance: "one")
                 for _ in 0..<20 {
                     try vault.publish(identity(batch: 1), [[UInt8](repeating: 3, count: 10_000)])
-                    if try vault.chunks(of: identity(batch: 1)).count != 1 { problems.add("not whole") }
+                    if try vault.chunks(of: identity(batch: 1)).count != 1 {
+                        problems.add("the snapshot is incomplete")
+                    }
                 }
             } catch { problems.add("writer \(writer): \(error)") }
         }

@@ -37,7 +37,8 @@ package struct Command {
             return "\(folder)/\(name)"
         }
         throw Failure(
-            description: "there is no program '\(name)': run the tests by `make test`, which installs what they need")
+            description:
+                "cannot find the program '\(name)': run the tests with `make test`, which installs what they need")
     }
 }
 

@@ -26,7 +26,7 @@ package final class PlayedRegistry {
         func lines() -> [Substring] {
             ((try? String(contentsOf: log, encoding: .utf8)) ?? "").split(separator: "\n")
         }
-        try wait(for: "the played registry", context: lines().joined(separator: "\n")) {
+        try wait(for: "the mock registry to start", context: lines().joined(separator: "\n")) {
             Int(lines().first ?? "") != nil
         }
         port = String(lines()[0])

@@ -28,7 +28,7 @@ package enum Repository {
             ProcessInfo.processInfo.environment["RFMD_BINARY"] ?? root.appending(path: ".build/release/rfmd").path()
         guard FileManager.default.isExecutableFile(atPath: path) else {
             throw Command.Failure(
-                description: "there is no rfmd at '\(path)': run the tests by `make test`, or set RFMD_BINARY")
+                description: "cannot find rfmd at '\(path)': run the tests with `make test`, or set RFMD_BINARY")
         }
         return path
     }

@@ -11,7 +11,7 @@ package enum TestZones {
         var offsets = [standard]
         for change in changes {
             guard let local = CivilTime.parse(change.local + "Z") else {
-                preconditionFailure("no time: \(change.local)")
+                preconditionFailure("invalid time: \(change.local)")
             }
             transitions.append(local - offsets[offsets.count - 1])
             offsets.append(change.saving ? standard + hour : standard)

@@ -21,7 +21,7 @@ package struct Web {
         let run = try Command.run("python3", ["-c", client, method, url])
         let answer = try JSONSerialization.jsonObject(with: Data(run.output)) as? [String: Any]
         guard let answer, let status = answer["status"] as? Int else {
-            throw NSError(domain: "no answer from \(url): \(run.errorText)", code: 1)
+            throw NSError(domain: "no response from \(url): \(run.errorText)", code: 1)
         }
         return Web(
             status: status, headers: answer["headers"] as? [String: String] ?? [:],

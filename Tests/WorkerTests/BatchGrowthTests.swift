@@ -31,7 +31,7 @@ import Worker
         // The first batch is submitted immediately. The second starts during that commit and grows to hold all
         // remaining records.
         #expect(try batches() == 2)
-        #expect(try batches { $0.recordsOfFullRound = 5_000 } > 2, "no round is full")
+        #expect(try batches { $0.recordsOfFullRound = 5_000 } > 2, "no iteration is full")
         #expect(try batches { $0.growMilliseconds = 0 } > 2, "every batch is old enough")
     }
 }

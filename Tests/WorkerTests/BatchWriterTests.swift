@@ -61,15 +61,16 @@ private final class NoMembership: Membership {}
         #expect(try writer.commit(BatchWriterTests.batch()) == [1, 2])
         #expect(writer.letters == 4 && writer.truncated == 2)
         let rounds = [0, 1, 2].map { Array(sink.kept[$0 * 6..<$0 * 6 + 6]) }
-        #expect(rounds.allSatisfy { $0.map(\.topic) == rounds[0].map(\.topic) }, "numbers name the same messages")
+        #expect(
+            rounds.allSatisfy { $0.map(\.topic) == rounds[0].map(\.topic) }, "every attempt has the same message order")
         for (round, shortened) in [(0, [Int]()), (1, [3]), (2, [2, 3])] {
             for number in 2...5 {
                 let isShortened = rounds[round][number].headers.contains { $0.name == "__rfmd.errors.truncated" }
-                #expect(isShortened == shortened.contains(number), "round \(round), message \(number)")
+                #expect(isShortened == shortened.contains(number), "attempt \(round), message \(number)")
                 #expect((rounds[round][number].value != rounds[0][number].value) == isShortened)
             }
         }
-        #expect(rounds[2][2].key == [1] && rounds[2][3].key == nil, "a huge key goes too")
+        #expect(rounds[2][2].key == [1] && rounds[2][3].key == nil, "a huge key is dropped too")
         let note =
             "{\"truncated\":true,\"topic\":\"in\",\"partition\":2,\"offset\":10,\"length\":1000,\"xxh3_128\":\"\(Digest(of: [UInt8](repeating: 10, count: 1_000)))\"}"
         #expect(rounds[2][2].value == Digest(of: Array(note.utf8)))

@@ -61,9 +61,9 @@ import Testing
         #expect(committer.hasBatch)
         for _ in 1...4 {
             now.milliseconds.add(60_000, ordering: .relaxed)
-            #expect(try committer.takeReport() == nil, "a minute in which nobody looked counts as a second")
+            #expect(try committer.takeReport() == nil, "a minute between two checks counts as one second")
         }
-        #expect(throws: TransportFailure.abort("the Kafka client did not end a transaction in 3 s")) {
+        #expect(throws: TransportFailure.abort("the Kafka client did not complete a transaction within 3 s")) {
             _ = try committer.takeReport()
         }
         #expect(committer.hasBatch)

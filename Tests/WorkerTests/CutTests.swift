@@ -54,7 +54,7 @@ import Testing
         #expect(CutTests.ranges(shard, [nil]) == [0..<5])
         let bounded = try CutTests.shard(["a"]) { $0.recordsPerSlice = 3 }
         CutTests.read(bounded, 0, 3, end: 5)
-        #expect(CutTests.ranges(bounded, [nil]) == [0..<3], "whoever applies it again may have no room for more")
+        #expect(CutTests.ranges(bounded, [nil]) == [0..<3], "a replay may have no room for more records")
         let silent = try CutTests.shard(["a", "b"])
         CutTests.read(silent, 0, 0, end: 2)
         CutTests.read(silent, 1, 1)
@@ -80,7 +80,7 @@ import Testing
         shard.topicsRead = ["b", "c"]
         #expect(shard.seal().positions.map(\.0.topic) == ["b"])
         (shard.topicsRead, shard.starts) = (["c"], ["c": 7])
-        #expect(shard.seal().positions.map(\.0.topic) == ["c"], "without any the group could not refuse a zombie")
+        #expect(shard.seal().positions.map(\.0.topic) == ["c"], "the group needs an offset to fence a zombie")
     }
 
     /// The unreadable input may hold a purchase. Applying the other input's records would advance the clock and make

@@ -61,7 +61,7 @@ import Testing
             pause: { _ = now.milliseconds.add(1_000, ordering: .relaxed) }, tick: {})
         do throws(RecoveryError) {
             _ = try context.range(of: TopicPartition(topic: "gone", partition: 0))
-            Issue.record("there is no such topic")
+            Issue.record("the request should have failed, because the topic does not exist")
         } catch {
             guard case .lost(let text) = error else {
                 Issue.record("\(error)")

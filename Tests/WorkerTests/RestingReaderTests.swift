@@ -79,9 +79,9 @@ import Testing
             worker.requestStop()
             while worker.ending == nil { usleep(1_000) }
         }
-        try wait(for: "a worker that runs", seconds: 20) { worker.status.phase == .running }
+        try wait(for: "the worker to run", seconds: 20) { worker.status.phase == .running }
         let before = served.times
-        try wait(for: "a reader that is served", seconds: 20) { served.times >= before + 3 }
-        try wait(for: "a producer that is served", seconds: 20) { producerServed.times >= 3 }
+        try wait(for: "the reader to be served", seconds: 20) { served.times >= before + 3 }
+        try wait(for: "the producer to be served", seconds: 20) { producerServed.times >= 3 }
     }
 }

@@ -39,7 +39,7 @@ import Worker
         sink.outcomes = [.committed(offsets: [1]), .committed(offsets: [2])]
         let run = RunWriter(sink, shared: [[RunWriterTests.shared]])
         try RunWriterTests.write(0..<2_000, to: run)
-        #expect(sink.kept.count > 1_900, "what is full goes before the commit")
+        #expect(sink.kept.count > 1_900, "full runs are flushed before the commit")
         #expect(try run.commit(.none) == .committed(offsets: [1]))
         #expect(sink.kept == (0..<2_000).map(RunWriterTests.message))
         #expect(sink.runBytes.allSatisfy { $0 < 128 << 10 + 40_001 } && sink.runBytes.count > 200)
@@ -47,7 +47,7 @@ import Worker
         run.removeAll()
         sink.kept = []
         try RunWriterTests.write(30..<32, to: run)
-        #expect(sink.kept.isEmpty, "a little waits for the commit")
+        #expect(sink.kept.isEmpty, "a small run is buffered until the commit")
         #expect(try run.commit(.none) == .committed(offsets: [2]))
         #expect(sink.kept == (30..<32).map(RunWriterTests.message))
     }
@@ -74,7 +74,7 @@ import Worker
         let run = RunWriter(sink)
         let before = ObjectIdentifier(run.bytes)
         try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 200 << 10))
-        #expect(ObjectIdentifier(run.bytes) == before, "memory of a usual size is used again")
+        #expect(ObjectIdentifier(run.bytes) == before, "a buffer of normal size is reused")
         try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 8 << 20))
         let now = run.bytes
         try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: [1])

@@ -43,7 +43,9 @@ import Testing
         let early = Disposition.rejected(Rejection(.tooFarInFuture, field: "occurred_at"))
         #expect(try Self.apply(at: Self.now + 600_001, timestamp: Self.now, reading: Self.now) == early)
         let ahead = Self.now + Self.day + 600_001
-        #expect(try Self.apply(at: ahead, timestamp: ahead, reading: Self.now) == early, "its producer is wrong, too")
+        #expect(
+            try Self.apply(at: ahead, timestamp: ahead, reading: Self.now) == early, "the producer's clock is wrong too"
+        )
     }
 
     /// An `updated_at` in the future would override every update of that order until then.
@@ -56,7 +58,7 @@ import Testing
         }
         #expect(try order(updatedAt: Self.now + Self.day + 600_000) == .accepted)
         guard case .rejected(let rejection) = try order(updatedAt: Self.now + Self.day + 600_001) else {
-            Issue.record("it is taken")
+            Issue.record("the order update was not rejected")
             return
         }
         #expect(rejection.reason == .tooFarInFuture && rejection.field == "updated_at")

@@ -23,7 +23,7 @@ if let name = CommandLine.arguments.dropFirst().first, !name.hasPrefix("-") {
 }
 private let name = getenv(variable).map { String(cString: $0) } ?? ""
 guard let target = FuzzTarget.all.first(where: { $0.name == name }) else {
-    fail("'\(name)' is none of \(FuzzTarget.all.map(\.name).joined(separator: ", "))")
+    fail("unknown target '\(name)': expected one of \(FuzzTarget.all.map(\.name).joined(separator: ", "))")
 }
 switch CommandLine.arguments.dropFirst(2).first {
 case "--words":
