@@ -78,9 +78,9 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     @Test(arguments: [
         ("occurred_at", "\"2026-11-23T10:00:00\"", "an RFC 3339 time with its zone, such as \"2026-11-23T10:00:00Z\""),
         ("amount", "\"12,50\"", "a decimal such as \"12.50\""), ("amount", "[1]", "a decimal such as \"12.50\""),
-        ("customer_id", "1.5", "a text, or a whole number by its digits"),
-        ("currency", "978", "a currency's code as a text"),
-        ("type", "7", "a text"),
+        ("customer_id", "1.5", "a string, or an integer without a fraction or exponent"),
+        ("currency", "978", "a currency code as a string"),
+        ("type", "7", "a string"),
     ])
     func aWrongFieldSaysWhatWasExpected(field: String, json: String, expected: String) {
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)

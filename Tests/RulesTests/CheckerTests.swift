@@ -7,50 +7,60 @@ import Testing
     @Test func refusesWhatDoesNotFit() {
         expectProblem("§recency", "the rule is a number, not a condition: compare it with something")
         expectProblem("§idle", "the rule is a duration, not a condition: compare it with something")
-        expectProblem("§tier", "the rule is a text, not a condition: compare it with something")
-        expectProblem("§spend_total && true", "'&&' wants a condition, and this is an amount of money")
-        expectProblem("true || §recency", "'||' wants a condition, and this is a number")
-        expectProblem("!§recency < 3", "'!' wants a condition, and this is a number")
-        expectProblem("-§true", "'-' wants a number, and this is a condition")
-        expectProblem("-§tier == 'lost'", "'-' wants a number, and this is a text")
-        expectProblem("recency §< 3d", "'<' compares like with like, and these are a number and a duration")
-        expectProblem("idle §>= 3", "'>=' compares like with like, and these are a duration and a number")
+        expectProblem("§tier", "the rule is a string, not a condition: compare it with something")
+        expectProblem("§spend_total && true", "'&&' needs a condition, but this is an amount of money")
+        expectProblem("true || §recency", "'||' needs a condition, but this is a number")
+        expectProblem("!§recency < 3", "'!' needs a condition, but this is a number")
+        expectProblem("-§true", "'-' needs a number, but this is a condition")
+        expectProblem("-§tier == 'lost'", "'-' needs a number, but this is a string")
+        expectProblem("recency §< 3d", "'<' needs two values of the same type, but these are a number and a duration")
+        expectProblem("idle §>= 3", "'>=' needs two values of the same type, but these are a duration and a number")
         expectProblem(
-            "spend_total §> orders_total", "'>' compares like with like, and these are an amount of money and a number")
-        expectProblem("tier §== 3", "'==' compares like with like, and these are a text and a number")
-        expectProblem("(1 < 2) §== (2 < 3)", "conditions are joined with '&&' and '||', not compared with '=='")
-        expectProblem("tier §< \"lost\"", "texts are compared with '==' and '!=' only")
+            "spend_total §> orders_total",
+            "'>' needs two values of the same type, but these are an amount of money and a number")
+        expectProblem("tier §== 3", "'==' needs two values of the same type, but these are a string and a number")
+        expectProblem("(1 < 2) §== (2 < 3)", "conditions cannot be compared with '==': join them with '&&' or '||'")
+        expectProblem("tier §< \"lost\"", "strings can only be compared with '==' and '!='")
         expectProblem(
-            "tier == §\"gold\"", "the ladder 'tier' has no rung \"gold\"; it has high_value, potential, lost, ordinary")
+            "tier == §\"gold\"",
+            "unknown rung 'gold' in the ladder 'tier'. Known rungs: high_value, potential, lost, ordinary")
         expectProblem(
-            "§\"gold\" != tier", "the ladder 'tier' has no rung \"gold\"; it has high_value, potential, lost, ordinary")
-        expectProblem("typical_gap §+ 3 > 3d", "'+' joins like with like, and these are a duration and a number")
-        expectProblem("tier §- tier == tier", "'-' joins like with like, and these are a text and a text")
+            "§\"gold\" != tier",
+            "unknown rung 'gold' in the ladder 'tier'. Known rungs: high_value, potential, lost, ordinary")
+        expectProblem(
+            "typical_gap §+ 3 > 3d", "'+' needs two values of the same type, but these are a duration and a number")
+        expectProblem(
+            "tier §- tier == tier", "'-' needs two values of the same type, but these are a string and a string")
         expectProblem(
             "spend_total §* spend_total > 3",
-            "'*' wants a number and a number, money or duration, and these are an amount of money and an amount of money"
+            "'*' multiplies a number, an amount or a duration by a number, but these are an amount of money and an amount of money"
         )
         expectProblem(
             "typical_gap §* spend_total > 3",
-            "'*' wants a number and a number, money or duration, and these are a duration and an amount of money")
+            "'*' multiplies a number, an amount or a duration by a number, but these are a duration and an amount of money"
+        )
         expectProblem(
             "orders_total §/ spend_total > 3",
-            "'/' divides by a number, or like by like, and these are a number and an amount of money")
+            "'/' divides a number, an amount or a duration by a number or by a value of the same type, but these are a number and an amount of money"
+        )
         expectProblem(
             "spend_total §/ typical_gap > 3",
-            "'/' divides by a number, or like by like, and these are an amount of money and a duration")
+            "'/' divides a number, an amount or a duration by a number or by a value of the same type, but these are an amount of money and a duration"
+        )
         expectProblem(
-            "true §/ 3 > 3", "'/' divides by a number, or like by like, and these are a condition and a number")
+            "true §/ 3 > 3",
+            "'/' divides a number, an amount or a duration by a number or by a value of the same type, but these are a condition and a number"
+        )
     }
 
     @Test func refusesWindowsThatAreNone() {
-        let window = "a window is whole days, 1d to \(Limits.windowDays)d"
+        let window = "a window must be a whole number of days, from 1d to \(Limits.windowDays)d"
         expectProblem("§orders(36h) > 1", window)
         expectProblem("§orders(0d) > 1", window)
         expectProblem("1 < 2 && §spend(1101d) > 1", window)
         expectProblem(
             "§activity(8d) > 1",
-            "activity is kept for the half-lives of activity.half_lives only: activity(7d) and activity(28d)")
+            "activity is only available for the half-lives in activity.half_lives: activity(7d) and activity(28d)")
         let windows = (1...Limits.windows).map { "orders(\($0)d) > 0" }.joined(separator: " && ")
         expectProblem(windows + " && §orders(99d) > 0", "there are more than \(Limits.windows) different windows")
         #expect(problem(windows + " && spend(1d) > 0 && orders(1100d) >= 0") != nil)
@@ -58,7 +68,7 @@ import Testing
     }
 
     @Test func refusesWhatCannotBePredicted() {
-        let start = "the instant at which this changes cannot be computed: "
+        let start = "cannot compute when this condition changes: "
         expectProblem(
             "recency < §recency + 1",
             start + "'recency' and 'recency' both change with time; compare each with something that does not")
@@ -68,15 +78,15 @@ import Testing
         expectProblem(
             "activity(7d) + §activity(28d) < 1",
             start + "'activity' and 'activity' both change with time; compare each with something that does not")
-        expectProblem("10 §/ recency < 1", start + "'recency' changes with time and it stands below a division")
+        expectProblem("10 §/ recency < 1", start + "'recency' changes with time and is used as a divisor")
         expectProblem(
-            "30d §/ since_order < 1", start + "'since_order' changes with time and it stands below a division")
+            "30d §/ since_order < 1", start + "'since_order' changes with time and is used as a divisor")
         expectProblem(
             "activity_trend §== 1",
-            start + "'activity_trend' changes with time and never stays equal to anything: use '<' or '>='")
+            start + "'activity_trend' changes with time and cannot be tested for equality: use '<' or '>='")
         expectProblem(
             "1 §!= activity(7d)",
-            start + "'activity' changes with time and never stays equal to anything: use '<' or '>='")
+            start + "'activity' changes with time and cannot be tested for equality: use '<' or '>='")
     }
 
     @Test(arguments: [

@@ -35,7 +35,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
     ])
     func groups(rule: String, expected: Bool) throws {
         if rule.contains("== false") {
-            #expect(problem(rule)?.message.contains("do not chain") == true)
+            #expect(problem(rule)?.message.contains("cannot be chained") == true)
             return
         }
         var scope = scope()
@@ -49,7 +49,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
 
     @Test func tellsWhereAndWhatWasExpected() {
         expectProblem("§", "the rule is empty: write a condition or 'true'")
-        expectProblem("recency <§", "expected a feature, a number, a text or '(', found the end of the rule")
+        expectProblem("recency <§", "expected a feature, a number, a string or '(', found the end of the rule")
         expectProblem("(recency < 3§", "expected ')', found the end of the rule")
         expectProblem("recency < 3§)", "expected an operator or the end of the rule, found ')'")
         expectProblem("recency < 3 §4", "expected an operator or the end of the rule, found '4'")
@@ -57,37 +57,38 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
             "recency < 3 §and idle > 1d", "expected an operator or the end of the rule, found 'and': write '&&'")
         expectProblem("recency < 3 §idle", "expected an operator or the end of the rule, found 'idle'")
         expectProblem("recency §= 3", "'=' is not an operator: write '=='")
-        expectProblem("recency < 3 §& idle < 3d", "write '&&'")
-        expectProblem("recency < 3 §| idle < 3d", "write '||'")
-        expectProblem("recency §% 2 == 0", "'%' does not belong in a rule")
-        expectProblem("recency < §€3", "'€' does not belong in a rule")
+        expectProblem("recency < 3 §& idle < 3d", "'&' is not an operator: write '&&'")
+        expectProblem("recency < 3 §| idle < 3d", "'|' is not an operator: write '||'")
+        expectProblem("recency §% 2 == 0", "unexpected character '%'")
+        expectProblem("recency < §€3", "unexpected character '€'")
         expectProblem(
-            "tier == §'€' || €", "the ladder 'tier' has no rung \"€\"; it has high_value, potential, lost, ordinary")
-        expectProblem("1 < 2 §< 3", "comparisons do not chain: join two of them with '&&'")
-        expectProblem("idle < 3§x", "'x' is no unit of time: write one of ms, s, m, h, d, w after the number")
-        expectProblem("idle < §1.5d", "a duration is a whole number and a unit, such as 36h")
-        expectProblem("idle < §99999999999d", "the duration is too long: at most 365000d")
-        expectProblem("idle < §365001d", "the duration is too long: at most 365000d")
+            "tier == §'€' || €",
+            "unknown rung '€' in the ladder 'tier'. Known rungs: high_value, potential, lost, ordinary")
+        expectProblem("1 < 2 §< 3", "comparisons cannot be chained: join them with '&&'")
+        expectProblem("idle < 3§x", "unknown time unit 'x': write one of ms, s, m, h, d, w after the number")
+        expectProblem("idle < §1.5d", "a duration must be a whole number and a unit, such as 36h")
+        expectProblem("idle < §99999999999d", "the duration is too long: the maximum is 365000d")
+        expectProblem("idle < §365001d", "the duration is too long: the maximum is 365000d")
         #expect(problem("idle < 365000d") == nil)
-        expectProblem("idle < §99999999999999999999d", "a duration is a whole number and a unit, such as 36h")
-        expectProblem("orders_total < §1234567890123456789", "the number has too many digits: at most 18 count")
-        expectProblem("orders_total < §0.1234567890123456789", "the number has too many digits: at most 18 count")
-        expectProblem("tier == §\"lost", "the text that begins here has no end")
-        expectProblem("tier == \"lo§\\\"st\"", "a text in a rule has no escapes")
-        expectProblem("orders §>= 3", "'orders' needs its window, such as orders(90d)")
+        expectProblem("idle < §99999999999999999999d", "a duration must be a whole number and a unit, such as 36h")
+        expectProblem("orders_total < §1234567890123456789", "the number has too many digits: at most 18 are allowed")
+        expectProblem("orders_total < §0.1234567890123456789", "the number has too many digits: at most 18 are allowed")
+        expectProblem("tier == §\"lost", "the string that starts here has no closing quote")
+        expectProblem("tier == \"lo§\\\"st\"", "a string in a rule cannot contain backslash escapes")
+        expectProblem("orders §>= 3", "'orders' needs a window, such as orders(90d)")
         expectProblem("orders(§90) >= 3", "expected a duration such as 90d, found '90'")
         expectProblem("orders(90d §>= 3", "expected ')', found '>='")
-        expectProblem("recency§(90d) >= 3", "'recency' takes no window")
+        expectProblem("recency§(90d) >= 3", "'recency' does not take a window")
         expectProblem(
             "§lifecycle == \"new\"",
-            "the ladder 'lifecycle' is not decided yet here: a rule may only use ladders before its own")
+            "the ladder 'lifecycle' cannot be used here: a rule may only use ladders that come before its own")
         expectProblem(
             "§rcency < 3",
-            "'rcency' is no feature, and a text stands in quotes; there are orders, spend, average_order, orders_total, spend_total, recency, idle, since_order, typical_gap, activity, activity_trend, tier"
+            "unknown feature 'rcency'; did you mean 'recency'? Known names: orders, spend, average_order, orders_total, spend_total, recency, idle, since_order, typical_gap, activity, activity_trend, tier"
         )
         expectProblem(
-            String(repeating: "(", count: 64) + "§(true", "the rule is nested more than 64 deep")
-        expectProblem("§" + String(repeating: " ", count: 2_049), "a rule has at most 2048 bytes")
+            String(repeating: "(", count: 64) + "§(true", "the rule is nested more than 64 levels deep")
+        expectProblem("§" + String(repeating: " ", count: 2_049), "the rule is longer than 2048 bytes")
     }
 
     @Test func placesCountBytes() {

@@ -90,7 +90,7 @@ import Testing
         let (one, two) = (rule(1).text.utf8.count, rule(2).text.utf8.count)
         let filled = rule(1 + (Limits.expressionBytes - one) / (two - one))
         let text = filled.text + String(repeating: " ", count: Limits.expressionBytes - filled.text.utf8.count)
-        #expect(problem(text + " ") == RuleProblem(offset: 0, message: "a rule has at most 2048 bytes"))
+        #expect(problem(text + " ") == RuleProblem(offset: 0, message: "the rule is longer than 2048 bytes"))
         try ExactTests.answersForTheLargestCustomer(text)
 
         let now: Int64 = 1_761_000_000_123
