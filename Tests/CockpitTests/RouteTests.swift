@@ -20,13 +20,13 @@ import Testing
         "GET /v1/trend": .viewer,
         "GET /v1/changes": .viewer,
         "GET /v1/customers": .viewer,
-        "GET /v1/customers.txt": .viewer,
+        "GET /v1/customers.txt": .editor,
         "GET /v1/customers/{id}": .viewer,
         "GET /v1/customer": .viewer,
         "GET /v1/count": .viewer,
         "GET /v1/count.txt": .viewer,
         "GET /v1/follow-up": .viewer,
-        "GET /v1/follow-up.txt": .viewer,
+        "GET /v1/follow-up.txt": .editor,
         "GET /v1/rules": .viewer,
         "POST /v1/rules/preview": .viewer,
         "POST /v1/whatif": .viewer,
@@ -136,8 +136,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "GET /v1/customers/c1.csv", "GET /v1/customers/c1.ndjson", "POST /v1/customers.csv", "POST /v1/follow-up.txt",
-        "GET /v1/unknown.csv", "POST /v1/follow-ups",
+        "POST /v1/customers.csv", "POST /v1/customers.ndjson", "POST /v1/customers.txt",
+        "POST /v1/follow-up.csv", "POST /v1/follow-up.txt",
     ])
     func someRequestsRaiseTheRequiredRole(line: String) {
         #expect(status(line, from: RouteTests.viewer) == 403)

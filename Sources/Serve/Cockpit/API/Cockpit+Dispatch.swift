@@ -6,12 +6,11 @@ extension Cockpit {
     func dispatch(_ request: HTTPRequest, over transport: RouteCall.Transport) -> HTTPResponse {
         let route = Route.find(request, on: transport.listener)
         let (principal, role) = transport.authenticate(request)
-        let required = route.requiredRole(for: request)
-        if role == .anyone && required != .anyone {
+        if role == .anyone && route.role != .anyone {
             return Problem.authenticationRequired(hasUsers: transport.hasUsers).answer
         }
         do throws(Problem) {
-            if role < required {
+            if role < route.role {
                 throw Problem(403, "your account is read-only", "an operator can change that with 'rfmd cockpit user'")
             }
             try route.validate(request)

@@ -29,11 +29,6 @@ struct Route: Sendable {
         case tcp, socket
     }
 
-    /// A property of a request, such as the value of a parameter, on which the required role depends.
-    struct RequestCondition: Sendable {
-        let holds: @Sendable (HTTPRequest) -> Bool
-    }
-
     /// What a route accepts beyond its declaration. Version 1 of the API promises not to break clients, so routes that
     /// were published with looser checks keep them. New routes must be `strict`.
     enum Compatibility: Sendable {
@@ -61,8 +56,6 @@ struct Route: Sendable {
     /// The names of the query parameters.
     let parameters: [String]
     let role: Role
-    /// A request that meets any of these conditions requires at least the editor role.
-    let editorConditions: [RequestCondition]
     /// The only listener on which the route exists, or nil if it exists on both.
     let listener: Listener?
     let compatibility: Compatibility
@@ -71,14 +64,13 @@ struct Route: Sendable {
     /// `role` deliberately has no default, so that the author of every route has to choose one.
     init(
         _ method: Method, _ path: String, parameters: [String], role: Role,
-        editorIf editorConditions: [RequestCondition] = [], only listener: Listener? = nil,
+        only listener: Listener? = nil,
         compatibility: Compatibility = .strict, handler: @escaping Handler
     ) {
         self.method = method
         self.path = path
         self.parameters = parameters
         self.role = role
-        self.editorConditions = editorConditions
         self.listener = listener
         self.compatibility = compatibility
         self.handler = handler
@@ -96,11 +88,6 @@ struct Route: Sendable {
     func matches(_ requestPath: String, on requestListener: Listener) -> Bool {
         guard listener == nil || listener == requestListener else { return false }
         return requestPath == path || pathID(in: requestPath) != nil
-    }
-
-    func requiredRole(for request: HTTPRequest) -> Role {
-        let needsEditor = editorConditions.contains { $0.holds(request) }
-        return needsEditor ? max(role, Role.editor) : role
     }
 
     func accepts(method requestMethod: Method) -> Bool {

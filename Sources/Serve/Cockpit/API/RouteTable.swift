@@ -56,13 +56,10 @@ extension Route {
         Route(.get, "/v1/customers.ndjson", parameters: Parameters.lines, role: .editor, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.customerLines(call.request, call.principal)
         },
-        Route(.get, "/v1/customers.txt", parameters: Parameters.customers, role: .viewer, compatibility: .legacy) {
+        Route(.get, "/v1/customers.txt", parameters: Parameters.customers, role: .editor, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.customers(call.request, call.principal, .table)
         },
-        Route(
-            .get, "/v1/customers/{id}", parameters: ["as"], role: .viewer, editorIf: [.hasExportSuffix],
-            compatibility: .legacy
-        ) {
+        Route(.get, "/v1/customers/{id}", parameters: ["as"], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.customer(call.id, call.request)
         },
         // The id is a query parameter here because browsers remove `..` from a path.
@@ -83,10 +80,7 @@ extension Route {
         Route(.get, "/v1/follow-up.csv", parameters: Parameters.followUps, role: .editor, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .csv)
         },
-        Route(
-            .get, "/v1/follow-up.txt", parameters: Parameters.followUps, role: .viewer, editorIf: [.postsToFollowUp],
-            compatibility: .legacy
-        ) {
+        Route(.get, "/v1/follow-up.txt", parameters: Parameters.followUps, role: .editor, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .table)
         },
         Route(.post, "/v1/follow-up", parameters: ["id"], role: .editor, compatibility: .legacy) {
@@ -128,12 +122,9 @@ extension Route {
         call in PageFiles.answer(call.request)
     }
 
-    /// Handles all other requests that match no route. Sessions and roles are checked first, so a client can get 401 or
-    /// 403 for a path that does not exist.
-    static let notFound = Route(
-        .get, "/{id}", parameters: [], role: .viewer, editorIf: [.hasExportSuffix, .postsToFollowUp],
-        compatibility: .legacy
-    ) {
+    /// Handles all other requests that match no route. The session is checked first, so a client without one gets 401
+    /// for a path that does not exist.
+    static let notFound = Route(.get, "/{id}", parameters: [], role: .viewer, compatibility: .legacy) {
         call throws(Problem) in throw Problem.unknownPath(call.request.path)
     }
 }
@@ -148,16 +139,4 @@ private enum Parameters {
     static let followUps: [String] = ["reason", "due", "sort", "limit"]
     static let followUpPage: [String] = followUps + ["page"]
     static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit"]
-}
-
-extension Route.RequestCondition {
-    /// The path, including any id in it, ends like the path of an export.
-    static let hasExportSuffix = Route.RequestCondition(holds: { request in
-        request.path.hasSuffix(".csv") || request.path.hasSuffix(".ndjson")
-    })
-
-    /// The request is a POST to any path that starts with /v1/follow-up.
-    static let postsToFollowUp = Route.RequestCondition(holds: { request in
-        request.method == "POST" && request.path.hasPrefix("/v1/follow-up")
-    })
 }
