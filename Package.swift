@@ -12,7 +12,7 @@ let strict: [SwiftSetting] = [
 ]
 
 /// What tests run many times over: optimized also for them, and still with every check of a debug build.
-let busy: [SwiftSetting] = [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+let busy: [SwiftSetting] = [.unsafeFlags(["-O", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode", "-assert-config", "Debug", "-gline-tables-only"], .when(configuration: .debug))]
 
 let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
 
@@ -64,7 +64,7 @@ let package = Package(
         library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
 
         // Runtime: runs the core exactly once, on Kafka and on disk.
-        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"]),
+        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], busy),
         library("Runtime/KafkaTransport", ["CRDKafka", "Model", "Worker"]),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
 
@@ -153,7 +153,7 @@ let package = Package(
             ["SnapshotStore", "CZstd", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport"]),
         tests("TelemetryTests", ["Telemetry"]),
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
-        tests("CockpitTests", ["Cockpit", "Codec", "Engine", "History", "Model", "Rules", "TestSupport"]),
+        tests("CockpitTests", ["Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport"]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
         tests("KafkaTransportTests", ["CRDKafka", "KafkaTransport", "Worker", "TestSupport"]),
