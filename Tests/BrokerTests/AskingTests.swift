@@ -7,9 +7,9 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Asking {
-        @Test func everyAnswerIsAsItIsDescribed() throws {
+        @Test func everyResponseMatchesTheOpenAPIDescription() throws {
             let shop = try FollowedShop("described")
-            try shop.live(days: 60)
+            try shop.simulate(days: 60)
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
@@ -22,21 +22,21 @@ extension BrokerTests {
             // The health and metrics endpoints need no session and reveal no customer data.
             let found = try #require(cockpit.log.firstRange(of: #/http://127\.0\.0\.1:\d+/#))
             let address = String(cockpit.log[found])
-            #expect(try Web.ask("\(address)/v1/customers").status == 401)
-            let ready = try Web.ask("\(address)/readyz?verbose&behind=60")
+            #expect(try WebResponse.fetch("\(address)/v1/customers").status == 401)
+            let ready = try WebResponse.fetch("\(address)/readyz?verbose&behind=60")
             #expect(ready.body == "[+]brokers ok\n[+]shards ok\n[+]behind ok\ncheck passed\n")
-            let figures = try Web.ask("\(address)/metrics").body
-            #expect(try Promtool.run(["check", "metrics"], input: figures) == "")
+            let metrics = try WebResponse.fetch("\(address)/metrics").body
+            #expect(try Promtool.run(["check", "metrics"], input: metrics) == "")
             #expect(
-                figures.contains("\nrfmd_cockpit_defects_total 0\n")
-                    && figures.contains("\nrfmd_cockpit_shards_away 0\n"))
-            #expect(!figures.contains("c1"))
+                metrics.contains("\nrfmd_cockpit_defects_total 0\n")
+                    && metrics.contains("\nrfmd_cockpit_shards_away 0\n"))
+            #expect(!metrics.contains("c1"))
             try daemon.stop()
             try cockpit.stop()
         }
 
         /// The state as a CRM would keep it: each customer's rung in each ladder, and their warnings.
-        private struct Known: Equatable {
+        private struct CRMState: Equatable {
             var rungs: [String: [String: String]] = [:]
             var warnings: [String: Set<String>] = [:]
 
@@ -49,7 +49,7 @@ extension BrokerTests {
                 }
             }
 
-            mutating func hear(_ event: StoredRecord, ladder: String?) throws {
+            mutating func apply(_ event: StoredRecord, ladder: String?) throws {
                 let value = try JSONSerialization.jsonObject(with: Data(event.value ?? [])) as? [String: Any]
                 let data = try #require(value?["data"] as? [String: Any])
                 let id = try #require(data["customer_id"] as? String)
@@ -68,7 +68,7 @@ extension BrokerTests {
 
         /// After the daemon has stopped, nothing reports that the intake is idle. A query then returns the state of the
         /// last batch.
-        @Test(.timeLimit(.minutes(2))) func whoStoppedIsAskedAllTheSame() throws {
+        @Test(.timeLimit(.minutes(2))) func queriesWorkAfterTheDaemonStops() throws {
             let shop = try FollowedShop("stopped")
             shop.clock = "wall"
             try shop.addSource()
@@ -76,10 +76,10 @@ extension BrokerTests {
             try shop.scene.producer().send(
                 (0..<9).map { NewRecord("c\($0)", purchase("c\($0)", "e\($0)", "10.00", now)) }, to: shop.inputs[0])
             let daemon = try shop.daemon().awaitReady()
-            try wait(for: "all nine customers", context: "\(daemon.log)") { try shop.asked().count == 9 }
+            try wait(for: "all nine customers", context: "\(daemon.log)") { try shop.queriedState().count == 9 }
             try daemon.stop()
             usleep(6_000_000)
-            #expect(try shop.asked().count == 9)
+            #expect(try shop.queriedState().count == 9)
             try wait(for: "a count with a staleness warning", seconds: 60) {
                 let count = try Command.run(
                     try Repository.binary(), ["query", "--count", "--config", daemon.configuration])
@@ -88,16 +88,16 @@ extension BrokerTests {
             }
         }
 
-        @Test func aFirstLoadNamesTheWarningsThatNoEventWillEnd() throws {
+        @Test func initialLoadListsMutedWarnings() throws {
             let scene = try Scene("muted", partitions: 1)
-            let history = [RecordHeader(name: "rfm-backfill", value: Array("true".utf8))]
+            let backfill = [RecordHeader(name: "rfm-backfill", value: Array("true".utf8))]
             try scene.producer().send(
-                [("old", history), ("new", [])].map {
+                [("old", backfill), ("new", [])].map {
                     NewRecord($0, purchase($0, "e", "10", "2025-01-01T00:00:00Z"), headers: $1)
                 },
                 to: scene.inputs[0])
             let daemon = try scene.start {
-                $0.more = """
+                $0.extraYAML = """
                     warnings: [{ name: once, severity: low, when: "orders_total == 1" }]
                     cockpit: { socket: "\(scene.folder.url("socket").path)" }
                     """
@@ -105,54 +105,54 @@ extension BrokerTests {
             try scene.awaitDrained(daemon)
             let load = try Command.run(
                 try Repository.binary(), ["query", "--json", "--offsets", "--config", daemon.configuration])
-            let ends = load.outputText.split(separator: "\n").dropFirst().map {
+            let suffixes = load.outputText.split(separator: "\n").dropFirst().map {
                 $0.split(separator: "\"warnings\":").last
             }
-            #expect(ends == [#"["once"],"muted_warnings":["once"]}"#, #"["once"]}"#], "\(load.errorText)")
+            #expect(suffixes == [#"["once"],"muted_warnings":["once"]}"#, #"["once"]}"#], "\(load.errorText)")
             try daemon.stop()
         }
 
         /// Orders keep arriving during each load.
-        @Test func aFirstLoadGoesOnWithTheEvents() throws {
+        @Test func initialLoadPlusLaterEventsGivesTheCurrentState() throws {
             let shop = try FollowedShop("loaded")
             let outputs = shop.scene.outputs
             let ladders = outputs.ladders.keys.sorted()
-            try shop.live(days: 30)
+            try shop.simulate(days: 30)
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
             let configuration = try shop.configuration()
             var loads: [URL] = []
-            for round in 0..<4 {
-                let file = shop.folder.url("load-\(round)")
+            for iteration in 0..<4 {
+                let file = shop.folder.url("load-\(iteration)")
                 let load = try Child(
                     try Repository.binary(), ["query", "--json", "--offsets", "--config", configuration],
                     environment: ProcessInfo.processInfo.environment, log: file)
-                while load.process.isRunning { try shop.live(days: 2, customers: 40 + 10 * round) }
-                #expect(try load.waitForEnd() == 0)
+                while load.process.isRunning { try shop.simulate(days: 2, customers: 40 + 10 * iteration) }
+                #expect(try load.waitForExit() == 0)
                 loads.append(file)
             }
-            try shop.live(days: 10)
+            try shop.simulate(days: 10)
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
-            let expected = try Known(try shop.asked().map { $0[...] }, ladders: ladders)
+            let expected = try CRMState(try shop.queriedState().map { $0[...] }, ladders: ladders)
             for file in loads {
                 let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
                 let first =
                     try JSONSerialization.jsonObject(with: Data(try #require(lines.first).utf8)) as? [String: Any]
                 let offsets = try #require(first?["next_offsets"] as? [String: [Int64]])
                 #expect(Set(offsets.keys) == Set(shop.scene.eventTopics))
-                var known = try Known(lines.dropFirst(), ladders: ladders)
-                let before = known
+                var crm = try CRMState(lines.dropFirst(), ladders: ladders)
+                let before = crm
                 for ladder in ladders.map({ Optional($0) }) + [nil] {
                     let topic = ladder.map(outputs.topic(ofLadder:)) ?? outputs.warnings
                     for event in try shop.scene.read(topic)
                     where event.offset >= offsets[topic]?[Int(event.partition.partition)] ?? .max {
-                        try known.hear(event, ladder: ladder)
+                        try crm.apply(event, ladder: ladder)
                     }
                 }
-                #expect(known == expected)
+                #expect(crm == expected)
                 #expect(before != expected, "no event changed the state after the load")
             }
             try daemon.stop()

@@ -20,7 +20,7 @@ extension BrokerTests {
         }
 
         @Test func recordsWaitForTheirSchemas() throws {
-            let played = try PlayedRegistry(
+            let registry = try MockSchemaRegistry(
                 ["schemas/ids/7": Repository.text("\(AvroRecords.topics)/registry/schemas/ids/7")], ["--failures", "3"])
             let scene = try Scene("avro", partitions: 2)
             let producer = try scene.producer()
@@ -29,14 +29,14 @@ extension BrokerTests {
             let mapping = try Repository.text("\(AvroRecords.topics)/input.yaml").split(separator: "\n")
             let daemon = try scene.start {
                 $0.inputYAML = "  - topic: \(scene.inputs[0])\n" + mapping.map { "    \($0)\n" }.joined()
-                $0.more += """
+                $0.extraYAML += """
 
-                    schema_registry: { url: "\(played.url())" }
+                    schema_registry: { url: "\(registry.url())" }
                     money: { currency: EUR }
                     partitions: \(scene.partitions)
                     """
             }.awaitReady()
-            func made() throws -> [String] {
+            func mappedEvents() throws -> [String] {
                 try scene.read(scene.outputs.events).compactMap { record in
                     let event = try JSONSerialization.jsonObject(with: Data(record.valueText.utf8)) as? [String: Any]
                     guard let event, let id = event["order_id"] as? String else { return nil }
@@ -44,10 +44,10 @@ extension BrokerTests {
                 }.sorted()
             }
             let expected = ["purchase V-1 501 59.90", "purchase V-2 502 1.28", "refund V-1 501 9.90"]
-            try wait(for: "the events", context: daemon.status + daemon.log) { try made() == expected }
-            #expect(try played.questions().count { $0 == "/schemas/ids/7" } >= 4)
-            let letters = try scene.read(scene.outputs.deadLetters)
-            #expect(letters.map { $0.header("__rfmd.errors.reason") } == ["unknown_schema"])
+            try wait(for: "the events", context: daemon.status + daemon.log) { try mappedEvents() == expected }
+            #expect(try registry.requestedPaths().count { $0 == "/schemas/ids/7" } >= 4)
+            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            #expect(deadLetters.map { $0.header("__rfmd.errors.reason") } == ["unknown_schema"])
             try daemon.stop()
         }
     }

@@ -33,7 +33,7 @@ extension BrokerTests {
             + Limits.snapshotBufferBytes + 2 * Limits.effectBytesPerBatch
             + TestForm.choose(short: 100, long: 200) << 20
 
-        @Test func aBacklogBehindWhatIsSlowGrowsNoMemory() throws {
+        @Test func memoryStaysBoundedWhenCommitsOrSyncsAreSlow() throws {
             let first = try Scene("commits")
             let producer = try first.producer()
             for number in 0..<BackPressure.records {
@@ -41,20 +41,20 @@ extension BrokerTests {
             }
             try producer.flush()
             #expect(BackPressure.bound < BackPressure.records * BackPressure.bytes)
-            let second = try Scene("syncs", inputs: first.inputs, creates: false)
-            for (scene, place) in [(first, "before rd_kafka_commit_transaction"), (second, "before fsync of a file")] {
-                let slow = PlannedFault(action: .sleep, place: place, times: 1_000_000, milliseconds: 700)
+            let second = try Scene("syncs", inputs: first.inputs, createsInputs: false)
+            for (scene, point) in [(first, "before rd_kafka_commit_transaction"), (second, "before fsync of a file")] {
+                let slow = PlannedFault(action: .sleep, point: point, times: 1_000_000, milliseconds: 700)
                 let daemon = try scene.start(
                     {
                         if TestForm.isLong { return }
                         $0.properties.append(("queued.max.messages.kbytes", "\(BackPressure.waitingKilobytes)"))
                     }, fault: slow)
                 try scene.awaitDrained(daemon, seconds: 240)
-                let most = try daemon.memory().most
-                print("back-pressure: \(place): peak \(most >> 20) MiB, bound \(BackPressure.bound >> 20) MiB")
-                #expect(most < BackPressure.bound, "\(place): \(most >> 20) MiB")
+                let peak = try daemon.memory().peak
+                print("back-pressure: \(point): peak \(peak >> 20) MiB, bound \(BackPressure.bound >> 20) MiB")
+                #expect(peak < BackPressure.bound, "\(point): \(peak >> 20) MiB")
                 try daemon.stop()
-                #expect(daemon.log.contains(slow.line))
+                #expect(daemon.log.contains(slow.logLine))
             }
         }
     }

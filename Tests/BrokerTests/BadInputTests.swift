@@ -13,7 +13,7 @@ extension BrokerTests {
         private static let at = "2025-01-01T12:00:00Z"
 
         /// One record per rejection reason. The customer id identifies each one.
-        private static var unusable: [(reason: RejectionReason, record: NewRecord)] {
+        private static var invalidRecords: [(reason: RejectionReason, record: NewRecord)] {
             func record(_ reason: RejectionReason, _ json: (String) -> String, key: [UInt8]? = nil) -> (
                 RejectionReason, NewRecord
             ) {
@@ -49,10 +49,10 @@ extension BrokerTests {
             ]
         }
 
-        @Test func oneRecordPerReasonIsKeptWhole() throws {
+        @Test func everyRejectionReasonYieldsAnIntactDeadLetter() throws {
             let scene = try Scene("bad", partitions: 1)
             let producer = try scene.producer()
-            for (_, record) in BadInput.unusable { try producer.send(record, to: scene.inputs[0]) }
+            for (_, record) in BadInput.invalidRecords { try producer.send(record, to: scene.inputs[0]) }
             // A tombstone and a type that the mapping does not name are skipped. A record without a key is rejected.
             try producer.send(
                 NewRecord(key: Array("gone".utf8), value: nil, timestamp: BadInput.noon), to: scene.inputs[0])
@@ -70,13 +70,13 @@ extension BrokerTests {
             try scene.awaitDrained(daemon)
             try daemon.stop()
             let audit = try Auditor(scene).run(collector)
-            let expected = BadInput.unusable.map(\.reason.name) + [RejectionReason.keyMismatch.name]
-            let letters = try scene.read(scene.outputs.deadLetters)
-            #expect(letters.map { $0.header("__rfmd.errors.reason") } == expected)
-            #expect(letters.dropLast().map(\.key) == BadInput.unusable.map(\.record.key))
-            #expect(letters.dropLast().map(\.value) == BadInput.unusable.map(\.record.value))
-            #expect(letters.allSatisfy { $0.header("__rfmd.errors.timestamp") == "\(BadInput.noon)" })
-            #expect(letters.first?.headers.prefix(3).map(\.value) == [Array("not_json".utf8), [], nil])
+            let expected = BadInput.invalidRecords.map(\.reason.name) + [RejectionReason.keyMismatch.name]
+            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            #expect(deadLetters.map { $0.header("__rfmd.errors.reason") } == expected)
+            #expect(deadLetters.dropLast().map(\.key) == BadInput.invalidRecords.map(\.record.key))
+            #expect(deadLetters.dropLast().map(\.value) == BadInput.invalidRecords.map(\.record.value))
+            #expect(deadLetters.allSatisfy { $0.header("__rfmd.errors.timestamp") == "\(BadInput.noon)" })
+            #expect(deadLetters.first?.headers.prefix(3).map(\.value) == [Array("not_json".utf8), [], nil])
             #expect(audit.counts.skipped == 2)
             #expect(audit.counts.accepted == 1)
             #expect(audit.counts.consumed == UInt64(expected.count + 3))
@@ -85,7 +85,7 @@ extension BrokerTests {
         }
 
         /// Covers the per-customer limits: the number of stored entries and the total spend.
-        @Test func limitsOfACustomerAreTold() throws {
+        @Test func recordsBeyondCustomerLimitsAreRejected() throws {
             let scene = try Scene("limits", partitions: 1)
             let producer = try scene.producer()
             for number in 0...8_192 {
@@ -114,14 +114,14 @@ extension BrokerTests {
         /// The dead-letter topic has a lower size limit than the input. A record that does not fit is replaced by a
         /// reference to it. Records that fit stay intact, even if they exceed the limit together or fit only when
         /// compressed.
-        @Test func aLetterThatIsTooLargeIsCutShort() throws {
+        @Test func oversizedDeadLetterIsTruncated() throws {
             let scene = try Scene("huge", partitions: 1)
             try scene.cluster.create(
                 [scene.outputs.deadLetters], partitions: 1, configuration: [("max.message.bytes", "40000")])
             let producer = try TestProducer(scene.cluster.bootstrap, compression: "gzip")
             // Random text does not compress well.
-            var dice = RandomSource(seed: 7)
-            func noise(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8(dice.int(33...122)) } }
+            var random = RandomSource(seed: 7)
+            func noise(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8(random.int(33...122)) } }
             let small =
                 (0..<99).map {
                     NewRecord(key: Array("s\($0)".utf8), value: noise(2_000), timestamp: BadInput.noon)
@@ -140,15 +140,16 @@ extension BrokerTests {
             #expect(daemon.log.contains("code=dead_letter_topic_too_small") && daemon.log.contains("max.message.bytes"))
             try scene.awaitDrained(daemon)
             try daemon.stop()
-            let letters = try scene.read(scene.outputs.deadLetters)
-            #expect(letters.count == 101)
-            #expect(letters.prefix(100).map(\.value) == small.map(\.value))
-            let cut = try #require(letters.last)
-            let note = try #require(try JSONSerialization.jsonObject(with: Data(cut.value ?? [])) as? [String: Any])
+            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            #expect(deadLetters.count == 101)
+            #expect(deadLetters.prefix(100).map(\.value) == small.map(\.value))
+            let truncated = try #require(deadLetters.last)
+            let note = try #require(
+                try JSONSerialization.jsonObject(with: Data(truncated.value ?? [])) as? [String: Any])
             #expect(note["truncated"] as? Bool == true)
             #expect(note["offset"] as? Int == 100)
             #expect(note["length"] as? Int == 200_000)
-            #expect(cut.key == Array("huge".utf8))
+            #expect(truncated.key == Array("huge".utf8))
             #expect(daemon.log.contains("letters=1"))
             #expect(try scene.read(scene.name + ".tier").count == 1)
         }

@@ -33,10 +33,10 @@ func difference(_ one: [String: [String]], _ other: [String: [String]]) -> Strin
     for key in Set(one.keys).union(other.keys).sorted() {
         let (left, right) = (one[key] ?? [], other[key] ?? [])
         if left == right { continue }
-        let place =
+        let index =
             zip(left, right).enumerated().first { $0.element.0 != $0.element.1 }?.offset ?? min(left.count, right.count)
         return
-            "\(key): \(left.count) and \(right.count) events; at \(place):\n  \(place < left.count ? left[place] : "-")\n  \(place < right.count ? right[place] : "-")"
+            "\(key): \(left.count) and \(right.count) events; at \(index):\n  \(index < left.count ? left[index] : "-")\n  \(index < right.count ? right[index] : "-")"
     }
     return nil
 }

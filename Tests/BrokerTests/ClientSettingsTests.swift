@@ -14,13 +14,13 @@ import Testing
         var size = text.count
         let result = rd_kafka_conf_get(rd_kafka_conf(client.pointer), name, &text, &size)
         #expect(result == RD_KAFKA_CONF_OK)
-        return cText(text)
+        return stringFromCBuffer(text)
     }
 
     /// Statistics would pile up in a client's queue, because some clients are never polled.
-    @Test func nobodyCollectsStatistics() throws {
+    @Test func statisticsAreDisabledForEveryClient() throws {
         let kinds: [Client.Kind] = [
-            .reader, .consumer(FetchAhead(partitions: 1)), .producer(transactionalID: "t"), .admin,
+            .reader, .consumer(PrefetchLimits(partitions: 1)), .producer(transactionalID: "t"), .admin,
         ]
         for kind in kinds {
             let interval = try ClientSettingsTests.value(
@@ -30,7 +30,7 @@ import Testing
     }
 
     /// A Kafka user with ACLs for the configured group must not need ACLs for another group.
-    @Test func readersNameNoOtherGroup() throws {
+    @Test func readersUseTheConfiguredGroup() throws {
         #expect(try ClientSettingsTests.value("group.id", .reader, []) == "shop")
     }
 }

@@ -17,10 +17,11 @@ extension BrokerTests {
                   - { name: gone }
             """
 
-        private func sendClicks(_ scene: Scene, _ names: String, count: Int) throws {
+        private func sendClicks(_ scene: Scene, _ idPrefix: String, count: Int) throws {
             let now = ISO8601DateFormatter().string(from: Date())
             try scene.producer().send(
-                (0..<count).map { NewRecord("\(names)\($0)", click("\(names)\($0)", "e", now)) }, to: scene.inputs[0])
+                (0..<count).map { NewRecord("\(idPrefix)\($0)", click("\(idPrefix)\($0)", "e", now)) },
+                to: scene.inputs[0])
         }
 
         private func rungs(_ events: [StoredRecord]) throws -> [String: [(rung: String, due: Date)]] {
@@ -37,11 +38,11 @@ extension BrokerTests {
             return rungs
         }
 
-        @Test func deadlinesOfAWeekFireOnceInTheirOrder() throws {
+        @Test func deadlinesMissedForAWeekFireOnceInOrder() throws {
             let scene = try Scene("week", ladders: ["pulse"])
             let options: (inout Scene.Options) -> Void = {
                 $0.clock = "wall"
-                $0.more = Clocks.days
+                $0.extraYAML = Clocks.days
             }
             try sendClicks(scene, "c", count: 300)
             let before = try scene.start(options).awaitReady()
@@ -49,7 +50,7 @@ extension BrokerTests {
             try scene.awaitDrained(before)
             try before.stop()
 
-            let later = PlannedFault(action: .shift, place: "clock", milliseconds: 7 * Clocks.day)
+            let later = PlannedFault(action: .shift, point: "clock", milliseconds: 7 * Clocks.day)
             let after = try scene.start(options, fault: later)
             try scene.awaitEvents("a week of deadlines", after) { events in
                 events.filter { $0.valueText.contains("\"to\":\"gone\"") }.count == 300
@@ -72,14 +73,14 @@ extension BrokerTests {
             }
         }
 
-        @Test func aClockThatJumpsAYearFiresNothing() throws {
+        @Test func clockJumpOfAYearIsIgnored() throws {
             let scene = try Scene("jump", partitions: 1, ladders: ["pulse"])
             let options: (inout Scene.Options) -> Void = {
                 $0.clock = "wall"
-                $0.more = BrokerTests.pulse
+                $0.extraYAML = BrokerTests.idleRules
             }
             try sendClicks(scene, "early", count: 20)
-            let jump = PlannedFault(action: .shift, place: "clock", every: 300, milliseconds: 366 * Clocks.day)
+            let jump = PlannedFault(action: .shift, point: "clock", every: 300, milliseconds: 366 * Clocks.day)
             let daemon = try scene.start(options, fault: jump).awaitReady()
             let collector = try JournalCollector(scene)
             try daemon.awaitLog("code=clock_jumped")

@@ -12,7 +12,7 @@ extension BrokerTests {
             let scene: Scene
             let folder: TemporaryFolder
             private let producer: TestProducer
-            private var told: [(day: Int, json: String)] = []
+            private var sent: [(day: Int, json: String)] = []
             private(set) var today = -1
 
             init(_ label: String) throws {
@@ -23,7 +23,7 @@ extension BrokerTests {
 
             var yaml: String {
                 scene.yaml {
-                    $0.more = """
+                    $0.extraYAML = """
                         cockpit:
                           { listen: "127.0.0.1:0", socket: "\(folder.url("socket").path)", folder: "\(folder.url("kept").path)",
                             lists: [ { name: call-today, where: "recency >= 0", sort: -spend_total, limit: 7, folder: "\(folder.url.path)",
@@ -34,7 +34,7 @@ extension BrokerTests {
 
             /// Produces events for frequent, occasional and lapsed customers. Each day ends with a click in both
             /// partitions.
-            func live(days: Int) throws {
+            func simulate(days: Int) throws {
                 for _ in 0..<days {
                     today += 1
                     for number in 0..<60 where today >= number && (today + number) % (number % 12 + 2) == 0 {
@@ -48,7 +48,7 @@ extension BrokerTests {
             }
 
             /// Produces records that are not valid JSON.
-            func sendFaulty(_ count: Int) throws {
+            func sendInvalid(_ count: Int) throws {
                 for number in 0..<count {
                     try producer.send(NewRecord("c1", "no JSON \(number)"), to: scene.inputs[0], partition: 1)
                 }
@@ -61,7 +61,7 @@ extension BrokerTests {
             }
 
             private func send(_ number: Int, _ json: String) throws {
-                told.append((today, json))
+                sent.append((today, json))
                 try producer.send(NewRecord("c\(number)", json), to: scene.inputs[0], partition: Int32(number % 2))
             }
 
@@ -71,14 +71,14 @@ extension BrokerTests {
             }
 
             /// Returns the number of customers per tier at the end of `day`, by replaying the events up to then.
-            func replayed(until day: Int) throws -> [String: Int] {
-                let events = told.filter { $0.day <= day }.map { $0.json + "\n" }.joined()
+            func replayedTierCounts(until day: Int) throws -> [String: Int] {
+                let events = sent.filter { $0.day <= day }.map { $0.json + "\n" }.joined()
                 let file = try folder.write(events, to: "until.ndjson")
                 let end = Date(timeIntervalSince1970: 1_735_689_600 + Double(day + 1) * 86_400 - 1)
                 let run = try rfmd(
                     "replay", "--until", ISO8601DateFormatter().string(from: end), "--state",
                     folder.url("state").path, file)
-                guard run.status == 0 else { throw Missing("rfmd replay failed: \(run.errorText)") }
+                guard run.status == 0 else { throw UnmetExpectation("rfmd replay failed: \(run.errorText)") }
                 var counts: [String: Int] = [:]
                 for line in try String(contentsOf: folder.url("state"), encoding: .utf8).split(separator: "\n") {
                     let customer = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any]
@@ -88,7 +88,7 @@ extension BrokerTests {
             }
 
             /// Sends an HTTP request over the Unix socket, as any local program would.
-            func ask(_ path: String, _ parameters: [String: String] = [:], post: String? = nil) throws -> (
+            func request(_ path: String, _ parameters: [String: String] = [:], post: String? = nil) throws -> (
                 status: Int, body: [String: Any]
             ) {
                 let script = """
@@ -101,13 +101,15 @@ extension BrokerTests {
                     answer = connection.getresponse()
                     print(json.dumps({"status": answer.status, "body": json.loads(answer.read() or b"{}")}))
                     """
-                let given = String(decoding: try JSONSerialization.data(withJSONObject: parameters), as: UTF8.self)
+                let encodedParameters = String(
+                    decoding: try JSONSerialization.data(withJSONObject: parameters), as: UTF8.self)
                 let run = try Command.run(
-                    "python3", ["-c", script, folder.url("socket").path, path, given] + (post.map { [$0] } ?? []))
-                guard let answer = try JSONSerialization.jsonObject(with: run.output) as? [String: Any],
-                    let status = answer["status"] as? Int
-                else { throw Missing("no valid response: \(run.errorText)") }
-                return (status, answer["body"] as? [String: Any] ?? [:])
+                    "python3",
+                    ["-c", script, folder.url("socket").path, path, encodedParameters] + (post.map { [$0] } ?? []))
+                guard let response = try JSONSerialization.jsonObject(with: run.output) as? [String: Any],
+                    let status = response["status"] as? Int
+                else { throw UnmetExpectation("no valid response: \(run.errorText)") }
+                return (status, response["body"] as? [String: Any] ?? [:])
             }
 
             /// Waits until the trend is complete and returns its points, keyed by the number of days since the shop
@@ -118,73 +120,74 @@ extension BrokerTests {
                     for: "the history up to day \(today)", seconds: 60,
                     context: "\(cockpit.status)\n\(cockpit.log.suffix(2_000))"
                 ) {
-                    let answer = try ask("/v1/trend", ["days": "56"])
-                    guard answer.status == 200, let told = answer.body["points"] as? [[String: Any]] else {
+                    let response = try request("/v1/trend", ["days": "56"])
+                    guard response.status == 200, let reported = response.body["points"] as? [[String: Any]] else {
                         return false
                     }
                     points = [:]
-                    for (place, point) in told.reversed().enumerated() {
+                    for (index, point) in reported.reversed().enumerated() {
                         guard let counts = point["customers"] as? [String: Int] else { return false }
-                        points[today - 7 * place] = counts.filter { $0.value > 0 }
+                        points[today - 7 * index] = counts.filter { $0.value > 0 }
                     }
-                    let last = try replayed(until: today)
+                    let last = try replayedTierCounts(until: today)
                     return points[today] == last
                 }
                 return points
             }
         }
 
-        @Test func earlierDaysAreWhatTheyWere() throws {
+        @Test func historyMatchesAReplayOfEachDay() throws {
             let shop = try Shop("past")
-            try shop.live(days: 100)
+            try shop.simulate(days: 100)
             let daemon = try DaemonProcess(shop.yaml).awaitReady()
             try shop.scene.awaitDrained(daemon)
-            let cockpit = try DaemonProcess(shop.yaml, verb: "cockpit")
+            let cockpit = try DaemonProcess(shop.yaml, subcommand: "cockpit")
             let points = try shop.trend(cockpit)
             #expect(points.count == 9)
-            let expected = try Dictionary(uniqueKeysWithValues: points.keys.map { ($0, try shop.replayed(until: $0)) })
+            let expected = try Dictionary(
+                uniqueKeysWithValues: points.keys.map { ($0, try shop.replayedTierCounts(until: $0)) })
             #expect(points == expected)
-            try figuresLeadToTheirCustomers(shop)
-            try ticksAreForOneReason(shop)
-            try listsAreDelivered(shop)
-            try whatIsUnusualIsTold(shop)
+            try checkAggregatesMatchTheirQueries(shop)
+            try checkFollowUpMarks(shop)
+            try checkListDelivery(shop)
+            try checkAlerts(shop)
             // The cockpit is down for some days, and later loses its database. It must recover everything from Kafka.
             try cockpit.kill9()
-            try shop.live(days: 7)
+            try shop.simulate(days: 7)
             try shop.scene.awaitDrained(daemon)
-            let second = try DaemonProcess(shop.yaml, verb: "cockpit")
+            let second = try DaemonProcess(shop.yaml, subcommand: "cockpit")
             let later = try shop.trend(second)
             #expect(later.filter { $0.key < 100 } == points.filter { $0.key > 44 })
             try second.stop()
             for name in ["history.db", "history.db-wal", "history.db-shm"] {
                 try? FileManager.default.removeItem(at: shop.folder.url("kept").appending(path: name))
             }
-            let third = try DaemonProcess(shop.yaml, verb: "cockpit")
+            let third = try DaemonProcess(shop.yaml, subcommand: "cockpit")
             #expect(try shop.trend(third) == later)
             try third.stop()
             try daemon.stop()
         }
 
         /// Checks that each aggregate equals the number of customers that its drill-down query selects.
-        private func figuresLeadToTheirCustomers(_ shop: Shop) throws {
+        private func checkAggregatesMatchTheirQueries(_ shop: Shop) throws {
             var checked = 0
-            func check(_ figure: [String: Any], _ name: String) throws {
-                guard let value = figure["customers"] as? Int else { return }
-                var question: [String: String] = [:]
-                if let rule = figure["where"] as? String { question["where"] = rule }
-                if let moved = figure["moved"] as? [String: String] { question.merge(moved) { $1 } }
-                guard !question.isEmpty else { return }
-                let count = try shop.ask("/v1/count", question).body["total"] as? Int
-                #expect(count == value, "\(name): \(question)")
+            func check(_ aggregate: [String: Any], _ name: String) throws {
+                guard let value = aggregate["customers"] as? Int else { return }
+                var query: [String: String] = [:]
+                if let rule = aggregate["where"] as? String { query["where"] = rule }
+                if let moved = aggregate["moved"] as? [String: String] { query.merge(moved) { $1 } }
+                guard !query.isEmpty else { return }
+                let count = try shop.request("/v1/count", query).body["total"] as? Int
+                #expect(count == value, "\(name): \(query)")
                 checked += 1
             }
-            let tiers = try shop.ask("/v1/tiers", ["period": "30d"]).body
+            let tiers = try shop.request("/v1/tiers", ["period": "30d"]).body
             for name in ["rungs", "flows", "funnel"] {
-                for figure in try #require(tiers[name] as? [[String: Any]]) { try check(figure, name) }
+                for aggregate in try #require(tiers[name] as? [[String: Any]]) { try check(aggregate, name) }
             }
             let matrix = try #require(tiers["matrix"] as? [String: Any])
             for cell in try #require(matrix["cells"] as? [[String: Any]]) { try check(cell, "matrix") }
-            let rules = try shop.ask("/v1/rules").body
+            let rules = try shop.request("/v1/rules").body
             for warning in try #require(rules["warnings"] as? [[String: Any]]) { try check(warning, "warnings") }
             #expect(checked > 30)
             let count = try shop.rfmd("query", "--moved", "30d", "--count").outputText
@@ -192,36 +195,36 @@ extension BrokerTests {
             #expect(count == "\(flows.reduce(0) { $0 + ($1["customers"] as? Int ?? 0) })\n")
             // The counts in a rules preview must also match their queries.
             let draft = #"{"ladders":{"tier":{"high_value":"orders(90d) >= 3"}}}"#
-            let preview = try shop.ask("/v1/rules/preview", post: draft)
+            let preview = try shop.request("/v1/rules/preview", post: draft)
             #expect(preview.status == 200 && (preview.body["moved"] as? Int ?? 0) > 0)
             let moves = try #require(preview.body["moves"] as? [[String: Any]])
             #expect(moves.allSatisfy { $0["where"] is String })
             for move in moves { try check(move, "preview") }
             #expect((preview.body["configuration"] as? String)?.contains("when: 'orders(90d) >= 3'") == true)
-            let wrong = try shop.ask(
+            let wrong = try shop.request(
                 "/v1/rules/preview", post: #"{"ladders":{"tier":{"high_value":"orders(90d) >> 3"}}}"#)
             #expect(wrong.status == 422 && wrong.body["rung"] as? String == "high_value" && wrong.body["offset"] is Int)
         }
 
         /// Checks the alerts for rejected records and for customers who are one order short of the highest tier.
-        private func whatIsUnusualIsTold(_ shop: Shop) throws {
+        private func checkAlerts(_ shop: Shop) throws {
             func alerts() throws -> [String: [String: Any]] {
-                let all = try #require(try shop.ask("/v1/overview").body["alerts"] as? [[String: Any]])
+                let all = try #require(try shop.request("/v1/overview").body["alerts"] as? [[String: Any]])
                 return Dictionary(uniqueKeysWithValues: all.map { ($0["id"] as? String ?? "", $0) })
             }
             #expect(try alerts()["rejected"] == nil)
-            try shop.sendFaulty(8)
+            try shop.sendInvalid(8)
             try wait(for: "the alert", seconds: 30) { try alerts()["rejected"]?["value"] as? Int == 8 }
-            let reasons = try shop.ask("/v1/operations").body["rejected"] as? [[String: Any]]
+            let reasons = try shop.request("/v1/operations").body["rejected"] as? [[String: Any]]
             #expect(reasons?.map { $0["reason"] as? String } == ["not_json"])
             if let short = try alerts()["one_order_short"] {
                 let rule = try #require(short["where"] as? String)
-                #expect(try shop.ask("/v1/count", ["where": rule]).body["total"] as? Int == short["value"] as? Int)
+                #expect(try shop.request("/v1/count", ["where": rule]).body["total"] as? Int == short["value"] as? Int)
             }
         }
 
         /// Checks that a list is written to its folder and passed to the local sendmail.
-        private func listsAreDelivered(_ shop: Shop) throws {
+        private func checkListDelivery(_ shop: Shop) throws {
             let program = try shop.folder.write(
                 "#!/bin/sh\necho \"$@\" > \"$0.sent\"\ncat >> \"$0.sent\"\n", to: "sendmail")
             #expect(chmod(program, 0o755) == 0)
@@ -246,18 +249,18 @@ extension BrokerTests {
             #expect(none.status == 64 && none.errorText.contains("the configured lists are call-today"))
         }
 
-        private func ticksAreForOneReason(_ shop: Shop) throws {
-            let list = try shop.ask("/v1/follow-up").body
+        private func checkFollowUpMarks(_ shop: Shop) throws {
+            let list = try shop.request("/v1/follow-up").body
             let rows = try #require(list["rows"] as? [[String: Any]])
             let customer = try #require(rows.first?["customer_id"] as? String)
             let all = try #require((list["all"] as? [String: Any])?["customers"] as? Int)
-            #expect(try shop.ask("/v1/follow-up/\(customer)", post: #"{"done":true}"#).status == 204)
-            #expect(try (shop.ask("/v1/follow-up").body["all"] as? [String: Any])?["customers"] as? Int == all - 1)
-            let done = try shop.ask("/v1/follow-up", ["reason": "done"]).body["rows"] as? [[String: Any]]
+            #expect(try shop.request("/v1/follow-up/\(customer)", post: #"{"done":true}"#).status == 204)
+            #expect(try (shop.request("/v1/follow-up").body["all"] as? [String: Any])?["customers"] as? Int == all - 1)
+            let done = try shop.request("/v1/follow-up", ["reason": "done"]).body["rows"] as? [[String: Any]]
             #expect(done?.map { $0["customer_id"] as? String } == [customer])
-            #expect(try shop.ask("/v1/follow-up/\(customer)", post: #"{"done":false}"#).status == 204)
-            #expect(try (shop.ask("/v1/follow-up").body["all"] as? [String: Any])?["customers"] as? Int == all)
-            #expect(try shop.ask("/v1/follow-up/nobody", post: #"{"done":true}"#).status == 404)
+            #expect(try shop.request("/v1/follow-up/\(customer)", post: #"{"done":false}"#).status == 204)
+            #expect(try (shop.request("/v1/follow-up").body["all"] as? [String: Any])?["customers"] as? Int == all)
+            #expect(try shop.request("/v1/follow-up/nobody", post: #"{"done":true}"#).status == 404)
         }
     }
 }

@@ -10,7 +10,7 @@ extension BrokerTests {
     @Suite struct CrashPoints {
         /// The crash points. Each is passed up to `maxHits` times before the crash, so that there is work to lose by
         /// then.
-        private static let points: [(place: String, comings: Int)] = [
+        private static let points: [(point: String, maxHits: Int)] = [
             ("before rd_kafka_init_transactions", 1), ("after rd_kafka_init_transactions", 1),
             ("sent InitProducerId", 1), ("sent JoinGroup", 1), ("sent SyncGroup", 1), ("sent OffsetFetch", 1),
             ("before rd_kafka_begin_transaction", 10), ("after rd_kafka_begin_transaction", 10),
@@ -27,24 +27,24 @@ extension BrokerTests {
         ]
 
         @Test func aCrashAtAnyNamedPointChangesNothing() throws {
-            var dice = TestDice("aCrashAtAnyNamedPointChangesNothing")
+            var random = TestRandom("aCrashAtAnyNamedPointChangesNothing")
             let scene = try Scene("points", partitions: 4)
-            let load = Load(
-                EventGenerator(seed: dice.seed, customers: 3_000, step: 240_000), try scene.producer(),
+            let load = LoadGenerator(
+                EventGenerator(seed: random.seed, customers: 3_000, step: 240_000), try scene.producer(),
                 topics: scene.inputs, count: 400_000, perSecond: 1_000)
             let first = try scene.start().awaitReady()
             let collector = try JournalCollector(scene)
             try first.kill9()
             // The short form tests every fourth point, starting from a random one.
-            let (step, from) = TestForm.isLong ? (1, 0) : (4, dice.roll(4))
-            for (place, comings) in stride(from: from, to: CrashPoints.points.count, by: step).map({
+            let (step, from) = TestForm.isLong ? (1, 0) : (4, random.nextInt(4))
+            for (point, maxHits) in stride(from: from, to: CrashPoints.points.count, by: step).map({
                 CrashPoints.points[$0]
             }) {
-                let fault = PlannedFault(action: .kill, place: place, every: 1 + dice.roll(comings))
+                let fault = PlannedFault(action: .kill, point: point, every: 1 + random.nextInt(maxHits))
                 let daemon = try scene.start(fault: fault)
                 let code = try daemon.waitForEnd(seconds: 60)
-                #expect(code == -SIGKILL && daemon.log.contains(fault.line), "\(fault): \(daemon.log.suffix(1_000))")
-                if place.hasSuffix(" write") {
+                #expect(code == -SIGKILL && daemon.log.contains(fault.logLine), "\(fault): \(daemon.log.suffix(1_000))")
+                if point.hasSuffix(" write") {
                     let files = try FileManager.default.subpathsOfDirectory(atPath: scene.folder.url.path)
                     #expect(files.contains { $0.hasSuffix(".tmp") }, "\(fault) did not hit a snapshot write: \(files)")
                 }
@@ -54,32 +54,34 @@ extension BrokerTests {
             try scene.awaitDrained(last)
             try last.stop()
             let audit = try Auditor(scene).run(collector)
-            #expect(audit.causes[.deadline, default: 0] > 0 && audit.counts.rejected > 0, "seed \(dice.seed)")
+            #expect(audit.causes[.deadline, default: 0] > 0 && audit.counts.rejected > 0, "seed \(random.seed)")
 
-            let calm = try Scene("calmpoints", inputs: scene.inputs, partitions: 4, creates: false)
-            let uninterrupted = try calm.start().awaitReady()
-            try calm.awaitDrained(uninterrupted)
+            let baseline = try Scene("calmpoints", inputs: scene.inputs, partitions: 4, createsInputs: false)
+            let uninterrupted = try baseline.start().awaitReady()
+            try baseline.awaitDrained(uninterrupted)
             try uninterrupted.stop()
-            let with = decisions(try scene.events()) { $0.replacingOccurrences(of: scene.name, with: "") }
-            let without = decisions(try calm.events()) { $0.replacingOccurrences(of: calm.name, with: "") }
-            #expect(!with.isEmpty)
-            #expect(difference(with, without) == nil, "seed \(dice.seed)")
+            let withCrashes = decisions(try scene.events()) { $0.replacingOccurrences(of: scene.name, with: "") }
+            let withoutCrashes = decisions(try baseline.events()) {
+                $0.replacingOccurrences(of: baseline.name, with: "")
+            }
+            #expect(!withCrashes.isEmpty)
+            #expect(difference(withCrashes, withoutCrashes) == nil, "seed \(random.seed)")
         }
 
         /// Swift terminates a process when an allocation fails, wherever that happens.
-        @Test func anAllocationThatFailsIsACrashLikeAnyOther() throws {
-            var dice = TestDice("failedAllocationIsRecoveredLikeAnyCrash")
+        @Test func failedAllocationIsRecoveredLikeAnyCrash() throws {
+            var random = TestRandom("failedAllocationIsRecoveredLikeAnyCrash")
             let scene = try Scene("memory", partitions: 2)
-            let load = Load(
-                EventGenerator(seed: dice.seed, customers: 1_000, step: 240_000), try scene.producer(),
+            let load = LoadGenerator(
+                EventGenerator(seed: random.seed, customers: 1_000, step: 240_000), try scene.producer(),
                 topics: scene.inputs, count: 400_000, perSecond: 1_000)
             let first = try scene.start().awaitReady()
             let collector = try JournalCollector(scene)
             try first.kill9()
             for _ in 0..<TestForm.choose(short: 3, long: 8) {
-                let fault = PlannedFault(action: .fail, place: "malloc", every: 1_000 + dice.roll(60_000))
+                let fault = PlannedFault(action: .fail, point: "malloc", every: 1_000 + random.nextInt(60_000))
                 let daemon = try scene.start(fault: fault)
-                try daemon.awaitLog(fault.line)
+                try daemon.awaitLog(fault.logLine)
                 // A library may tolerate the failed allocation, in which case the daemon keeps running.
                 try wait(for: "the daemon to exit or become ready", seconds: 60, context: "\(fault): \(daemon.log)") {
                     !daemon.isRunning || daemon.isReady
@@ -95,9 +97,9 @@ extension BrokerTests {
 
         /// A worker is killed, or suspended for longer than its session timeout, after it has sent its offsets but
         /// before its commit completes. Its shards move to another worker, and then it rejoins.
-        @Test func aWorkerBetweenItsOffsetsAndItsCommitLosesItsShards() throws {
+        @Test func shardsMoveWhenAWorkerFailsBetweenOffsetsAndCommit() throws {
             let scene = try Scene("between", partitions: 4)
-            let load = Load(
+            let load = LoadGenerator(
                 EventGenerator(seed: 17, customers: 1_000, step: 240_000), try scene.producer(), topics: scene.inputs,
                 count: 400_000, perSecond: 1_000)
             func options(_ name: String) -> (inout Scene.Options) -> Void {
@@ -111,23 +113,23 @@ extension BrokerTests {
             }
             let other = try scene.start(options("other")).awaitReady()
             let collector = try JournalCollector(scene)
-            for place in ["after rd_kafka_send_offsets_to_transaction", "sent EndTxn"] {
-                let kill = PlannedFault(action: .kill, place: place, every: 15)
+            for point in ["after rd_kafka_send_offsets_to_transaction", "sent EndTxn"] {
+                let kill = PlannedFault(action: .kill, point: point, every: 15)
                 let killed = try scene.start(options("one"), fault: kill)
                 #expect(try killed.waitForEnd() == -SIGKILL)
-                #expect(killed.log.contains(kill.line))
-                try other.awaitNow("running; 4 shards")
+                #expect(killed.log.contains(kill.logLine))
+                try other.awaitCurrentStatus("running; 4 shards")
 
-                let stop = PlannedFault(action: .stop, place: place, every: 15)
+                let stop = PlannedFault(action: .stop, point: point, every: 15)
                 let stopped = try scene.start(options("one"), fault: stop)
-                try stopped.awaitLog(stop.line)
-                try other.awaitNow("running; 4 shards")
+                try stopped.awaitLog(stop.logLine)
+                try other.awaitCurrentStatus("running; 4 shards")
                 stopped.signal(SIGCONT)
-                try other.awaitNow("running; 2 shards")
-                try stopped.awaitNow("running; 2 shards")
+                try other.awaitCurrentStatus("running; 2 shards")
+                try stopped.awaitCurrentStatus("running; 2 shards")
                 try stopped.stop()
             }
-            try other.awaitNow("running; 4 shards")
+            try other.awaitCurrentStatus("running; 4 shards")
             try load.stop()
             try scene.awaitDrained(other)
             try other.stop()

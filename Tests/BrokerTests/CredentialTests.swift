@@ -10,7 +10,7 @@ extension BrokerTests {
         private func start(_ scene: Scene, password file: String) throws -> DaemonProcess {
             try DaemonProcess(
                 scene.yaml {
-                    $0.bootstrap = scene.cluster.guardedBootstrap
+                    $0.bootstrap = scene.cluster.saslBootstrap
                     $0.properties += [
                         ("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "PLAIN"),
                         ("sasl.username", "rfmd"), ("sasl.password", "@"),
@@ -24,7 +24,7 @@ extension BrokerTests {
             return path
         }
 
-        @Test func passwordsAreAskedForAgainAndAgain() throws {
+        @Test func authenticationIsRetriedAndSurvivesPasswordChanges() throws {
             let cluster = try TestCluster(brokers: 1, password: "first-one")
             try cluster.start()
             let scene = try Scene("password", cluster: cluster)
@@ -34,7 +34,7 @@ extension BrokerTests {
             let early = try start(scene, password: try secret(scene, "second-one"))
             try early.awaitLog("code=brokers_unreachable")
             try early.awaitLog("uthentication failed")
-            try early.awaitNow("waiting for the brokers")
+            try early.awaitCurrentStatus("waiting for the brokers")
             #expect(!early.isReady)
             try cluster.setPassword("second-one")
             try early.awaitReady()
@@ -42,15 +42,15 @@ extension BrokerTests {
 
             // In this time, each connection expires and is re-established at least twice.
             let producer = try scene.producer()
-            let began = Date()
-            while Date().timeIntervalSince(began) < 8 {
+            let startedAt = Date()
+            while Date().timeIntervalSince(startedAt) < 8 {
                 try producer.send((0..<100).map { _ in generator.next() }, to: scene.inputs[0])
                 try scene.awaitDrained(early)
             }
-            try early.awaitNow("running; 2 shards")
+            try early.awaitCurrentStatus("running; 2 shards")
 
             try cluster.setPassword("third-one")
-            try early.awaitNow("waiting for a broker", seconds: 90)
+            try early.awaitCurrentStatus("waiting for a broker", seconds: 90)
             try wait(for: "a status with the authentication error", context: early.log) {
                 early.status.contains("uthentication failed")
             }

@@ -20,9 +20,10 @@ extension BrokerTests {
             init(_ label: String) throws {
                 scene = try Scene(label, partitions: 2)
                 folder = try TemporaryFolder()
-                noRate = try folder.write(scene.yaml { $0.more = "money: { currency: CNY }" }, to: "no-rate.yaml")
+                noRate = try folder.write(scene.yaml { $0.extraYAML = "money: { currency: CNY }" }, to: "no-rate.yaml")
                 withRate = try folder.write(
-                    scene.yaml { $0.more = "money: { currency: CNY, rates: { SEK: \"0.7\" } }" }, to: "with-rate.yaml")
+                    scene.yaml { $0.extraYAML = "money: { currency: CNY, rates: { SEK: \"0.7\" } }" },
+                    to: "with-rate.yaml")
             }
 
             func dlq(_ arguments: [String], config: String? = nil) throws -> Command {
@@ -33,7 +34,8 @@ extension BrokerTests {
             /// Runs the daemon until it has committed `records` records and has no lag.
             func drain(_ records: Int, rate: Bool) throws {
                 let daemon = try scene.start {
-                    $0.more = rate ? "money: { currency: CNY, rates: { SEK: \"0.7\" } }" : "money: { currency: CNY }"
+                    $0.extraYAML =
+                        rate ? "money: { currency: CNY, rates: { SEK: \"0.7\" } }" : "money: { currency: CNY }"
                 }.awaitReady()
                 try daemon.awaitStatus("lag 0; records \(records),")
                 try daemon.stop()
@@ -55,7 +57,7 @@ extension BrokerTests {
             }
         }
 
-        @Test func whatIsReplayedTakesTheWayOfEveryRecord() throws {
+        @Test func replayedDeadLettersAreProcessedLikeNewRecords() throws {
             let shop = try Shop("dlq")
             try shop.sell(20)
             try shop.drain(21, rate: false)
@@ -65,14 +67,14 @@ extension BrokerTests {
             let list = try shop.dlq(["list"])
             #expect(list.status == 0, "\(list.errorText)")
             #expect(list.outputText.hasSuffix("21 dead letters: 20 unknown_currency, 1 not_json; 0 replayed\n"))
-            let places = list.outputText.split(separator: "\n").filter { $0.contains("not_json:") }
+            let locations = list.outputText.split(separator: "\n").filter { $0.contains("not_json:") }
                 .compactMap { $0.split(separator: " ").first.map(String.init) }
-            #expect(places.count == 1)
-            let whole = try shop.dlq(["show"] + places)
-            #expect(whole.outputText.contains("reason     not_json: "))
+            #expect(locations.count == 1)
+            let shown = try shop.dlq(["show"] + locations)
+            #expect(shown.outputText.contains("reason     not_json: "))
             // Control characters from a record are escaped before they reach the terminal.
-            #expect(whole.outputText.contains("{\"broken\\u{1b}[2J") && !whole.outputText.contains("\u{1B}"))
-            #expect(try shop.dlq(["show", "--value"] + places).output == Data("{\"broken\u{1B}[2J".utf8))
+            #expect(shown.outputText.contains("{\"broken\\u{1b}[2J") && !shown.outputText.contains("\u{1B}"))
+            #expect(try shop.dlq(["show", "--value"] + locations).output == Data("{\"broken\u{1B}[2J".utf8))
 
             let dry = try shop.dlq(["replay", "--reason", "unknown_currency", "--dry-run"])
             #expect(dry.outputText == "20 dead letters would be replayed\n", "\(dry.errorText)")
@@ -123,7 +125,7 @@ extension BrokerTests {
                     kill(process.processIdentifier, SIGKILL)
                     kills += 1
                 }
-                process.awaitEnd()
+                process.pollUntilExit()
                 ended = process.terminationReason == .exit && process.terminationStatus == 0
             }
             #expect(kills > 0)
@@ -136,7 +138,7 @@ extension BrokerTests {
 
         /// Covers a record that already has dead-letter headers, as it would if it was copied back by hand, and a dead
         /// letter that is named twice on the command line.
-        @Test func headersOfTheRecordMoveNoLetter() throws {
+        @Test func existingErrorHeadersDoNotRedirectAReplay() throws {
             let shop = try Shop("dlqhead")
             let forged = [("topic", "other"), ("partition", "-1"), ("offset", "zz"), ("reason", "none")].map {
                 RecordHeader(name: "__rfmd.errors.\($0.0)", value: Array($0.1.utf8))
@@ -151,8 +153,8 @@ extension BrokerTests {
             let list = try shop.dlq(["list"])
             #expect(list.outputText.contains("\(shop.scene.inputs[0])["), "\(list.outputText)")
             #expect(list.outputText.hasSuffix("1 dead letter: 1 unknown_currency; 0 replayed\n"), "\(list.outputText)")
-            let place = String(list.outputText.prefix { $0 != " " })
-            let replay = try shop.dlq(["replay", place, place])
+            let location = String(list.outputText.prefix { $0 != " " })
+            let replay = try shop.dlq(["replay", location, location])
             #expect(replay.outputText == "1 dead letter replayed\n", "\(replay.errorText)")
             let records = try shop.scene.read(shop.scene.inputs[0])
             #expect(records.count == 2 && Set(records.map(\.partition)).count == 1)
@@ -160,12 +162,12 @@ extension BrokerTests {
         }
 
         /// The dead letter contains only a reference, so the record is read from its input.
-        @Test func aLetterThatWasCutShortIsReplayedWhole() throws {
+        @Test func truncatedDeadLetterIsReplayedInFull() throws {
             let shop = try Shop("dlqcut")
             try shop.scene.cluster.create(
                 [shop.scene.outputs.deadLetters], partitions: 2, configuration: [("max.message.bytes", "40000")])
-            var dice = RandomSource(seed: 7)
-            let noise = String(decoding: (0..<100_000).map { _ in UInt8(dice.int(97...122)) }, as: UTF8.self)
+            var random = RandomSource(seed: 7)
+            let noise = String(decoding: (0..<100_000).map { _ in UInt8(random.int(97...122)) }, as: UTF8.self)
             let json = purchase("big", "e", "100", DeadLetters.at, more: ",\"currency\":\"SEK\",\"noise\":\"\(noise)\"")
             let producer = try shop.scene.producer()
             try producer.send([NewRecord("big", json, timestamp: DeadLetters.noon)], to: shop.scene.inputs[0])
@@ -179,11 +181,11 @@ extension BrokerTests {
 
         /// The broker accepts the replay marker but not the record, so the transaction must be aborted. Otherwise
         /// `read_committed` consumers of the dead-letter topic would block.
-        @Test func aLetterThatItsInputRefusesIsLeftAndHoldsUpNobody() throws {
+        @Test func replayRefusedByTheInputLeavesNoOpenTransaction() throws {
             let shop = try Shop("dlqlarge")
-            let (input, letters) = (shop.scene.inputs[0], shop.scene.outputs.deadLetters)
-            var dice = RandomSource(seed: 7)
-            let noise = String(decoding: (0..<100_000).map { _ in UInt8(dice.int(97...122)) }, as: UTF8.self)
+            let (input, deadLetterTopic) = (shop.scene.inputs[0], shop.scene.outputs.deadLetters)
+            var random = RandomSource(seed: 7)
+            let noise = String(decoding: (0..<100_000).map { _ in UInt8(random.int(97...122)) }, as: UTF8.self)
             let json = purchase("big", "e", "100", DeadLetters.at, more: ",\"currency\":\"SEK\",\"noise\":\"\(noise)\"")
             try shop.scene.producer().send([NewRecord("big", json, timestamp: DeadLetters.noon)], to: input)
             try shop.drain(1, rate: false)
@@ -197,11 +199,11 @@ extension BrokerTests {
             let replay = try shop.dlq(["replay", "--all"])
             #expect(replay.outputText.hasPrefix("0 dead letters replayed"), "\(replay.outputText)")
             #expect(replay.errorText.contains("it is too large for the input topic"), "\(replay.errorText)")
-            let partitions = (0..<2).map { TopicPartition(topic: letters, partition: $0) }
+            let partitions = (0..<2).map { TopicPartition(topic: deadLetterTopic, partition: $0) }
             #expect(try shop.scene.cluster.reader().openTransactions(in: partitions) == [])
         }
 
-        @Test func whatCannotBeDoneIsSaid() throws {
+        @Test func invalidDLQRequestsAreExplained() throws {
             let shop = try Shop("dlqno")
             let none = try shop.dlq(["list"])
             #expect(
@@ -210,7 +212,7 @@ extension BrokerTests {
             try shop.drain(2, rate: false)
             let missing = try shop.dlq(["show", "0:999"])
             #expect(missing.status == 1 && missing.errorText.contains("there is no dead letter at 0:999"))
-            for (arguments, part) in [
+            for (arguments, fragment) in [
                 (["replay"], "replay needs dead letter ids"), (["show"], "show needs dead letter ids"),
                 (["show", "7"], "'7' is not a dead letter id"),
                 (["mend"], "'mend' is not one of list, show, replay"),
@@ -220,16 +222,16 @@ extension BrokerTests {
                 (["replay", "--input", "shop.typo"], "'shop.typo' is not a configured input"),
             ] {
                 let result = try shop.dlq(arguments)
-                #expect(result.status == 64 && result.errorText.contains(part), "\(arguments): \(result.errorText)")
+                #expect(result.status == 64 && result.errorText.contains(fragment), "\(arguments): \(result.errorText)")
             }
             let typo = try shop.dlq(["list", "--input", "shop.typo"])
             #expect(typo.status == 0 && typo.errorText.contains("'shop.typo' is not a configured input"))
             let other = try shop.folder.write(
                 shop.scene.yaml { $0.inputYAML = "  - { topic: elsewhere }" }, to: "other.yaml")
-            let left = try shop.dlq(["replay", "--all"], config: other)
-            #expect(left.status == 0)
-            #expect(left.errorText.contains(/skipped \d+:\d+: its topic is no longer a configured input/))
-            #expect(left.outputText.hasPrefix("0 dead letters replayed"))
+            let skipped = try shop.dlq(["replay", "--all"], config: other)
+            #expect(skipped.status == 0)
+            #expect(skipped.errorText.contains(/skipped \d+:\d+: its topic is no longer a configured input/))
+            #expect(skipped.outputText.hasPrefix("0 dead letters replayed"))
         }
     }
 }

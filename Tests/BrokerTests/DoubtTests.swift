@@ -6,8 +6,8 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Doubts {
-        private func load(_ scene: Scene, seed: UInt64) throws -> Load {
-            Load(
+        private func load(_ scene: Scene, seed: UInt64) throws -> LoadGenerator {
+            LoadGenerator(
                 EventGenerator(seed: seed, customers: 1_000, step: 240_000), try scene.producer(), topics: scene.inputs,
                 count: 400_000, perSecond: 1_000)
         }
@@ -22,11 +22,11 @@ extension BrokerTests {
             try first.stop()
             for action in [PlannedFault.Action.deaf, .lose] {
                 for request in ["EndTxn", "TxnOffsetCommit"] {
-                    let fault = PlannedFault(action: action, place: "sent \(request)", every: 10, times: 2)
+                    let fault = PlannedFault(action: action, point: "sent \(request)", every: 10, times: 2)
                     let daemon = try scene.start(
                         { $0.properties.append(("socket.timeout.ms", "2000")) }, fault: fault)
-                    try daemon.awaitLog(fault.line, count: 2)
-                    try daemon.awaitNow("running; 2 shards")
+                    try daemon.awaitLog(fault.logLine, count: 2)
+                    try daemon.awaitCurrentStatus("running; 2 shards")
                     try daemon.stop()
                 }
             }
@@ -39,11 +39,11 @@ extension BrokerTests {
 
         /// The broker aborts the transaction. The daemon keeps polling meanwhile, learns of the abort, and recovers
         /// without being fenced by another process.
-        @Test func aTransactionThatTakesTooLongIsAbortedAndMadeAgain() throws {
+        @Test func timedOutTransactionIsAbortedAndRetried() throws {
             let scene = try Scene("overtime", partitions: 2)
             let load = try load(scene, seed: 42)
             let fault = PlannedFault(
-                action: .sleep, place: "before rd_kafka_commit_transaction", every: 20, milliseconds: 7_000)
+                action: .sleep, point: "before rd_kafka_commit_transaction", every: 20, milliseconds: 7_000)
             let daemon = try scene.start(
                 {
                     $0.properties.removeAll { $0.0 == "transaction.timeout.ms" }
@@ -51,18 +51,18 @@ extension BrokerTests {
                 }, fault: fault
             ).awaitReady()
             let collector = try JournalCollector(scene)
-            try daemon.awaitLog(fault.line)
+            try daemon.awaitLog(fault.logLine)
             try daemon.awaitLog("code=worker_restarting")
             try load.stop()
             try scene.awaitDrained(daemon)
-            try daemon.awaitNow("running; 2 shards")
+            try daemon.awaitCurrentStatus("running; 2 shards")
             try daemon.stop()
             try Auditor(scene).run(collector)
         }
 
         /// The worker keeps sending heartbeats but does not poll. The group continues without it, and later lets it
         /// rejoin.
-        @Test func aWorkerThatDoesNotPollLosesItsShardsAndComesBack() throws {
+        @Test func workerThatStopsPollingLosesItsShardsAndRejoins() throws {
             let scene = try Scene("standstill", partitions: 4)
             let load = try load(scene, seed: 43)
             let other = try scene.start { $0.instance = "other" }.awaitReady()
@@ -70,16 +70,16 @@ extension BrokerTests {
             // Sleep for longer than the poll interval plus the session timeout (12 s). Only then does the broker
             // reassign the shards.
             let fault = PlannedFault(
-                action: .sleep, place: "before rd_kafka_consume_batch_queue", every: 2_000, milliseconds: 20_000)
+                action: .sleep, point: "before rd_kafka_consume_batch_queue", every: 2_000, milliseconds: 20_000)
             let idle = try scene.start(
                 {
                     $0.instance = "idle"
                     $0.properties.append(("max.poll.interval.ms", "6000"))
                 }, fault: fault)
-            try idle.awaitLog(fault.line)
-            try other.awaitNow("running; 4 shards")
-            try other.awaitNow("running; 2 shards")
-            try idle.awaitNow("running; 2 shards")
+            try idle.awaitLog(fault.logLine)
+            try other.awaitCurrentStatus("running; 4 shards")
+            try other.awaitCurrentStatus("running; 2 shards")
+            try idle.awaitCurrentStatus("running; 2 shards")
             try load.stop()
             try scene.awaitDrained(idle)
             try idle.stop()

@@ -7,26 +7,26 @@ import Testing
 
 extension BrokerTests {
     @Suite struct EndToEndBench {
-        @Test func theDaemonIsMeasuredBesideARawReader() throws {
-            let figures = try bench(["end-to-end", "--customers", "1000", "--events", "300000"])
+        @Test func throughputIsComparedWithARawConsumer() throws {
+            let measurements = try bench(["end-to-end", "--customers", "1000", "--events", "300000"])
             for name in ["end_to_end_rate", "end_to_end_cpu", "end_to_end_lz4_rate", "end_to_end_lz4_cpu"] {
-                #expect((figures[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(figures)")
+                #expect((measurements[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(measurements)")
             }
         }
 
-        @Test func itsLatencyIsMeasuredBesideAPlainCopy() throws {
-            let figures = try bench(["latency", "--rate", "2000", "--events", "2000"])
+        @Test func latencyIsComparedWithAPlainCopy() throws {
+            let measurements = try bench(["latency", "--rate", "2000", "--events", "2000"])
             for name in ["latency_p50", "latency_p99"] {
-                #expect((figures[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(figures)")
+                #expect((measurements[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(measurements)")
             }
             // The latency would be several seconds if the measurement included start-up.
-            #expect((figures["latency_p50"]?["value"] as? Double ?? .infinity) < 1_000, "\(figures)")
+            #expect((measurements["latency_p50"]?["value"] as? Double ?? .infinity) < 1_000, "\(measurements)")
         }
 
-        @Test func itsLatencyIsMeasuredWhileACockpitIsAsked() throws {
-            let figures = try bench(["asked", "--rate", "2000", "--events", "2000"])
-            #expect((figures["asked_latency_p99"]?["ratio"] as? Double ?? 0) > 0, "\(figures)")
-            #expect((figures["asked_answers"]?["value"] as? Double ?? 0) >= 3, "\(figures)")
+        @Test func latencyIsMeasuredDuringCockpitQueries() throws {
+            let measurements = try bench(["asked", "--rate", "2000", "--events", "2000"])
+            #expect((measurements["asked_latency_p99"]?["ratio"] as? Double ?? 0) > 0, "\(measurements)")
+            #expect((measurements["asked_answers"]?["value"] as? Double ?? 0) >= 3, "\(measurements)")
         }
 
         private func bench(_ arguments: [String]) throws -> [String: [String: Any]] {

@@ -10,11 +10,11 @@ extension BrokerTests {
         /// Forces small batches, which is the only way to have several in flight for one partition.
         private let smallBatches = ("batch.num.messages", "1")
 
-        private func refusal(of topic: String) -> PlannedFault {
-            PlannedFault(action: .refuse, place: "batch to \(topic)", milliseconds: 500)
+        private func firstBatchRejection(of topic: String) -> PlannedFault {
+            PlannedFault(action: .refuse, point: "batch to \(topic)", milliseconds: 500)
         }
 
-        @Test(arguments: [false, true]) func noTransactionIsCommittedWithoutItsFirstBatch(ofIntake: Bool) throws {
+        @Test(arguments: [false, true]) func noTransactionIsCommittedWithoutItsFirstBatch(inIntake: Bool) throws {
             let scene = try Scene("first-batch", partitions: 1)
             let customers = (10..<30).map { "c\($0)" }
             try scene.producer().send(
@@ -25,8 +25,8 @@ extension BrokerTests {
                 {
                     $0.properties.append(smallBatches)
                     $0.inputYAML = "  - { topic: \(scene.inputs[0]), intake: true }"
-                    $0.more = "partitions: 1"
-                }, fault: refusal(of: ofIntake ? scene.outputs.events : tiers)
+                    $0.extraYAML = "partitions: 1"
+                }, fault: firstBatchRejection(of: inIntake ? scene.outputs.events : tiers)
             ).awaitReady()
             try scene.awaitDrained(daemon, group: "\(scene.group)-intake")
             try scene.awaitDrained(daemon, inputs: [scene.outputs.events])
@@ -35,12 +35,12 @@ extension BrokerTests {
             #expect(daemon.log.contains("no broker acknowledged it"))
         }
 
-        @Test func anImportDoesNotCallItSent() throws {
+        @Test func importFailsIfItsFirstBatchIsLost() throws {
             let scene = try Scene("first-orders", partitions: 1)
             let folder = try TemporaryFolder()
             let yaml = scene.yaml {
                 $0.properties.append(smallBatches)
-                $0.more = "money: { currency: EUR }"
+                $0.extraYAML = "money: { currency: EUR }"
             }
             let orders = "order no,date,customer,total\n" + (1...20).map { "\($0),2025-03-14,\($0),30.00\n" }.joined()
             let command = [
@@ -48,7 +48,7 @@ extension BrokerTests {
                 "--send",
                 "--config", try folder.write(yaml, to: "rfmd.yaml"),
             ]
-            let fault = try refusal(of: scene.inputs[0]).environment.map { "\($0)=\($1)" }
+            let fault = try firstBatchRejection(of: scene.inputs[0]).environment.map { "\($0)=\($1)" }
             let first = try Command.run("env", fault + command)
             #expect(first.status == 1 && first.errorText.contains("Run the same command again"), "\(first.errorText)")
             #expect(try Command.run("env", command).status == 0)

@@ -13,7 +13,7 @@ extension BrokerTests {
             return text[start.upperBound..<end.lowerBound].components(separatedBy: "\n").filter { $0.hasPrefix("    ") }
         }
 
-        @Test func theFirstRunIsAsTold() throws {
+        @Test func readmeKafkaCommandsWork() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
             let folder = try TemporaryFolder()
@@ -34,19 +34,19 @@ extension BrokerTests {
             var environment = ProcessInfo.processInfo.environment
             environment["BOOTSTRAP"] = cluster.bootstrap
             let daemon = try Child("/bin/bash", ["-c", commands[3]], environment: environment, log: log)
-            func said() -> String { (try? String(contentsOf: log, encoding: .utf8)) ?? "" }
-            try wait(for: "rfmd to be ready", seconds: 60, context: said()) { said().contains("code=ready") }
+            func logText() -> String { (try? String(contentsOf: log, encoding: .utf8)) ?? "" }
+            try wait(for: "rfmd to be ready", seconds: 60, context: logText()) { logText().contains("code=ready") }
 
             let sent = try Command.run("bash", ["-c", commands[4].replacingOccurrences(of: "exec sed", with: "sed")])
             #expect(sent.status == 0, "\(sent.outputText)\(sent.errorText)")
-            let seen = try Command.run("bash", ["-c", commands[5] + " --max-messages 3 --timeout-ms 30000"])
-            let tiers = seen.outputText.components(separatedBy: "\n").filter { $0.contains("rfm.tier.changed.v1") }
-            #expect(tiers.count == 3, "\(seen.outputText)\(seen.errorText)\(said())")
+            let consumed = try Command.run("bash", ["-c", commands[5] + " --max-messages 3 --timeout-ms 30000"])
+            let tiers = consumed.outputText.components(separatedBy: "\n").filter { $0.contains("rfm.tier.changed.v1") }
+            #expect(tiers.count == 3, "\(consumed.outputText)\(consumed.errorText)\(logText())")
             #expect(tiers.contains { $0.contains("\"subject\":\"ann\"") && $0.contains("\"to\":\"high_value\"") })
 
             daemon.signal(SIGINT)
-            #expect(try daemon.waitForEnd(seconds: 60, context: { said() }) == 0)
-            #expect(said().contains("code=stopped records=12 accepted=9 duplicates=1 skipped=1 rejected=1"))
+            #expect(try daemon.waitForExit(seconds: 60, context: { logText() }) == 0)
+            #expect(logText().contains("code=stopped records=12 accepted=9 duplicates=1 skipped=1 rejected=1"))
             #expect(FileManager.default.fileExists(atPath: folder.url("rfmd-state").path))
         }
     }

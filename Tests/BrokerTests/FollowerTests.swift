@@ -10,16 +10,16 @@ extension BrokerTests {
     @Suite struct Followers {
         @Test func theCockpitHasTheStateOfTheDaemon() throws {
             let shop = try FollowedShop("followed")
-            try shop.live(days: 60)
+            try shop.simulate(days: 60)
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
             // The cockpit keeps up with the daemon, even after either process is killed.
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             try daemon.kill9()
             let second = try shop.daemon().awaitReady()
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             try shop.scene.awaitDrained(second)
             try shop.awaitEqual(cockpit)
             try cockpit.kill9()
@@ -31,28 +31,30 @@ extension BrokerTests {
 
         @Test func shardsThatMoveAreFollowed() throws {
             let shop = try FollowedShop("two")
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             let first = try shop.daemon("first").awaitReady()
             let cockpit = try shop.cockpit()
             let second = try shop.daemon("second")
-            for daemon in [first, second] { try daemon.awaitNow("running; 1 shards, ") }
-            try shop.live(days: 20)
+            for daemon in [first, second] { try daemon.awaitCurrentStatus("running; 1 shards, ") }
+            try shop.simulate(days: 20)
             try shop.awaitEqual(cockpit)
             try first.kill9()
-            try shop.live(days: 20)
-            try second.awaitNow("running; 2 shards, ")
+            try shop.simulate(days: 20)
+            try second.awaitCurrentStatus("running; 2 shards, ")
             try shop.scene.awaitDrained(second)
             try shop.awaitEqual(cockpit)
             // A slow follower may find that the journal was trimmed, and then restarts from a snapshot.
-            let lost = cockpit.log.split(separator: "\n").filter { $0.contains("code=follower_shard_unavailable") }
-            #expect(lost.allSatisfy { $0.contains("are gone") }, "\(cockpit.log)")
+            let unavailableLines = cockpit.log.split(separator: "\n").filter {
+                $0.contains("code=follower_shard_unavailable")
+            }
+            #expect(unavailableLines.allSatisfy { $0.contains("are gone") }, "\(cockpit.log)")
             try second.stop()
             try cockpit.stop()
         }
 
         /// The follower starts from a snapshot if the genesis was trimmed from the journal. After a rebuild it restarts
         /// from the new genesis.
-        @Test func aJournalThatIsTrimmedOrBegunAnewIsFollowed() throws {
+        @Test func followerHandlesTrimmedAndRebuiltJournals() throws {
             let shop = try FollowedShop("anew")
             let daemon = try shop.daemon().awaitReady()
             try shop.awaitTrimmedJournal(daemon)
@@ -63,7 +65,7 @@ extension BrokerTests {
             try daemon.stop()
             try deleteSnapshots(shop.scene)
             let rebuilt = try shop.daemon("a", "--rebuild").awaitReady()
-            try shop.live(days: 10)
+            try shop.simulate(days: 10)
             try shop.scene.awaitDrained(rebuilt)
             try shop.awaitEqual(cockpit)
             #expect(cockpit.log.contains("the daemon reset the shard"), "\(cockpit.log)")
@@ -72,16 +74,16 @@ extension BrokerTests {
         }
 
         /// Input records that the daemon has processed may be deleted before the cockpit reads them.
-        @Test func recordsThatAreGoneAreMadeUpForByASnapshot() throws {
+        @Test func followerUsesASnapshotWhenInputsAreDeleted() throws {
             let shop = try FollowedShop("gone")
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
             cockpit.signal(SIGSTOP)
-            try shop.live(days: 20)
-            let expected = try shop.replayed()
+            try shop.simulate(days: 20)
+            let expected = try shop.replayedState()
             try shop.scene.awaitDrained(daemon)
             try daemon.stop()
             let reader = try shop.scene.cluster.reader()
@@ -100,7 +102,7 @@ extension BrokerTests {
 
         /// Orders may be waiting in a source while no intake is reading it, so the time of query results must stop
         /// advancing. The source is added after the cockpit has started.
-        @Test func aSourceThatIsAddedTellsTheTime() throws {
+        @Test func followerClockWaitsForAnAddedSource() throws {
             let shop = try FollowedShop("source")
             shop.clock = "wall"
             let now = ISO8601DateFormatter().string(from: Date())
@@ -108,43 +110,43 @@ extension BrokerTests {
                 [NewRecord("c1", purchase("c1", "e1", "10.00", now))], to: shop.inputs[0])
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
-            func awaitInstant(after date: Date) throws {
+            func awaitResultTime(after date: Date) throws {
                 try wait(for: "a result later than \(date)", context: "\(cockpit.log)") {
-                    try shop.instant(of: "c1").map { $0 > date } ?? false
+                    try shop.asOfTime(of: "c1").map { $0 > date } ?? false
                 }
             }
-            try awaitInstant(after: Date())
+            try awaitResultTime(after: Date())
             try daemon.stop()
             try shop.addSource()
             let second = try shop.daemon().awaitReady()
-            try awaitInstant(after: Date())
+            try awaitResultTime(after: Date())
             try second.kill9()
             let end = Date() + 4
             usleep(6_000_000)
-            #expect(try #require(try shop.instant(of: "c1")) < end, "\(cockpit.log)")
+            #expect(try #require(try shop.asOfTime(of: "c1")) < end, "\(cockpit.log)")
             try cockpit.stop()
         }
 
         /// The daemon and the cockpit are not upgraded at the same moment, so their engine versions can differ for a
         /// while.
-        @Test func whoIsOfAnotherEngineIsWaitedFor() throws {
+        @Test func followerWaitsWhileEngineVersionsDiffer() throws {
             let shop = try FollowedShop("engines")
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
             try shop.awaitEqual(cockpit)
             try daemon.stop()
 
-            let other = try OtherEngine(shop.scene)
-            try shop.live(days: 20)
-            try wait(for: "the other engine", context: cockpit.log) { other.isAtWork }
+            let other = try OlderEngineWorker(shop.scene)
+            try shop.simulate(days: 20)
+            try wait(for: "the other engine", context: cockpit.log) { other.isRunning }
             try cockpit.awaitLog("must run the same version of rfmd; restart the older one")
             try shop.scene.awaitDrained(cockpit)
             try other.stop()
 
             let upgraded = try shop.daemon().awaitReady()
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             try shop.scene.awaitDrained(upgraded)
             try shop.awaitEqual(cockpit)
             try upgraded.stop()
@@ -154,7 +156,7 @@ extension BrokerTests {
         /// The input is added after the cockpit has started.
         @Test func anInputThatIsAddedIsFollowed() throws {
             let shop = try FollowedShop("added")
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             let daemon = try shop.daemon().awaitReady()
             let cockpit = try shop.cockpit()
             try shop.scene.awaitDrained(daemon)
@@ -163,9 +165,9 @@ extension BrokerTests {
             try shop.scene.cluster.create(
                 [added], partitions: shop.scene.partitions, configuration: [("retention.ms", "-1")])
             shop.inputs.append(added)
-            try shop.live(days: 20)
+            try shop.simulate(days: 20)
             let second = try shop.daemon().awaitReady()
-            try shop.live(days: 10)
+            try shop.simulate(days: 10)
             try shop.scene.awaitDrained(second, inputs: shop.inputs)
             try shop.awaitEqual(cockpit)
             try second.stop()

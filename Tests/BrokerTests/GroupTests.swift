@@ -7,8 +7,8 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Group {
-        private func load(_ scene: Scene, seed: UInt64) throws -> Load {
-            Load(
+        private func load(_ scene: Scene, seed: UInt64) throws -> LoadGenerator {
+            LoadGenerator(
                 EventGenerator(seed: seed, customers: 1_000, step: 120_000), try scene.producer(), topics: scene.inputs,
                 count: 300_000,
                 perSecond: 1_500)
@@ -22,34 +22,34 @@ extension BrokerTests {
         }
 
         @Test func shardsMoveBetweenTwoProcesses() throws {
-            var dice = TestDice("shardsMoveBetweenTwoProcesses")
+            var random = TestRandom("shardsMoveBetweenTwoProcesses")
             let scene = try Scene("two", partitions: 4)
-            let load = try load(scene, seed: dice.seed)
+            let load = try load(scene, seed: random.seed)
             let first = try scene.start { $0.instance = "first" }.awaitReady()
             let collector = try JournalCollector(scene)
             var second = try scene.start { $0.instance = "second" }
             try awaitShards(2, second)
-            for round in 0..<TestForm.choose(short: 2, long: 6) {
-                usleep(UInt32(dice.roll(1_000)) * 1_000)
+            for iteration in 0..<TestForm.choose(short: 2, long: 6) {
+                usleep(UInt32(random.nextInt(1_000)) * 1_000)
                 try second.kill9()
                 // In every other iteration, the process stays down until the group has reassigned its shards.
-                if round % 2 == 1 { try awaitShards(4, first) }
+                if iteration % 2 == 1 { try awaitShards(4, first) }
                 second = try scene.start { $0.instance = "second" }
                 try awaitShards(2, second)
             }
             try first.stop()
             try awaitShards(4, second)
-            let again = try scene.start { $0.instance = "first" }
-            try awaitShards(2, again)
+            let restarted = try scene.start { $0.instance = "first" }
+            try awaitShards(2, restarted)
             try load.stop()
-            try scene.awaitDrained(again)
-            try again.stop()
+            try scene.awaitDrained(restarted)
+            try restarted.stop()
             try second.stop()
             let audit = try Auditor(scene).run(collector)
-            #expect(audit.batches > 50, "seed \(dice.seed)")
+            #expect(audit.batches > 50, "seed \(random.seed)")
         }
 
-        @Test func aZombieIsFencedAndComesBack() throws {
+        @Test func zombieIsFencedAndRejoins() throws {
             let scene = try Scene("zombie", partitions: 4)
             let load = try load(scene, seed: 11)
             let zombie = try scene.start { $0.instance = "zombie" }.awaitReady()
@@ -70,7 +70,7 @@ extension BrokerTests {
             try Auditor(scene).run(collector)
         }
 
-        @Test func aNameThatIsUsedTwiceIsTold() throws {
+        @Test func duplicateInstanceNameIsReported() throws {
             let scene = try Scene("twice")
             let producer = try scene.producer()
             let first = try scene.start { $0.instance = "same" }.awaitReady()

@@ -7,13 +7,13 @@ import Worker
 extension BrokerTests {
     @Suite struct Health {
         /// Parses Prometheus text into values keyed by metric name and labels.
-        private func figures(_ text: String) -> [String: Double] {
-            var figures: [String: Double] = [:]
+        private func metrics(_ text: String) -> [String: Double] {
+            var metrics: [String: Double] = [:]
             for line in text.split(separator: "\n") where !line.hasPrefix("#") {
                 let parts = line.split(separator: " ")
-                figures[String(parts[0])] = Double(parts[1])
+                metrics[String(parts[0])] = Double(parts[1])
             }
-            return figures
+            return metrics
         }
 
         private func address(of daemon: DaemonProcess) throws -> String {
@@ -21,7 +21,7 @@ extension BrokerTests {
             return String(try #require(daemon.log.firstMatch(of: #/http://127\.0\.0\.1:\d+/#)).0)
         }
 
-        @Test func figuresSayWhatWasReadAndSent() throws {
+        @Test func metricsCountConsumedAndEmittedEvents() throws {
             let scene = try Scene("figures", partitions: 1)
             let (source, events) = (scene.inputs[0], scene.outputs.events)
             let at = ISO8601DateFormatter().string(from: Date() - 120)
@@ -32,7 +32,7 @@ extension BrokerTests {
             try scene.producer().send(orders + others, to: source)
             let daemon = try scene.start {
                 $0.inputYAML = "  - { topic: \(source), intake: true }"
-                $0.more = """
+                $0.extraYAML = """
                     partitions: 1
                     http: { listen: "127.0.0.1:0" }
                     warnings: [{ name: eager, severity: high, when: "orders_total == 2" }]
@@ -59,7 +59,7 @@ extension BrokerTests {
                 expected.filter { found["rfmd_\($0)".replacing("'", with: "\"")] != $1 }
             }
             try wait(for: "the expected metrics", seconds: 60, context: "\(missing())") {
-                found = figures(try Web.ask("\(address)/metrics").body)
+                found = metrics(try WebResponse.fetch("\(address)/metrics").body)
                 return missing().isEmpty
             }
             #expect(found["rfmd_event_lateness_seconds_bucket{le=\"600\"}"] ?? 0 > 0)
@@ -67,39 +67,39 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test func aDaemonTellsHowItIs() throws {
+        @Test func daemonServesHealthChecksAndMetrics() throws {
             let scene = try Scene("health", partitions: 2)
             let producer = try scene.producer()
             let at = ISO8601DateFormatter().string(from: Date())
             try producer.send(
                 (0..<20).map { NewRecord("c\($0)", purchase("c\($0)", "e\($0)", "10", at)) }, to: scene.inputs[0])
             try producer.send([NewRecord("c1", "no JSON")], to: scene.inputs[0])
-            let daemon = try scene.start { $0.more += "\nhttp: { listen: \"127.0.0.1:0\" }" }
+            let daemon = try scene.start { $0.extraYAML += "\nhttp: { listen: \"127.0.0.1:0\" }" }
             let address = try address(of: daemon)
-            #expect(try Web.ask("\(address)/livez").status == 200)
+            #expect(try WebResponse.fetch("\(address)/livez").status == 200)
             try daemon.awaitReady()
             try scene.awaitDrained(daemon)
 
-            #expect(try Web.ask("\(address)/readyz").body == "ok\n")
-            let ready = try Web.ask("\(address)/readyz?verbose&lag=0")
+            #expect(try WebResponse.fetch("\(address)/readyz").body == "ok\n")
+            let ready = try WebResponse.fetch("\(address)/readyz?verbose&lag=0")
             #expect(ready.body == "[+]loops ok\n[+]brokers ok\n[+]recovered ok\n[+]lag ok\ncheck passed\n")
-            #expect(try Web.ask("\(address)/readyz?lag=many").status == 400)
-            let answer = try Web.ask("\(address)/metrics")
-            #expect(answer.headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8")
-            #expect(try Promtool.run(["check", "metrics"], input: answer.body) == "")
-            let figures = figures(answer.body)
-            #expect(figures["rfmd_records_total{result=\"accepted\"}"] == 20)
-            #expect(figures["rfmd_records_rejected_total{reason=\"not_json\"}"] == 1)
-            #expect(figures["rfmd_dead_letters_total"] == 1)
-            let customers = (0..<2).compactMap { figures["rfmd_customers{shard=\"\($0)\"}"] }
+            #expect(try WebResponse.fetch("\(address)/readyz?lag=many").status == 400)
+            let response = try WebResponse.fetch("\(address)/metrics")
+            #expect(response.headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8")
+            #expect(try Promtool.run(["check", "metrics"], input: response.body) == "")
+            let metrics = metrics(response.body)
+            #expect(metrics["rfmd_records_total{result=\"accepted\"}"] == 20)
+            #expect(metrics["rfmd_records_rejected_total{reason=\"not_json\"}"] == 1)
+            #expect(metrics["rfmd_dead_letters_total"] == 1)
+            let customers = (0..<2).compactMap { metrics["rfmd_customers{shard=\"\($0)\"}"] }
             #expect(customers.count == 2 && customers.reduce(0, +) == 20)
-            #expect(figures["rfmd_brokers_reachable"] == 1 && figures["rfmd_ready"] == 1)
-            #expect((0..<2).allSatisfy { figures["rfmd_lag_seconds{shard=\"\($0)\"}"] == 0 })
-            #expect(figures["rfmd_commit_duration_seconds_count"] == figures["rfmd_batches_total"])
-            let late = figures["rfmd_emission_latency_seconds_count"] ?? 0
-            #expect(late > 0 && late <= figures["rfmd_batches_total"] ?? 0)
-            #expect(figures["process_resident_memory_bytes"] ?? 0 > 1_000_000)
-            #expect(figures["process_start_time_seconds"].map { abs($0 - Date().timeIntervalSince1970) < 300 } == true)
+            #expect(metrics["rfmd_brokers_reachable"] == 1 && metrics["rfmd_ready"] == 1)
+            #expect((0..<2).allSatisfy { metrics["rfmd_lag_seconds{shard=\"\($0)\"}"] == 0 })
+            #expect(metrics["rfmd_commit_duration_seconds_count"] == metrics["rfmd_batches_total"])
+            let latencyCount = metrics["rfmd_emission_latency_seconds_count"] ?? 0
+            #expect(latencyCount > 0 && latencyCount <= metrics["rfmd_batches_total"] ?? 0)
+            #expect(metrics["process_resident_memory_bytes"] ?? 0 > 1_000_000)
+            #expect(metrics["process_start_time_seconds"].map { abs($0 - Date().timeIntervalSince1970) < 300 } == true)
             try daemon.stop()
         }
     }

@@ -41,7 +41,7 @@ extension BrokerTests {
         }
 
         /// The export contains every order in the topic, including some that have already been rolled up.
-        @Test func ordersThatTheTopicToldAreNoNewOnes() throws {
+        @Test func ordersAlreadyInTheTopicAreNotCountedTwice() throws {
             let scene = try Scene("told", partitions: 1)
             let producer = try scene.producer()
             var rows = "order_id,customer_id,created_at,total,currency\n"
@@ -55,7 +55,7 @@ extension BrokerTests {
                 rows += "o\(number),K17,\(time),10.00,EUR\n"
             }
             let folder = try TemporaryFolder()
-            let config = try folder.write(scene.yaml { $0.more = "money: { currency: EUR }" }, to: "rfmd.yaml")
+            let config = try folder.write(scene.yaml { $0.extraYAML = "money: { currency: EUR }" }, to: "rfmd.yaml")
             for _ in 0..<2 {
                 let sent = try send(rows, config)
                 #expect(sent.status == 0 && sent.outputText.contains("7 events were sent"), "\(sent.errorText)")
@@ -65,7 +65,7 @@ extension BrokerTests {
 
         /// Live records identify customers by id and guests by email address. The order export has only addresses, and
         /// the customer export has ids for everyone.
-        @Test(arguments: [false, true]) func everybodyOfAShopIsOneCustomer(hasCustomers: Bool) throws {
+        @Test(arguments: [false, true]) func importedAndLiveShopCustomersAreMerged(hasCustomers: Bool) throws {
             let scene = try Scene("shop", partitions: 2)
             let lines = try Repository.text("Tests/IntakeTests/Topics/shopify/records.ndjson").split(separator: "\n")
                 .prefix(8)
@@ -81,22 +81,24 @@ extension BrokerTests {
                     [NewRecord(key: nil, value: Array(value), timestamp: timestamp, headers: headers)],
                     to: scene.inputs[0])
             }
-            let change: (inout Scene.Options) -> Void = {
+            let configure: (inout Scene.Options) -> Void = {
                 $0.clock = "wall"
                 $0.emitFrom = nil
                 $0.inputYAML = "  - { topic: \(scene.inputs[0]), format: shopify }"
-                $0.more = "money: { currency: EUR, rates: { USD: \"0.90\" } }\npartitions: 2"
+                $0.extraYAML = "money: { currency: EUR, rates: { USD: \"0.90\" } }\npartitions: 2"
             }
-            let daemon = try scene.start(change).awaitReady()
+            let daemon = try scene.start(configure).awaitReady()
             let events = scene.outputs.events
             try wait(for: "the live records", context: daemon.log) { try scene.read(events).count == 7 }
             let histories = Repository.root.appending(path: "Tests/ImportTests/Histories").path()
             let folder = try TemporaryFolder()
-            let config = try folder.write(scene.yaml(change), to: "rfmd.yaml")
-            let numbers = hasCustomers ? ["--customers", "\(histories)/shopify-customers/customers_export.csv"] : []
+            let config = try folder.write(scene.yaml(configure), to: "rfmd.yaml")
+            let customerArguments =
+                hasCustomers ? ["--customers", "\(histories)/shopify-customers/customers_export.csv"] : []
             let sent = try Command.run(
                 try Repository.binary(),
-                ["import", "\(histories)/shopify-orders/orders_export.csv", "--send", "--config", config] + numbers)
+                ["import", "\(histories)/shopify-orders/orders_export.csv", "--send", "--config", config]
+                    + customerArguments)
             #expect(sent.status == 0, "\(sent.errorText)")
             #expect(
                 try customers(scene, events) == ["7402118864129": "3 234.70", "bo.lind@example.com": "2 89.90"])
@@ -105,13 +107,13 @@ extension BrokerTests {
 
         /// The customer once had an account and now buys as a guest. Later updates to their old orders must go to the
         /// same customer, whether they name the old account or no customer at all.
-        @Test func oldOrdersStayWithWhomTheImportGaveThemTo() throws {
+        @Test func importedOrdersKeepTheirAssignedCustomer() throws {
             let scene = try Scene("owners", partitions: 2)
-            let change: (inout Scene.Options) -> Void = {
+            let configure: (inout Scene.Options) -> Void = {
                 $0.clock = "wall"
                 $0.emitFrom = nil
                 $0.inputYAML = "  - { topic: \(scene.inputs[0]), format: shopify }"
-                $0.more = "money: { currency: EUR }\npartitions: 2"
+                $0.extraYAML = "money: { currency: EUR }\npartitions: 2"
             }
             let producer = try scene.producer()
             let now = Date()
@@ -125,12 +127,12 @@ extension BrokerTests {
                     + "\"current_total_price\":\"\(total)\",\"created_at\":\"\(created)\",\"updated_at\":\"\(text(Date()))\"}"
             }
             try send(order(1, "null", "10.00", created: text(now)))
-            let daemon = try scene.start(change).awaitReady()
+            let daemon = try scene.start(configure).awaitReady()
             let events = scene.outputs.events
             try wait(for: "the live record", context: daemon.log) { try scene.read(events).count == 1 }
 
             let folder = try TemporaryFolder()
-            let config = try folder.write(scene.yaml(change), to: "rfmd.yaml")
+            let config = try folder.write(scene.yaml(configure), to: "rfmd.yaml")
             let rows = [5, 6].map { "\($0),7,ann@e.com,\(old),30.00\n" }.joined()
             let sent = try self.send("Order ID,Customer ID,Email,Created at,Total\n\(rows)", config)
             #expect(sent.status == 0 && sent.outputText.contains("2 events were sent"), "\(sent.errorText)")
@@ -147,12 +149,12 @@ extension BrokerTests {
 
         /// Inputs are sorted by name, which must not affect where the import writes. An input that is read directly
         /// would delete records as old as the imported ones.
-        @Test func historyGoesToTheIntakesTopicWhateverOthersAreCalled() throws {
+        @Test func importWritesToTheIntakeTopicRegardlessOfInputNames() throws {
             let scene = try Scene(
                 "mixed", inputs: ["hooks", "till"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
             let daemon = try scene.start {
                 $0.inputYAML = "  - { topic: \(scene.inputs[0]), intake: true }\n  - { topic: \(scene.inputs[1]) }"
-                $0.more = "money: { currency: EUR }"
+                $0.extraYAML = "money: { currency: EUR }"
             }.awaitReady()
             let sent = try send("order no,date,customer,total\n1,2025-03-14,17,30.00\n", daemon.configuration)
             #expect(try scene.read(scene.outputs.events).count == 1, "\(sent.outputText)\(sent.errorText)")
@@ -161,14 +163,14 @@ extension BrokerTests {
         }
 
         /// The two shops use the same order ids and customer ids.
-        @Test func eachOfTwoShopsHasItsOwnHistory() throws {
+        @Test func importsOfTwoShopsStaySeparate() throws {
             let shops = ["de", "fr"]
             let scene = try Scene("shops", inputs: shops.map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
             let daemon = try scene.start {
                 $0.inputYAML = zip(scene.inputs, shops).map {
                     "  - { topic: \($0), format: shopify, shop: \($1), prefix: \($1)- }"
                 }.joined(separator: "\n")
-                $0.more = "money: { currency: EUR }\npartitions: 1"
+                $0.extraYAML = "money: { currency: EUR }\npartitions: 1"
             }.awaitReady()
             let old = ISO8601DateFormatter().string(from: Date() - 60 * 86_400)
             let orders = "Order ID,Customer ID,Email,Created at,Total\n5,7,,\(old),30.00\n6,,bo@e.com,\(old),10.00\n"
@@ -192,18 +194,18 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test(arguments: [false, true]) func historyJoinsTheLiveCustomers(hasIntake: Bool) throws {
+        @Test(arguments: [false, true]) func backfillIsMergedIntoLiveCustomers(hasIntake: Bool) throws {
             let scene = try Scene("history", partitions: 3)
-            let change: (inout Scene.Options) -> Void = {
+            let configure: (inout Scene.Options) -> Void = {
                 $0.clock = "wall"
                 $0.emitFrom = nil
-                $0.more = "money: { currency: EUR }"
+                $0.extraYAML = "money: { currency: EUR }"
                 if !hasIntake { return }
                 $0.inputYAML = "  - { topic: \(scene.inputs[0]), intake: true }"
-                $0.more += "\npartitions: 3"
+                $0.extraYAML += "\npartitions: 3"
             }
             let folder = try TemporaryFolder()
-            let config = try folder.write(scene.yaml(change), to: "rfmd.yaml")
+            let config = try folder.write(scene.yaml(configure), to: "rfmd.yaml")
             let producer = try scene.producer()
             let now = ISO8601DateFormatter().string(from: Date())
             for id in ["17", "18", "19", "20"] {
@@ -211,18 +213,19 @@ extension BrokerTests {
                     [NewRecord(id, purchase(id, "live-\(id)", "10.00", now, more: ",\"order_id\":\"L-\(id)\""))],
                     to: scene.inputs[0])
             }
-            let daemon = try scene.start(change).awaitReady()
+            let daemon = try scene.start(configure).awaitReady()
             let events = hasIntake ? scene.outputs.events : scene.inputs[0]
             try wait(for: "the live records", context: daemon.log) { try scene.read(events).count == 4 }
 
-            let named = try send("order no,date,email,total\n1,2025-03-14,a@x.de,30.00\n", config)
+            let byEmail = try send("order no,date,email,total\n1,2025-03-14,a@x.de,30.00\n", config)
             #expect(
-                named.status == 1 && named.errorText.contains("nothing was sent: customers are named by e-mail address")
+                byEmail.status == 1
+                    && byEmail.errorText.contains("nothing was sent: customers are named by e-mail address")
             )
-            let renamed = try send("order no,date,customer,total\nX-1,\(now.prefix(10)),17,10.00\n", config)
+            let otherOrderID = try send("order no,date,customer,total\nX-1,\(now.prefix(10)),17,10.00\n", config)
             #expect(
-                renamed.status == 1 && renamed.errorText.contains("the order 'X-1' in the files has the id"),
-                "\(renamed.errorText)")
+                otherOrderID.status == 1 && otherOrderID.errorText.contains("the order 'X-1' in the files has the id"),
+                "\(otherOrderID.errorText)")
             let orders = "order no,date,customer,total\n" + (1...40).map { "\($0),2025-03-14,\($0),30.00\n" }.joined()
             for _ in 0..<2 {
                 let sent = try send(orders, config)
@@ -236,10 +239,10 @@ extension BrokerTests {
             #expect(daemon.log.contains("code=stopped records=84 ") && daemon.log.contains(" skipped=0 rejected=0 "))
             let counted = try customers(scene, events)
             #expect(counted.count == 40 && counted.values.filter { $0 == "1 30.00" }.count == 36, "\(counted)")
-            let told = try scene.events().filter {
+            let backfillEvents = try scene.events().filter {
                 !["17", "18", "19", "20"].contains(String(decoding: $0.key ?? [], as: UTF8.self))
             }
-            #expect(told.isEmpty)
+            #expect(backfillEvents.isEmpty)
             if !hasIntake { return }
             // The import must wait for the intake, because unread records may identify customers differently.
             try producer.send([NewRecord("21", purchase("21", "live-21", "10.00", now))], to: scene.inputs[0])

@@ -14,13 +14,13 @@ extension BrokerTests {
             try Scene(label, partitions: partitions, ladders: ladders)
         }
 
-        private func throughIntake(_ scene: Scene, _ options: inout Scene.Options) {
+        private func enableIntake(_ scene: Scene, _ options: inout Scene.Options) {
             options.inputYAML = scene.inputs.map { "  - { topic: \($0), intake: true }" }.joined(separator: "\n")
-            options.more += "\npartitions: \(scene.partitions)"
+            options.extraYAML += "\npartitions: \(scene.partitions)"
         }
 
         /// Returns the ids of the events that the intake wrote, in offset order within each partition.
-        private func made(_ scene: Scene) throws -> [String] {
+        private func mappedEventIDs(_ scene: Scene) throws -> [String] {
             try scene.read(scene.outputs.events).compactMap { record in
                 record.valueText.range(of: "\"event_id\":\"").map {
                     String(record.valueText[$0.upperBound...].prefix { $0 != "\"" })
@@ -33,7 +33,7 @@ extension BrokerTests {
             let producer = try scene.producer()
             func yaml(_ kinds: String) -> String {
                 scene.yaml {
-                    throughIntake(scene, &$0)
+                    enableIntake(scene, &$0)
                     $0.inputYAML =
                         "  - { topic: \(scene.inputs[0]), intake: true, kind: { at: /type, purchase: [\(kinds)] } }"
                 }
@@ -49,35 +49,35 @@ extension BrokerTests {
             #expect(try daemon.reload(yaml("purchase, sale")) == nil)
             try send("e2")
             try wait(for: "the event", seconds: 60, context: daemon.log.suffix(4_000).description) {
-                try made(scene) == ["e2"]
+                try mappedEventIDs(scene) == ["e2"]
             }
             try daemon.awaitStatus("records 2, events 1")
             try daemon.stop()
         }
 
         @Test func killsLoseNothingAndRepeatNothing() throws {
-            var dice = TestDice("killsLoseNothingAndRepeatNothing")
+            var random = TestRandom("killsLoseNothingAndRepeatNothing")
             let scene = try scene("taken-in")
             let producer = try scene.producer()
             let count = 60_000
-            let sending = Sending(producer, to: scene.inputs[0], count: count, perSecond: 6_000)
-            let change: (inout Scene.Options) -> Void = { throughIntake(scene, &$0) }
+            let sender = ClickSender(producer, to: scene.inputs[0], count: count, perSecond: 6_000)
+            let configure: (inout Scene.Options) -> Void = { enableIntake(scene, &$0) }
             var collector: JournalCollector?
-            for round in 0..<TestForm.choose(short: 5, long: 15) {
-                let daemon = try scene.start(change)
-                if round == 0 || dice.roll(3) > 0 { try daemon.awaitReady() }
+            for iteration in 0..<TestForm.choose(short: 5, long: 15) {
+                let daemon = try scene.start(configure)
+                if iteration == 0 || random.nextInt(3) > 0 { try daemon.awaitReady() }
                 if collector == nil { collector = try JournalCollector(scene) }
-                usleep(UInt32(dice.roll(1_500)) * 1_000)
+                usleep(UInt32(random.nextInt(1_500)) * 1_000)
                 try daemon.kill9()
             }
-            try sending.finish()
-            let last = try scene.start(change).awaitReady()
+            try sender.finish()
+            let last = try scene.start(configure).awaitReady()
             try scene.awaitDrained(last, group: "\(scene.group)-intake", inputs: scene.inputs)
             try scene.awaitDrained(last, inputs: [scene.outputs.events])
             try last.stop()
             try #require(try scene.read(scene.inputs[0]).count == count, "the source does not contain all sent records")
-            let ids = try made(scene)
-            #expect(ids.count == count && Set(ids).count == count, "seed \(dice.seed)")
+            let ids = try mappedEventIDs(scene)
+            #expect(ids.count == count && Set(ids).count == count, "seed \(random.seed)")
             let audit = try Auditor(scene, inputs: [scene.outputs.events]).run(try #require(collector))
             #expect(audit.counts.accepted == UInt64(count))
         }
@@ -85,31 +85,31 @@ extension BrokerTests {
         /// Only one of two processes runs the intake. When it is killed, the other takes over.
         @Test func theIntakeMovesToAnotherProcess() throws {
             let scene = try scene("two-intakes", partitions: 2)
-            let change: (String) -> (inout Scene.Options) -> Void = { name in
+            let configure: (String) -> (inout Scene.Options) -> Void = { name in
                 { options in
                     options.instance = name
-                    throughIntake(scene, &options)
+                    enableIntake(scene, &options)
                 }
             }
-            let first = try scene.start(change("a")).awaitReady()
+            let first = try scene.start(configure("a")).awaitReady()
             try first.awaitLog("code=intake_started")
-            let second = try scene.start(change("b")).awaitReady()
-            let sending = Sending(try scene.producer(), to: scene.inputs[0], count: 20_000, perSecond: 2_000)
+            let second = try scene.start(configure("b")).awaitReady()
+            let sender = ClickSender(try scene.producer(), to: scene.inputs[0], count: 20_000, perSecond: 2_000)
             usleep(3_000_000)
-            let hasIt = second.log.contains("code=intake_started") ? second : first
-            let other = hasIt === second ? first : second
-            try hasIt.kill9()
-            try sending.finish()
+            let intakeOwner = second.log.contains("code=intake_started") ? second : first
+            let other = intakeOwner === second ? first : second
+            try intakeOwner.kill9()
+            try sender.finish()
             try scene.awaitDrained(other, group: "\(scene.group)-intake", inputs: scene.inputs)
             try scene.awaitDrained(other, inputs: [scene.outputs.events])
             try other.stop()
-            let ids = try made(scene)
+            let ids = try mappedEventIDs(scene)
             #expect(ids.count == 20_000 && Set(ids).count == 20_000)
         }
 
         /// An invalid record becomes a dead letter that has the source's topic and offset. Tombstones and added
         /// partitions are handled normally.
-        @Test func lettersNameTheSourceAndNewPartitionsAreRead() throws {
+        @Test func deadLettersNameTheSourceAndNewPartitionsAreRead() throws {
             let scene = try scene("odd-records", partitions: 2)
             let producer = try scene.producer()
             let topic = scene.inputs[0]
@@ -122,25 +122,25 @@ extension BrokerTests {
                 NewRecord(key: Array("4711".utf8), value: Array(click("c1", "e1", now()).utf8)), to: topic, partition: 0
             )
             let daemon = try scene.start {
-                throughIntake(scene, &$0)
+                enableIntake(scene, &$0)
                 $0.clock = "wall"
             }.awaitReady()
-            try wait(for: "the first event", context: daemon.log) { try made(scene) == ["e1"] }
-            let letters = try scene.read(scene.outputs.deadLetters)
-            #expect(letters.map { $0.header("__rfmd.errors.reason") } == ["not_json", "too_far_in_future"])
-            #expect(letters.allSatisfy { $0.header("__rfmd.errors.topic") == topic })
-            #expect(letters.map { $0.header("__rfmd.errors.offset") } == ["0", "1"])
-            #expect(letters.first?.valueText == "{\"type\":")
+            try wait(for: "the first event", context: daemon.log) { try mappedEventIDs(scene) == ["e1"] }
+            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            #expect(deadLetters.map { $0.header("__rfmd.errors.reason") } == ["not_json", "too_far_in_future"])
+            #expect(deadLetters.allSatisfy { $0.header("__rfmd.errors.topic") == topic })
+            #expect(deadLetters.map { $0.header("__rfmd.errors.offset") } == ["0", "1"])
+            #expect(deadLetters.first?.valueText == "{\"type\":")
 
-            let more = try Kafka.tool(
+            let altered = try Kafka.tool(
                 "kafka-topics.sh",
                 ["--bootstrap-server", scene.cluster.bootstrap, "--alter", "--topic", topic, "--partitions", "4"])
-            #expect(more.status == 0, "\(more.errorText)")
+            #expect(altered.status == 0, "\(altered.errorText)")
             let late = try scene.producer()
             try late.send(NewRecord(key: nil, value: Array(click("c2", "e2", now()).utf8)), to: topic, partition: 3)
             try late.flush()
             try wait(for: "the event of a new partition", context: daemon.log) {
-                Set(try made(scene)) == ["e1", "e2"]
+                Set(try mappedEventIDs(scene)) == ["e1", "e2"]
             }
             try daemon.stop()
             #expect(daemon.log.contains("code=records_rejected worker=intake not_json=1 too_far_in_future=1"))
@@ -148,7 +148,7 @@ extension BrokerTests {
 
         /// Kafka deletes a group's offsets seven days after its last member leaves. The intake and the shards must
         /// still resume where they stopped.
-        @Test func aBreakOfWeeksLosesNothing() throws {
+        @Test func expiredGroupOffsetsLoseNothing() throws {
             let scene = try scene("off-for-weeks", partitions: 2)
             let producer = try scene.producer()
             func send(_ numbers: Range<Int>) throws {
@@ -158,20 +158,20 @@ extension BrokerTests {
                 }
                 try producer.flush()
             }
-            let change: (inout Scene.Options) -> Void = { throughIntake(scene, &$0) }
+            let configure: (inout Scene.Options) -> Void = { enableIntake(scene, &$0) }
             try send(0..<500)
-            let before = try scene.start(change).awaitReady()
+            let before = try scene.start(configure).awaitReady()
             let collector = try JournalCollector(scene)
-            try wait(for: "the first events", context: before.log) { try made(scene).count == 500 }
+            try wait(for: "the first events", context: before.log) { try mappedEventIDs(scene).count == 500 }
             try scene.awaitDrained(before, inputs: [scene.outputs.events])
             try before.stop()
-            try forgetGroups(scene, [scene.group, "\(scene.group)-intake"])
+            try deleteGroups(scene, [scene.group, "\(scene.group)-intake"])
             try send(500..<800)
-            let after = try scene.start(change).awaitReady()
-            try wait(for: "the later events", context: after.log) { try made(scene).count >= 800 }
+            let after = try scene.start(configure).awaitReady()
+            try wait(for: "the later events", context: after.log) { try mappedEventIDs(scene).count >= 800 }
             try scene.awaitDrained(after, inputs: [scene.outputs.events])
             try after.stop()
-            let ids = try made(scene)
+            let ids = try mappedEventIDs(scene)
             #expect(ids.count == 800 && Set(ids).count == 800)
             let audit = try Auditor(scene, inputs: [scene.outputs.events]).run(collector)
             #expect(audit.counts.accepted == 800)
@@ -179,32 +179,32 @@ extension BrokerTests {
 
         /// The daemon refuses to use another group's intake topics, which describe other customers. It also refuses to
         /// start if the events topic was deleted, because the intake's state is useless without it.
-        @Test func foreignAndForgottenEventsAreRefused() throws {
+        @Test func foreignOrDeletedIntakeTopicsAreRefused() throws {
             let scene = try scene("belongings", partitions: 2)
             let producer = try scene.producer()
             try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: scene.inputs[0])
-            let change: (inout Scene.Options) -> Void = { throughIntake(scene, &$0) }
-            let first = try scene.start(change).awaitReady()
-            try wait(for: "the event", context: first.log) { try made(scene) == ["e1"] }
+            let configure: (inout Scene.Options) -> Void = { enableIntake(scene, &$0) }
+            let first = try scene.start(configure).awaitReady()
+            try wait(for: "the event", context: first.log) { try mappedEventIDs(scene) == ["e1"] }
             try first.stop()
 
-            let other = try Scene("others", inputs: scene.inputs, partitions: 2, creates: false)
-            let own = other.yaml { throughIntake(other, &$0) }
-            let stranger = try DaemonProcess(
+            let other = try Scene("others", inputs: scene.inputs, partitions: 2, createsInputs: false)
+            let own = other.yaml { enableIntake(other, &$0) }
+            let foreignDaemon = try DaemonProcess(
                 own.replacing(other.outputs.events, with: scene.outputs.events)
                     .replacing(other.outputs.intake, with: scene.outputs.intake))
-            try stranger.awaitLog("belongs to the group '\(scene.group)'")
+            try foreignDaemon.awaitLog("belongs to the group '\(scene.group)'")
 
             let deleted = try Kafka.tool(
                 "kafka-topics.sh",
                 ["--bootstrap-server", scene.cluster.bootstrap, "--delete", "--topic", scene.outputs.events])
             #expect(deleted.status == 0, "\(deleted.errorText)")
-            let again = try scene.start(change)
-            try again.awaitLog("was deleted, but '\(scene.outputs.intake)' shows")
+            let restarted = try scene.start(configure)
+            try restarted.awaitLog("was deleted, but '\(scene.outputs.intake)' shows")
         }
 
         /// Deletes consumer groups, as Kafka does seven days after the last member leaves.
-        private func forgetGroups(_ scene: Scene, _ groups: [String]) throws {
+        private func deleteGroups(_ scene: Scene, _ groups: [String]) throws {
             for group in groups {
                 let arguments = ["--bootstrap-server", scene.cluster.bootstrap, "--delete", "--group", group]
                 try wait(for: "the group to be deleted", seconds: 90) {
@@ -214,27 +214,27 @@ extension BrokerTests {
         }
 
         /// If records need the intake and it is not enabled, both the log and the dead letters explain why.
-        @Test func recordsThatNeedTheIntakeSaySo() throws {
+        @Test func recordsThatNeedTheIntakeAreReported() throws {
             let scene = try Scene("needs", partitions: 1)
             let producer = try scene.producer()
-            let behindSchema = [0, 0, 0, 0, 7] + Array(click("c1", "e1", now()).utf8)
-            try producer.send(NewRecord(key: Array("c1".utf8), value: behindSchema), to: scene.inputs[0])
+            let schemaPrefixed = [0, 0, 0, 0, 7] + Array(click("c1", "e1", now()).utf8)
+            try producer.send(NewRecord(key: Array("c1".utf8), value: schemaPrefixed), to: scene.inputs[0])
             try producer.flush()
             let daemon = try scene.start().awaitReady()
             try scene.awaitDrained(daemon)
             try daemon.stop()
-            let because = "a schema registry's serializer wrote them"
+            let reason = "a schema registry's serializer wrote them"
             #expect(
                 daemon.log.contains(
-                    "set intake: true code=input_needs_intake topic=\(scene.inputs[0]) because=\"\(because)\""
+                    "set intake: true code=input_needs_intake topic=\(scene.inputs[0]) because=\"\(reason)\""
                 ), "\(daemon.log)")
-            let letter = try #require(try scene.read(scene.outputs.deadLetters).first)
-            #expect(letter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
+            let deadLetter = try #require(try scene.read(scene.outputs.deadLetters).first)
+            #expect(deadLetter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
         }
 
         /// The shards can read only some of an input's records. After switching to `intake: true` and replaying the
         /// dead letters, every record is counted once. This also holds if the group's offsets have expired.
-        @Test(arguments: [false, true]) func aDirectInputIsTakenOverWhereShardsLeftOff(isForgotten: Bool) throws {
+        @Test(arguments: [false, true]) func intakeResumesADirectInputAtTheShardOffsets(offsetsExpired: Bool) throws {
             let shops = ["north", "south"].map { "taken-over.\($0)-\(UUID().uuidString.prefix(6))" }
             let scene = try Scene("taken-over", inputs: shops, partitions: 2)
             let producer = try scene.producer()
@@ -250,31 +250,31 @@ extension BrokerTests {
             try direct.stop()
             #expect(direct.log.contains("intake: true"))
             #expect(try scene.read(scene.outputs.deadLetters).count == 5)
-            if isForgotten { try forgetGroups(scene, [scene.group]) }
+            if offsetsExpired { try deleteGroups(scene, [scene.group]) }
 
-            let change: (inout Scene.Options) -> Void = { throughIntake(scene, &$0) }
+            let configure: (inout Scene.Options) -> Void = { enableIntake(scene, &$0) }
             let folder = try TemporaryFolder()
-            let file = try folder.write(scene.yaml(change), to: "rfmd.yaml")
-            let daemon = try scene.start(change).awaitReady()
+            let file = try folder.write(scene.yaml(configure), to: "rfmd.yaml")
+            let daemon = try scene.start(configure).awaitReady()
             try daemon.awaitLog("code=intake_input_taken_over")
             let sent = try Command.run(try Repository.binary(), ["dlq", "replay", "--all", "--config", file])
             #expect(sent.status == 0, "\(sent.errorText)")
-            try wait(for: "the events", context: daemon.log) { try made(scene).count >= 5 }
+            try wait(for: "the events", context: daemon.log) { try mappedEventIDs(scene).count >= 5 }
             try scene.awaitDrained(daemon, group: "\(scene.group)-intake", inputs: scene.inputs)
             try daemon.stop()
-            #expect(try made(scene).sorted() == (5..<10).map { "e\($0)" })
+            #expect(try mappedEventIDs(scene).sorted() == (5..<10).map { "e\($0)" })
 
             // Switching back is refused. The shards would resume the first input at their old offsets, and count the
             // records that the intake has read since then a second time.
-            let back = try scene.start {
+            let reverted = try scene.start {
                 $0.inputYAML = "  - { topic: \(shops[0]) }\n  - { topic: \(shops[1]), intake: true }"
-                $0.more += "\npartitions: \(scene.partitions)"
+                $0.extraYAML += "\npartitions: \(scene.partitions)"
             }
-            try back.awaitLog("went through the intake before")
+            try reverted.awaitLog("went through the intake before")
         }
 
         /// A payment, its refund and a notification that the refund failed must all reach the shard as the same order.
-        @Test func moneyThatIsThereAgainCountsAgain() throws {
+        @Test func failedRefundRestoresTheOrderAmount() throws {
             let scene = try scene("there-again", partitions: 1, ladders: ["worth"])
             let producer = try scene.producer()
             func notify(_ code: String, _ id: String, of payment: String?, cents: Int) throws {
@@ -290,7 +290,7 @@ extension BrokerTests {
             try notify("REFUND_FAILED", "R1", of: "P1", cents: 3_000)
             let daemon = try scene.start {
                 $0.inputYAML = "  - { topic: \(scene.inputs[0]), format: adyen }"
-                $0.more += """
+                $0.extraYAML += """
 
                     partitions: 1
                     money: { currency: EUR }
@@ -311,11 +311,11 @@ extension BrokerTests {
 
         /// Returns options that use the wall clock and add a ladder on which a customer goes cold after `seconds` of
         /// inactivity.
-        private func withPulse(_ scene: Scene, _ seconds: Int) -> (inout Scene.Options) -> Void {
+        private func withIdleLadder(_ scene: Scene, _ seconds: Int) -> (inout Scene.Options) -> Void {
             { options in
-                throughIntake(scene, &options)
+                enableIntake(scene, &options)
                 options.clock = "wall"
-                options.more += """
+                options.extraYAML += """
 
                     ladders:
                       - name: pulse
@@ -328,19 +328,19 @@ extension BrokerTests {
 
         /// A killed dead-letter replay can leave a transaction open. It hides the events that the intake writes after
         /// it, even though the intake has read its sources to the end.
-        @Test func nobodyIsWarnedWhileAnOpenTransactionHidesEvents() throws {
+        @Test func timersWaitWhileAnOpenTransactionHidesEvents() throws {
             let scene = try scene("hidden", partitions: 1, ladders: ["pulse"])
             let producer = try scene.producer()
-            let daemon = try scene.start(withPulse(scene, 10)).awaitReady()
+            let daemon = try scene.start(withIdleLadder(scene, 10)).awaitReady()
             let other = try TestProducer(scene.cluster.bootstrap, transactionalID: scene.name)
-            let began = Date()
+            let startedAt = Date()
             try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: scene.inputs[0])
             try scene.awaitEvents("c1 to be warm", daemon) { $0.contains { $0.valueText.contains("\"to\":\"warm\"") } }
             try other.begin()
             try other.send([NewRecord("c2", click("c2", "e2", now()))], to: scene.outputs.events, partition: 0)
             try producer.send([NewRecord("c1", click("c1", "e3", now()))], to: scene.inputs[0])
-            try #require(Date().timeIntervalSince(began) < 9, "the machine is too slow for this test")
-            Thread.sleep(until: began.addingTimeInterval(13))
+            try #require(Date().timeIntervalSince(startedAt) < 9, "the machine is too slow for this test")
+            Thread.sleep(until: startedAt.addingTimeInterval(13))
             let isCold = { (event: StoredRecord) in event.valueText.contains("\"to\":\"cold\"") }
             #expect(try !scene.events().contains(where: isCold))
             try other.abort()
@@ -351,44 +351,44 @@ extension BrokerTests {
 
         /// The shards trust the intake's watermark, so it must not pass a record in a partition that the intake has not
         /// discovered yet.
-        @Test func timeDoesNotPassARecordInANewPartition() throws {
+        @Test func watermarkDoesNotPassARecordInANewPartition() throws {
             let scene = try scene("grown", partitions: 1, ladders: ["pulse"])
-            let daemon = try scene.start(withPulse(scene, 10)).awaitReady()
-            let more = try Kafka.tool(
+            let daemon = try scene.start(withIdleLadder(scene, 10)).awaitReady()
+            let altered = try Kafka.tool(
                 "kafka-topics.sh",
                 [
                     "--bootstrap-server", scene.cluster.bootstrap, "--alter", "--topic", scene.inputs[0],
                     "--partitions", "2",
                 ])
-            try #require(more.status == 0, "\(more.errorText)")
+            try #require(altered.status == 0, "\(altered.errorText)")
             try scene.producer().send([NewRecord("c1", click("c1", "e1", now()))], to: scene.inputs[0], partition: 1)
-            let storedAt = machineTime()
-            try wait(for: "the event", seconds: 60, context: daemon.log) { try made(scene) == ["e1"] }
+            let storedAt = wallClockMilliseconds()
+            try wait(for: "the event", seconds: 60, context: daemon.log) { try mappedEventIDs(scene) == ["e1"] }
             try daemon.stop()
-            let notes = try scene.read(scene.outputs.intake, partitions: 1)
-            let read = try #require(notes.firstIndex { $0.valueText == "0 1" })
-            let instants = notes[..<read].filter { $0.key == Array("read-until".utf8) }.compactMap {
+            let intakeRecords = try scene.read(scene.outputs.intake, partitions: 1)
+            let read = try #require(intakeRecords.firstIndex { $0.valueText == "0 1" })
+            let watermarks = intakeRecords[..<read].filter { $0.key == Array("read-until".utf8) }.compactMap {
                 Int64($0.valueText)
             }
-            #expect(instants.allSatisfy { $0 <= storedAt }, "\(instants), but the record was stored by \(storedAt)")
+            #expect(watermarks.allSatisfy { $0 <= storedAt }, "\(watermarks), but the record was stored by \(storedAt)")
         }
 
         /// An order arrives while the daemon is down. After the restart it is counted before any timer fires, so the
         /// customer is not wrongly reported as inactive.
-        @Test func anOrderThatWaitedInASourceIsCountedBeforeAnybodyIsWarned() throws {
+        @Test func sourceBacklogIsCountedBeforeTimersFire() throws {
             let scene = try scene("off-for-a-night", partitions: 2, ladders: ["pulse"])
             let producer = try scene.producer()
-            let wall = withPulse(scene, 15)
+            let wall = withIdleLadder(scene, 15)
             let before = try scene.start(wall).awaitReady()
-            let began = Date()
+            let startedAt = Date()
             try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: scene.inputs[0])
             try scene.awaitEvents("c1 to be warm", before) { $0.contains { $0.valueText.contains("\"to\":\"warm\"") } }
             try before.stop()
             usleep(2_000_000)
             let last = now()
             try producer.send([NewRecord("c1", click("c1", "e2", last))], to: scene.inputs[0])
-            try #require(Date().timeIntervalSince(began) < 14, "the machine is too slow for this test")
-            Thread.sleep(until: began.addingTimeInterval(16))
+            try #require(Date().timeIntervalSince(startedAt) < 14, "the machine is too slow for this test")
+            Thread.sleep(until: startedAt.addingTimeInterval(16))
             // The first click is now more than 15 s old, but the second is not.
             let after = try scene.start(wall).awaitReady()
             try scene.awaitEvents("c1 to be cold", after) { $0.contains { $0.valueText.contains("\"to\":\"cold\"") } }
@@ -397,38 +397,38 @@ extension BrokerTests {
             #expect(cold.count == 1)
             let due = ISO8601DateFormatter().date(from: last)?.addingTimeInterval(15)
             let time = try #require(cold[0].valueText.range(of: "\"time\":\"")).upperBound
-            let told = String(cold[0].valueText[time...].prefix(19)) + "Z"
-            #expect(ISO8601DateFormatter().date(from: told) == due, "\(cold[0].valueText)")
+            let emittedTime = String(cold[0].valueText[time...].prefix(19)) + "Z"
+            #expect(ISO8601DateFormatter().date(from: emittedTime) == due, "\(cold[0].valueText)")
         }
     }
 }
 
 /// Sends clicks with the ids e0, e1, … from a background thread. They have no key, so they are spread over the topic's
 /// partitions.
-private final class Sending: @unchecked Sendable {
+private final class ClickSender: @unchecked Sendable {
     private let lock = NSLock()
-    private var isOver = false
+    private var isFinished = false
     private var failure: (any Error)?
 
     init(_ producer: TestProducer, to topic: String, count: Int, perSecond: Int) {
         Thread.detachNewThread { [self] in
-            let began = Date()
+            let startedAt = Date()
             do {
                 for number in 0..<count {
                     let time = ISO8601DateFormatter().string(from: Date())
                     let json = click("c\(number % 997)", "e\(number)", time)
                     try producer.send(NewRecord(key: nil, value: Array(json.utf8)), to: topic)
-                    let ahead = Double(number) / Double(perSecond) - Date().timeIntervalSince(began)
+                    let ahead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
                     if ahead > 0.02 { usleep(UInt32(ahead * 1_000_000)) }
                 }
                 try producer.flush()
             } catch { lock.withLock { failure = error } }
-            lock.withLock { isOver = true }
+            lock.withLock { isFinished = true }
         }
     }
 
     func finish() throws {
-        try wait(for: "the records to be sent", seconds: 180) { lock.withLock { isOver } }
+        try wait(for: "the records to be sent", seconds: 180) { lock.withLock { isFinished } }
         if let failure = lock.withLock({ failure }) { throw failure }
     }
 }

@@ -15,7 +15,7 @@ extension BrokerTests {
 
         /// Returns one purchase for each of 6100 customers, which is 100 more than the limit. The first 6000 use up the
         /// byte limit except for about two thousand entries.
-        private static func round(_ number: Int) -> [NewRecord] {
+        private static func purchases(_ number: Int) -> [NewRecord] {
             (0..<6_100).map { customer in
                 let at = start + Int64(number * 6_100 + customer) * 1_000
                 return NewRecord(
@@ -24,18 +24,18 @@ extension BrokerTests {
             }
         }
 
-        @Test func atItsLimitsItRefusesAndGoesOn() throws {
+        @Test func stateLimitsRejectRecordsAndProcessingContinues() throws {
             let scene = try Scene("limits", partitions: 1)
             let producer = try scene.producer()
-            try producer.send(StateLimit.round(0) + StateLimit.round(1), to: scene.inputs[0])
-            let first = try scene.start { $0.more = StateLimit.limits }
+            try producer.send(StateLimit.purchases(0) + StateLimit.purchases(1), to: scene.inputs[0])
+            let first = try scene.start { $0.extraYAML = StateLimit.limits }
             let collector = try JournalCollector(scene)
             try first.awaitStatus("limit_bytes")
             try first.kill9()
             #expect(first.log.contains("code=state_bounded"), "\(first.log)")
             #expect(first.log.contains("together=1MiB"), "\(first.log)")
 
-            let second = try scene.start { $0.more = StateLimit.limits }.awaitReady()
+            let second = try scene.start { $0.extraYAML = StateLimit.limits }.awaitReady()
             let end = StateLimit.start + 90_000_000
             // These records are for known customers and need no extra memory: a click, and a refund of an earlier
             // purchase.
@@ -47,24 +47,24 @@ extension BrokerTests {
                     NewRecord("c\(customer)", $0, timestamp: end + Int64(customer))
                 }
             }
-            try producer.send(StateLimit.round(2) + harmless, to: scene.inputs[0])
+            try producer.send(StateLimit.purchases(2) + harmless, to: scene.inputs[0])
             try scene.awaitDrained(second)
             try second.awaitStatus("limit_customers")
             try second.stop()
             for reason in ["limit_bytes", "limit_customers"] {
-                let told = second.log.split(separator: "\n").filter {
+                let limitLines = second.log.split(separator: "\n").filter {
                     $0.contains("code=state_limit_reached") && $0.contains("limit=\(reason)")
                 }
-                #expect(told.count == 1, "\(reason): \(second.log)")
+                #expect(limitLines.count == 1, "\(reason): \(second.log)")
             }
 
             let audit = try Auditor(scene).run(collector)
             #expect(audit.counts[.limitCustomers] == 300 && audit.counts[.limitBytes] > 4_000)
             #expect(audit.counts.rejected == audit.counts[.limitCustomers] + audit.counts[.limitBytes])
             #expect(audit.counts.consumed == UInt64(3 * 6_100 + harmless.count))
-            let letters = try scene.read(scene.outputs.deadLetters)
-            #expect(letters.count == Int(audit.counts.rejected))
-            #expect(!letters.contains { $0.valueText.contains("\"click\"") || $0.valueText.contains("\"refund\"") })
+            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            #expect(deadLetters.count == Int(audit.counts.rejected))
+            #expect(!deadLetters.contains { $0.valueText.contains("\"click\"") || $0.valueText.contains("\"refund\"") })
         }
     }
 }

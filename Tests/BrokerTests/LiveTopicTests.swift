@@ -26,7 +26,7 @@ extension BrokerTests {
             }
 
             /// Lists the topics and consumer groups, which are all that a command could leave behind in Kafka.
-            func traces() throws -> [String] {
+            func topicsAndGroups() throws -> [String] {
                 let server = ["--bootstrap-server", scene.cluster.bootstrap, "--list"]
                 return try ["kafka-topics.sh", "kafka-consumer-groups.sh"].map {
                     // Kafka creates its offsets topic on first use, so that topic is ignored.
@@ -53,13 +53,13 @@ extension BrokerTests {
             }
             try producer.send(
                 [NewRecord("order-1", click("c1", "e", "2025-02-01T09:00:00Z"))], to: shop.scene.inputs[1])
-            let before = try shop.traces()
+            let before = try shop.topicsAndGroups()
             let state = shop.folder.url("state").path
-            let told = try shop.rfmd(
+            let fromTopics = try shop.rfmd(
                 "replay", "--topic", shop.scene.inputs[0], "--topic", shop.scene.inputs[1], "--state", state)
-            #expect(told.status == 0, "\(told.errorText)")
-            #expect(told.errorText.contains("{\"consumed\":385,\"accepted\":384,"), "\(told.errorText)")
-            #expect(told.errorText.contains("\"reason\":\"key_mismatch\""))
+            #expect(fromTopics.status == 0, "\(fromTopics.errorText)")
+            #expect(fromTopics.errorText.contains("{\"consumed\":385,\"accepted\":384,"), "\(fromTopics.errorText)")
+            #expect(fromTopics.errorText.contains("\"reason\":\"key_mismatch\""))
             let customers = try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n")
             #expect(customers.count == 12)
             #expect(
@@ -74,12 +74,12 @@ extension BrokerTests {
                 let sorted = lines.sorted { time($0) < time($1) }
                 files.append(try shop.folder.write(sorted.joined(separator: "\n"), to: "events-\(number)"))
             }
-            let again = try shop.rfmd(
+            let fromFiles = try shop.rfmd(
                 "replay", "--input", "\(shop.scene.inputs[1])=\(files[1])", "--input",
                 "\(shop.scene.inputs[0])=\(files[0])")
-            #expect(again.status == 0 && !again.outputText.isEmpty, "\(again.errorText)")
-            #expect(changes(again) == changes(told))
-            let after = try shop.traces()
+            #expect(fromFiles.status == 0 && !fromFiles.outputText.isEmpty, "\(fromFiles.errorText)")
+            #expect(changes(fromFiles) == changes(fromTopics))
+            let after = try shop.topicsAndGroups()
             #expect(after == before)
         }
 
@@ -96,14 +96,14 @@ extension BrokerTests {
             }.sorted()
         }
 
-        @Test func theFirstRecordsOfATopicAreLookedAt() throws {
+        @Test func validateSamplesTheFirstRecordsOfATopic() throws {
             let shop = try Shop("looked-at") {
                 "  - topic: \($0[0])\n  - topic: \($0[1])\n    intake: true"
             }
             let producer = try shop.scene.producer()
             let order = purchase("c7", "e1", "10.00", "2025-02-01T10:00:00Z")
             for topic in shop.scene.inputs { try producer.send([NewRecord("order-1", order)], to: topic, partition: 2) }
-            let before = try shop.traces()
+            let before = try shop.topicsAndGroups()
             let direct = try shop.rfmd("validate", "--topic", shop.scene.inputs[0])
             #expect(direct.status == 0 && direct.outputText.hasSuffix("\n    intake: true\n"), "\(direct.errorText)")
             #expect(direct.outputText.contains("\n\(shop.scene.inputs[0])[2]@0\n"), "\(direct.outputText)")
@@ -114,7 +114,7 @@ extension BrokerTests {
             #expect(none.errorText.contains("none of 1 records could be used (1 rejected: key_mismatch)"))
             let other = try shop.rfmd("validate", "--topic", "nowhere", "--input", shop.scene.inputs[0])
             #expect(other.status == 1 && other.errorText.contains("there is no topic 'nowhere'"))
-            let after = try shop.traces()
+            let after = try shop.topicsAndGroups()
             #expect(after == before)
         }
     }

@@ -9,8 +9,8 @@ extension BrokerTests {
     @Suite struct Outages {
         private static let records = TestForm.choose(short: 30_000, long: 60_000)
 
-        private func load(_ scene: Scene, seed: UInt64, count: Int = Outages.records) throws -> Load {
-            Load(
+        private func load(_ scene: Scene, seed: UInt64, count: Int = Outages.records) throws -> LoadGenerator {
+            LoadGenerator(
                 EventGenerator(seed: seed, customers: 1_000, step: 120_000), try scene.producer(), topics: scene.inputs,
                 count: count, perSecond: 3_000)
         }
@@ -35,7 +35,7 @@ extension BrokerTests {
             try load.finish()
             try scene.awaitDrained(daemon)
             try afterwards(daemon)
-            try daemon.awaitNow("running; \(scene.partitions) shards")
+            try daemon.awaitCurrentStatus("running; \(scene.partitions) shards")
             try daemon.stop()
             let audit = try Auditor(scene).run(collector)
             #expect(audit.counts.consumed == UInt64(try scene.inputs.flatMap { try scene.read($0) }.count))
@@ -44,28 +44,28 @@ extension BrokerTests {
         /// The only broker is first restarted cleanly, then killed, and finally down when the daemon starts. It is
         /// killed between transactions, because the outcome of an open transaction would depend on Kafka
         /// (docs/development/decisions/0010).
-        @Test func theOnlyBrokerGoesAway() throws {
+        @Test func daemonSurvivesOutagesOfTheOnlyBroker() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
             let scene = try Scene("outage", cluster: cluster)
             try run(scene) { daemon in
-                try comesBack(from: SIGTERM, cluster, daemon)
+                try restartBroker(after: SIGTERM, cluster, daemon)
             } afterwards: { daemon in
                 let reader = try cluster.reader()
                 defer { reader.close() }
                 let written = scene.outputs.partitions(shards: [0, 1], ladders: scene.outputs.ladders.keys.sorted())
                 try wait(for: "the end of the last transaction") { try reader.openTransactions(in: written).isEmpty }
-                var more: Load?
-                try comesBack(from: SIGKILL, cluster, daemon) { more = try load(scene, seed: 6, count: 6_000) }
+                var more: LoadGenerator?
+                try restartBroker(after: SIGKILL, cluster, daemon) { more = try load(scene, seed: 6, count: 6_000) }
                 try more?.finish()
                 try scene.awaitDrained(daemon)
             }
             try cluster.stop(0, with: SIGTERM)
             let early = try scene.start()
             try early.awaitStatus("waiting for the brokers")
-            let asked = Date()
+            let stopRequestedAt = Date()
             try early.stop(seconds: 20)
-            #expect(Date().timeIntervalSince(asked) < 2)
+            #expect(Date().timeIntervalSince(stopRequestedAt) < 2)
             #expect(!early.isReady)
 
             let late = try scene.start { $0.snapshotEvery = "1h" }
@@ -89,10 +89,10 @@ extension BrokerTests {
             }
             let before = try snapshots(of: scene)
             try cluster.stop(0, with: SIGTERM)
-            try late.awaitNow("waiting for a broker")
-            let askedAgain = Date()
+            try late.awaitCurrentStatus("waiting for a broker")
+            let secondStopRequestedAt = Date()
             try late.stop(seconds: 20)
-            #expect(Date().timeIntervalSince(askedAgain) < 15)
+            #expect(Date().timeIntervalSince(secondStopRequestedAt) < 15)
             #expect(Set(try snapshots(of: scene)).subtracting(before).count == 1)
         }
 
@@ -100,20 +100,20 @@ extension BrokerTests {
             NewRecord(customer, purchase(customer, "p1", "20", "2025-03-01T12:00:00Z"), timestamp: 1_740_830_400_000)
         }
 
-        private func comesBack(
-            from signal: Int32, _ cluster: TestCluster, _ daemon: DaemonProcess, meanwhile: () throws -> Void = {}
+        private func restartBroker(
+            after signal: Int32, _ cluster: TestCluster, _ daemon: DaemonProcess, meanwhile: () throws -> Void = {}
         ) throws {
             try cluster.stop(0, with: signal)
-            try daemon.awaitNow("waiting for a broker")
+            try daemon.awaitCurrentStatus("waiting for a broker")
             try meanwhile()
             try cluster.start()
-            try daemon.awaitNow("running; 2 shards")
+            try daemon.awaitCurrentStatus("running; 2 shards")
         }
 
         /// The journal ends with an open transaction. Recovery waits for it to finish, but a shutdown does not. The
         /// transaction could be the daemon's own, which nothing else would end, so the daemon aborts a transaction of
         /// its own in that partition. Consumers see nothing of this.
-        @Test func aStopDuringARecoveryIsOrderly() throws {
+        @Test func shutdownDuringRecoveryIsClean() throws {
             let scene = try Scene("recovering")
             try scene.start().awaitReady().stop()
             let collector = try JournalCollector(scene)
@@ -121,10 +121,10 @@ extension BrokerTests {
             try other.begin()
             try other.send([NewRecord("k", "{}")], to: scene.outputs.journal, partition: 0)
             let daemon = try scene.start()
-            try daemon.awaitNow("recovering")
-            let asked = Date()
+            try daemon.awaitCurrentStatus("recovering")
+            let stopRequestedAt = Date()
             try daemon.stop(seconds: 20)
-            #expect(Date().timeIntervalSince(asked) < 15)
+            #expect(Date().timeIntervalSince(stopRequestedAt) < 15)
             #expect(!daemon.isReady)
             let next = try scene.start()
             try next.awaitLog("code=hanging_transaction", count: 1)
@@ -140,7 +140,7 @@ extension BrokerTests {
             #expect(audit.counts.consumed == 3_000)
         }
 
-        @Test func oneOfThreeBrokersDies() throws {
+        @Test func daemonSurvivesLosingOneOfThreeBrokers() throws {
             let cluster = try TestCluster(brokers: 3)
             try cluster.start()
             let scene = try Scene("three", cluster: cluster, partitions: 3)

@@ -22,27 +22,29 @@ extension BrokerTests {
             )
         }
 
-        private static func with(_ more: [UInt8]) -> [UInt8] {
+        private static func clickWithExtraField(_ value: [UInt8]) -> [UInt8] {
             bytes(
-                "{\"type\":\"click\",\"event_id\":\"e\",\"customer_id\":\"c1\",\"occurred_at\":\"\(at)\",\"x\":", more,
+                "{\"type\":\"click\",\"event_id\":\"e\",\"customer_id\":\"c1\",\"occurred_at\":\"\(at)\",\"x\":", value,
                 "}")
         }
 
         private static var values: [(reason: RejectionReason, value: [UInt8])] {
             let deep = String(repeating: "[", count: 100_000)
-            let shut = String(repeating: "]", count: 100_000)
+            let closing = String(repeating: "]", count: 100_000)
             let deeper = String(repeating: "{\"a\":", count: 50_000)
             return [
-                (.notJSON, bytes(deep)), (.notJSON, bytes(deep, shut)), (.notJSON, with(bytes(deep, shut))),
-                (.notJSON, bytes(deeper)), (.notJSON, with(bytes(deeper, "1", String(repeating: "}", count: 50_000)))),
+                (.notJSON, bytes(deep)), (.notJSON, bytes(deep, closing)),
+                (.notJSON, clickWithExtraField(bytes(deep, closing))),
+                (.notJSON, bytes(deeper)),
+                (.notJSON, clickWithExtraField(bytes(deeper, "1", String(repeating: "}", count: 50_000)))),
                 (.notJSON, []), (.notJSON, [0]), (.notJSON, [0xFF, 0xFE, 0x7B, 0x00]),
                 // Invalid UTF-8: a lone continuation byte, an overlong form, a surrogate, and a code point beyond
                 // Unicode's range.
-                (.notJSON, with(bytes("\"", [0x80] as [UInt8], "\""))),
-                (.notJSON, with(bytes("\"", [0xC0, 0xAF] as [UInt8], "\""))),
-                (.notJSON, with(bytes("\"", [0xED, 0xA0, 0x80] as [UInt8], "\""))),
-                (.notJSON, with(bytes("\"", [0xF5, 0x80, 0x80, 0x80] as [UInt8], "\""))),
-                (.notJSON, with(bytes("\"", [0x00] as [UInt8], "\""))),
+                (.notJSON, clickWithExtraField(bytes("\"", [0x80] as [UInt8], "\""))),
+                (.notJSON, clickWithExtraField(bytes("\"", [0xC0, 0xAF] as [UInt8], "\""))),
+                (.notJSON, clickWithExtraField(bytes("\"", [0xED, 0xA0, 0x80] as [UInt8], "\""))),
+                (.notJSON, clickWithExtraField(bytes("\"", [0xF5, 0x80, 0x80, 0x80] as [UInt8], "\""))),
+                (.notJSON, clickWithExtraField(bytes("\"", [0x00] as [UInt8], "\""))),
                 (.notJSON, amount("NaN")), (.notJSON, amount("-Infinity")), (.notJSON, amount("0x10")),
                 (.wrongField, amount("\"NaN\"")), (.wrongField, amount("\"Infinity\"")),
                 (.missingField, amount("null")), (.wrongField, amount("[1]")), (.wrongField, amount("true")),
@@ -50,7 +52,7 @@ extension BrokerTests {
             ]
         }
 
-        @Test func poisonIsKeptWholeAndStopsNothing() throws {
+        @Test func poisonRecordsAreDeadLetteredIntact() throws {
             let scene = try Scene("poison", partitions: 1)
             let producer = try scene.producer()
             for (_, value) in Poison.values {
@@ -61,8 +63,8 @@ extension BrokerTests {
             let other = Poison.bytes(purchase("c1", "e", "1", Poison.at))
             try producer.send(NewRecord(key: [0xFF], value: other, timestamp: Poison.noon), to: scene.inputs[0])
             // Random bytes cover cases that the list misses.
-            var dice = TestDice("poisonRecordsAreDeadLetteredIntact")
-            let noise = (0..<500).map { _ in (0...dice.roll(400)).map { _ in UInt8(dice.roll(256)) } }
+            var random = TestRandom("poisonRecordsAreDeadLetteredIntact")
+            let noise = (0..<500).map { _ in (0...random.nextInt(400)).map { _ in UInt8(random.nextInt(256)) } }
             for value in noise {
                 try producer.send(
                     NewRecord(key: Array("c1".utf8), value: value, timestamp: Poison.noon), to: scene.inputs[0])
@@ -74,13 +76,13 @@ extension BrokerTests {
             try scene.awaitDrained(daemon)
             try daemon.stop()
             let audit = try Auditor(scene).run(collector)
-            let letters = try scene.read(scene.outputs.deadLetters)
-            #expect(letters.map(\.value) == Poison.values.map(\.value) + [other] + noise)
+            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            #expect(deadLetters.map(\.value) == Poison.values.map(\.value) + [other] + noise)
             let reasons = Poison.values.map(\.reason.name) + [RejectionReason.keyMismatch.name]
-            for (letter, reason) in zip(letters, reasons) {
+            for (deadLetter, reason) in zip(deadLetters, reasons) {
                 #expect(
-                    letter.header("__rfmd.errors.reason") == reason,
-                    "\(String(decoding: (letter.value ?? []).prefix(150), as: UTF8.self))")
+                    deadLetter.header("__rfmd.errors.reason") == reason,
+                    "\(String(decoding: (deadLetter.value ?? []).prefix(150), as: UTF8.self))")
             }
             #expect(audit.counts.accepted == 1)
             #expect(try scene.read(scene.name + ".tier").count == 1)
@@ -88,14 +90,14 @@ extension BrokerTests {
 
         /// The records are larger than the fetch size, and larger than the response size that a client accepts unless
         /// that limit is raised.
-        @Test func hugeRecordsAreReadAndRejectedOnesKeptWhole() throws {
-            let scene = try Scene("large", partitions: 1, creates: false)
+        @Test func hugeRecordsAreProcessedOrDeadLetteredIntact() throws {
+            let scene = try Scene("large", partitions: 1, createsInputs: false)
             try scene.cluster.create(
                 scene.inputs, partitions: 1, configuration: [("max.message.bytes", "19000000"), ("retention.ms", "-1")])
-            var dice = RandomSource(seed: 7)
+            var random = RandomSource(seed: 7)
             // The text is random so that it compresses poorly.
             func noise(_ count: Int) -> String {
-                String(decoding: (0..<count).map { _ in UInt8(dice.int(97...122)) }, as: UTF8.self)
+                String(decoding: (0..<count).map { _ in UInt8(random.int(97...122)) }, as: UTF8.self)
             }
             let producer = try scene.producer()
             var broken: [[UInt8]] = []

@@ -23,10 +23,10 @@ extension BrokerTests {
                 number, row in
                 let date = row.date
                 let at = "\(date.prefix(4))-\(date.dropFirst(4).prefix(2))-\(date.suffix(2))T00:00:00Z"
-                guard let instant = formatter.date(from: at) else { throw Missing("a date in '\(row)'") }
+                guard let timestamp = formatter.date(from: at) else { throw UnmetExpectation("a date in '\(row)'") }
                 return (
                     row.customer, purchase(row.customer, "\(number)", row.amount, at),
-                    Int64(instant.timeIntervalSince1970) * 1_000
+                    Int64(timestamp.timeIntervalSince1970) * 1_000
                 )
             }
         }

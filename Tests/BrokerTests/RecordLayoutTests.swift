@@ -5,13 +5,13 @@ import Testing
 
 @Suite struct RecordLayoutTests {
     /// The bytes of a record in format v2, starting at its key, and the ranges of its key and value.
-    private struct Laid {
+    private struct EncodedRecord {
         var bytes: [UInt8]
         var key: Range<Int>
         var value: Range<Int>
 
         init(key: [UInt8], value: [UInt8], headers: [UInt8]) {
-            bytes = key + Laid.varint(value.count) + value + headers + [0]
+            bytes = key + EncodedRecord.varint(value.count) + value + headers + [0]
             self.key = 0..<key.count
             let start = bytes.count - 1 - headers.count - value.count
             self.value = start..<start + value.count
@@ -37,43 +37,43 @@ import Testing
 
     private static let lengths = [0, 1, 63, 64, 200, 8_191, 8_192, 1_048_575, 1_048_576]
 
-    @Test(arguments: lengths) func aRecordWithout(length: Int) {
+    @Test(arguments: lengths) func recordWithoutHeadersIsRecognised(length: Int) {
         let value = [UInt8](repeating: 0x7B, count: length)
-        #expect(Laid(key: [0x63], value: value, headers: [0]).hasNoHeaders)
-        #expect(Laid(key: [], value: value, headers: [0]).hasNoHeaders)
+        #expect(EncodedRecord(key: [0x63], value: value, headers: [0]).hasNoHeaders)
+        #expect(EncodedRecord(key: [], value: value, headers: [0]).hasNoHeaders)
     }
 
-    @Test(arguments: lengths) func aRecordWithHeaders(length: Int) {
+    @Test(arguments: lengths) func recordWithHeadersIsNotHeaderless(length: Int) {
         let value = [UInt8](repeating: 0x7B, count: length)
         // The first record has one header. The second has a header count that takes two bytes, with the low seven bits
         // all 0.
-        #expect(!Laid(key: [0x63], value: value, headers: [2, 2, 0x61, 1]).hasNoHeaders)
-        #expect(!Laid(key: [0x63], value: value, headers: [0x80, 1]).hasNoHeaders)
+        #expect(!EncodedRecord(key: [0x63], value: value, headers: [2, 2, 0x61, 1]).hasNoHeaders)
+        #expect(!EncodedRecord(key: [0x63], value: value, headers: [0x80, 1]).hasNoHeaders)
     }
 
     /// Before format v2, the length was four big-endian bytes, and the value was followed directly by the next record.
-    @Test(arguments: [0, 1, 64, 200, 8_192, 1_048_576]) func anOlderFormat(length: Int) {
-        var laid = Laid(key: [0x63], value: [UInt8](repeating: 0x7B, count: length), headers: [0])
+    @Test(arguments: [0, 1, 64, 200, 8_192, 1_048_576]) func olderRecordFormatIsNotHeaderless(length: Int) {
+        var record = EncodedRecord(key: [0x63], value: [UInt8](repeating: 0x7B, count: length), headers: [0])
         let old = (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * $0)) }
-        laid.bytes.replaceSubrange(1..<laid.value.lowerBound, with: old)
-        laid.value = 5..<5 + length
-        #expect(!laid.hasNoHeaders)
+        record.bytes.replaceSubrange(1..<record.value.lowerBound, with: old)
+        record.value = 5..<5 + length
+        #expect(!record.hasNoHeaders)
     }
 
     /// The bytes between the key and the value must encode exactly the value's length.
-    @Test func anythingElseBetween() {
+    @Test func wrongValueLengthIsNotHeaderless() {
         let value = [UInt8](repeating: 0x7B, count: 200)
-        let right = Laid(key: [0x63], value: value, headers: [0])
-        for place in 1..<right.value.lowerBound {
+        let valid = EncodedRecord(key: [0x63], value: value, headers: [0])
+        for index in 1..<valid.value.lowerBound {
             for bit in 0..<8 {
-                var wrong = right
-                wrong.bytes[place] ^= 1 << UInt8(bit)
-                #expect(!wrong.hasNoHeaders)
+                var corrupted = valid
+                corrupted.bytes[index] ^= 1 << UInt8(bit)
+                #expect(!corrupted.hasNoHeaders)
             }
         }
     }
 
-    @Test func neitherKeyNorValue() {
+    @Test func missingOrSwappedKeyAndValueAreNotHeaderless() {
         let bytes: [UInt8] = [0x63, 2, 0x7B, 0]
         bytes.withUnsafeBytes { bytes in
             let (key, value) = (

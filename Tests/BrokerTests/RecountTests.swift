@@ -28,7 +28,7 @@ extension BrokerTests {
                     """
                 options.clock = "wall"
                 options.emitFrom = emitFrom
-                options.more = "partitions: \(scene.partitions)"
+                options.extraYAML = "partitions: \(scene.partitions)"
             }
         }
 
@@ -39,10 +39,10 @@ extension BrokerTests {
                 })
         }
 
-        private func recount(_ scene: Scene, _ change: (inout Scene.Options) -> Void, _ more: String...) throws
+        private func recount(_ scene: Scene, _ configure: (inout Scene.Options) -> Void, _ more: String...) throws
             -> Command
         {
-            let path = try scene.folder.write(scene.yaml(change), to: "rfmd.yaml")
+            let path = try scene.folder.write(scene.yaml(configure), to: "rfmd.yaml")
             return try Command.run(try Repository.binary(), ["recount", "--config", path] + more)
         }
 
@@ -51,7 +51,7 @@ extension BrokerTests {
             try scene.awaitDrained(daemon, inputs: [scene.outputs.events])
         }
 
-        @Test func aWrongMappingIsCountedAnewAndNobodyIsCalled() throws {
+        @Test func recountAppliesAFixedMappingWithoutEmittingEvents() throws {
             let scene = try Scene("recounted", partitions: 2)
             let producer = try scene.producer()
             let wrong = try scene.start(mapped(scene, amount: "tax")).awaitReady()
@@ -62,17 +62,20 @@ extension BrokerTests {
             try drain(scene, wrong)
             try wrong.stop()
             #expect(try amounts(scene) == ["1.90"])
-            let told = try scene.events().count
+            let eventsBefore = try scene.events().count
 
             let right = mapped(scene, amount: "total")
-            let again = try recount(scene, mapped(scene, amount: "total", emitFrom: "earliest"))
-            #expect(again.status == 1 && again.errorText.contains("set emit_from: first-start"), "\(again.errorText)")
-            #expect(try amounts(scene) == ["1.90"])
-            let done = try recount(scene, right)
-            #expect(done.status == 0, "\(done.errorText)")
-            #expect(done.outputText.contains("deleted: the topic '\(scene.outputs.events)'\n"), "\(done.outputText)")
+            let withEarliest = try recount(scene, mapped(scene, amount: "total", emitFrom: "earliest"))
             #expect(
-                done.outputText.contains(/deleted: [1-9] snapshots/), "\(done.outputText)")
+                withEarliest.status == 1 && withEarliest.errorText.contains("set emit_from: first-start"),
+                "\(withEarliest.errorText)")
+            #expect(try amounts(scene) == ["1.90"])
+            let result = try recount(scene, right)
+            #expect(result.status == 0, "\(result.errorText)")
+            #expect(
+                result.outputText.contains("deleted: the topic '\(scene.outputs.events)'\n"), "\(result.outputText)")
+            #expect(
+                result.outputText.contains(/deleted: [1-9] snapshots/), "\(result.outputText)")
 
             let after = try scene.start(right).awaitReady()
             try drain(scene, after)
@@ -83,20 +86,20 @@ extension BrokerTests {
             }
             try after.stop()
             let events = try scene.events()
-            #expect(events.count == told + 1, "\(events.map(\.valueText))")
+            #expect(events.count == eventsBefore + 1, "\(events.map(\.valueText))")
             #expect(events.contains { $0.valueText.contains("\"23.80\"") }, "\(events.map(\.valueText))")
         }
 
         /// If a recount would lose customers, the command reports that before it deletes anything.
-        @Test func recordsThatAreGoneCannotBeCountedAgain() throws {
+        @Test func recountRefusesWhenInputRecordsWereDeleted() throws {
             let scene = try Scene("half-gone", partitions: 2)
             let producer = try scene.producer()
             try producer.send((0..<20).map { order("c\($0)", $0) }, to: scene.inputs[0])
-            let bench = TopicPartition(topic: scene.inputs[0], partition: 0)
+            let partition = TopicPartition(topic: scene.inputs[0], partition: 0)
             let admin = try KafkaAdmin(
                 ClientOptions(bootstrap: scene.cluster.bootstrap, group: scene.group, instance: "test"))
             defer { admin.close() }
-            try admin.deleteRecords(before: [(bench, 1)])
+            try admin.deleteRecords(before: [(partition, 1)])
             let right = mapped(scene, amount: "total")
             let refused = try recount(scene, right)
             #expect(

@@ -9,65 +9,68 @@ import Worker
 extension BrokerTests {
     @Suite struct Refusals {
         private func expectRefusal(
-            _ daemon: DaemonProcess, naming parts: [String], _ place: SourceLocation = #_sourceLocation
+            _ daemon: DaemonProcess, mentioning parts: [String], _ location: SourceLocation = #_sourceLocation
         ) throws {
-            #expect(try daemon.waitForEnd(seconds: 60) == 1, sourceLocation: place)
+            #expect(try daemon.waitForEnd(seconds: 60) == 1, sourceLocation: location)
             for part in parts {
-                #expect(daemon.log.contains(part), "\(part) in:\n\(daemon.log.suffix(2_000))", sourceLocation: place)
+                #expect(daemon.log.contains(part), "\(part) in:\n\(daemon.log.suffix(2_000))", sourceLocation: location)
             }
-            #expect(!daemon.isReady, sourceLocation: place)
+            #expect(!daemon.isReady, sourceLocation: location)
         }
 
         @Test func inputsMustHaveTheSameNumberOfPartitions() throws {
-            let scene = try Scene("uneven", inputs: ["uneven-a-\(UUID())", "uneven-b-\(UUID())"], creates: false)
+            let scene = try Scene("uneven", inputs: ["uneven-a-\(UUID())", "uneven-b-\(UUID())"], createsInputs: false)
             try scene.cluster.create([scene.inputs[0]], partitions: 2)
-            try expectRefusal(try scene.start(), naming: [scene.inputs[1], "does not exist"])
+            try expectRefusal(try scene.start(), mentioning: [scene.inputs[1], "does not exist"])
             try scene.cluster.create([scene.inputs[1]], partitions: 3)
-            try expectRefusal(try scene.start(), naming: [scene.inputs[0], scene.inputs[1], "2", "3", "same number"])
+            try expectRefusal(
+                try scene.start(), mentioning: [scene.inputs[0], scene.inputs[1], "2", "3", "same number"])
         }
 
         /// A broker learns of a new topic shortly after it is created, so the daemon retries before it gives up.
-        @Test func anInputThatIsMadeAMomentLaterIsFound() throws {
-            let scene = try Scene("late", creates: false)
+        @Test func inputCreatedJustAfterStartIsFound() throws {
+            let scene = try Scene("late", createsInputs: false)
             let daemon = try scene.start()
             try daemon.awaitStatus("retrying: the input topic '\(scene.inputs[0])' does not exist")
             try scene.cluster.create(scene.inputs, partitions: scene.partitions)
             try daemon.awaitReady().stop()
         }
 
-        @Test func topicsThatExistMustFit() throws {
+        @Test func misconfiguredExistingTopicsAreRefused() throws {
             let wrong = try Scene("wrong")
             try wrong.cluster.create([wrong.outputs.warnings], partitions: 3)
-            try expectRefusal(try wrong.start(), naming: [wrong.outputs.warnings, "has 3 partitions and must have 2"])
+            try expectRefusal(
+                try wrong.start(), mentioning: [wrong.outputs.warnings, "has 3 partitions and must have 2"])
 
             let journal = try Scene("compacted")
             try journal.cluster.create(
                 [journal.outputs.journal], partitions: 2, configuration: [("cleanup.policy", "compact")])
-            try expectRefusal(try journal.start(), naming: [journal.outputs.journal, "cleanup.policy=delete"])
+            try expectRefusal(try journal.start(), mentioning: [journal.outputs.journal, "cleanup.policy=delete"])
 
-            let letters = try Scene("letters")
-            try letters.cluster.create(
-                [letters.outputs.deadLetters], partitions: 2, configuration: [("cleanup.policy", "compact")])
-            try expectRefusal(try letters.start(), naming: [letters.outputs.deadLetters, "cleanup.policy=delete"])
+            let deadLetters = try Scene("letters")
+            try deadLetters.cluster.create(
+                [deadLetters.outputs.deadLetters], partitions: 2, configuration: [("cleanup.policy", "compact")])
+            try expectRefusal(
+                try deadLetters.start(), mentioning: [deadLetters.outputs.deadLetters, "cleanup.policy=delete"])
 
-            let input = try Scene("input", creates: false)
+            let input = try Scene("input", createsInputs: false)
             try input.cluster.create(input.inputs, partitions: 2, configuration: [("cleanup.policy", "compact")])
-            try expectRefusal(try input.start(), naming: [input.inputs[0], "compacted", "min.compaction.lag.ms"])
+            try expectRefusal(try input.start(), mentioning: [input.inputs[0], "compacted", "min.compaction.lag.ms"])
         }
 
         /// Checks that need no broker run before any topic is created.
-        @Test func nothingIsMadeForADaemonThatCannotKeepSnapshots() throws {
+        @Test func noTopicIsCreatedIfTheSnapshotFolderIsUnusable() throws {
             let scene = try Scene("folder")
             let file = try scene.folder.write("", to: "file")
             let yaml = scene.yaml().replacing("folder: \(scene.folder.url.path),", with: "folder: \(file)/below,")
-            try expectRefusal(try DaemonProcess(yaml), naming: ["\(file)/below", "Not a directory"])
+            try expectRefusal(try DaemonProcess(yaml), mentioning: ["\(file)/below", "Not a directory"])
             let admin = try KafkaAdmin(scene.cluster.options)
             defer { admin.close() }
             #expect(try admin.topics().keys.filter { $0.hasPrefix(scene.name) } == scene.inputs)
         }
 
         /// Runs a daemon until it has processed some records, and then stops it.
-        private func worked(_ label: String, snapshotEvery: String = "1s") throws -> (Scene, JournalCollector) {
+        private func runAndStop(_ label: String, snapshotEvery: String = "1s") throws -> (Scene, JournalCollector) {
             let scene = try Scene(label)
             var generator = EventGenerator(seed: 21, customers: 100, step: 600_000)
             try scene.producer().send((0..<3_000).map { _ in generator.next() }, to: scene.inputs[0])
@@ -78,43 +81,43 @@ extension BrokerTests {
             return (scene, collector)
         }
 
-        @Test func aPositionThatSomebodyMovedIsNamed() throws {
-            let (scene, collector) = try worked("moved")
+        @Test func externallyMovedOffsetIsReported() throws {
+            let (scene, collector) = try runAndStop("moved")
             let last = try #require(try collector.catchUp(scene).entries[0]?.last).record
-            let position = try #require(last.positions[scene.inputs[0]])
-            let positions = try GroupPositions(scene.cluster.bootstrap, group: scene.group)
+            let offset = try #require(last.offsets[scene.inputs[0]])
+            let groupOffsets = try GroupOffsetClient(scene.cluster.bootstrap, group: scene.group)
             let partition = TopicPartition(topic: scene.inputs[0], partition: 0)
             // A static member leaves the group only when its session times out.
-            try wait(for: "the group to be empty") { positions.set(partition, to: 17) }
+            try wait(for: "the group to be empty") { groupOffsets.set(partition, to: 17) }
             let daemon = try scene.start()
-            try expectRefusal(daemon, naming: ["\(partition)", "17", "\(position)"])
+            try expectRefusal(daemon, mentioning: ["\(partition)", "17", "\(offset)"])
             // The command in the error message must work exactly as printed.
             let command = try #require(daemon.log.firstMatch(of: /reset the offset: (\S+) (.*--execute)/))
             let words = command.2.split(separator: " ").map(String.init)
-            var said = ""
-            try wait(for: "the command to work", context: said) {
+            var toolOutput = ""
+            try wait(for: "the command to work", context: toolOutput) {
                 let tool = try Kafka.tool(String(command.1), words)
-                said = tool.outputText + tool.errorText
-                return positions.committed([partition]) == [partition: position]
+                toolOutput = tool.outputText + tool.errorText
+                return groupOffsets.committed([partition]) == [partition: offset]
             }
             try scene.start().awaitReady().stop()
             try Auditor(scene).run(collector)
         }
 
-        @Test func aJournalThatIsGoneIsNotBegunAnewInSilence() throws {
-            let (scene, collector) = try worked("gone")
+        @Test func deletedJournalRequiresAnExplicitRebuild() throws {
+            let (scene, collector) = try runAndStop("gone")
             try collector.stop()
             try scene.cluster.delete(scene.outputs.journal)
-            try expectRefusal(try scene.start(), naming: ["its journal is empty", "--rebuild"])
+            try expectRefusal(try scene.start(), mentioning: ["its journal is empty", "--rebuild"])
         }
 
         /// With the default topic names, two groups can easily end up with the same journal.
         @Test func twoGroupsDoNotShareAJournal() throws {
-            let (scene, collector) = try worked("shared")
+            let (scene, collector) = try runAndStop("shared")
             for arguments in [[], ["--rebuild"]] {
                 try expectRefusal(
                     try scene.start({ $0.group = "\(scene.group)-2" }, arguments: arguments),
-                    naming: [
+                    mentioning: [
                         "\(scene.outputs.journal)[0] is the journal of the group '\(scene.group)'",
                         "this rfmd uses the group '\(scene.group)-2'", "outputs.topics.journal",
                     ])
@@ -128,7 +131,7 @@ extension BrokerTests {
         }
 
         /// Both groups may write a genesis. The order in the journal then decides which group owns the shard.
-        @Test func ofTwoGroupsThatBeginAtOnceOnlyOneHasAShard() throws {
+        @Test func onlyOneOfTwoRacingGroupsOwnsAShard() throws {
             let scene = try Scene("atonce")
             var generator = EventGenerator(seed: 24, customers: 100, step: 600_000)
             try scene.producer().send((0..<2_000).map { _ in generator.next() }, to: scene.inputs[0])
@@ -147,24 +150,24 @@ extension BrokerTests {
             }
         }
 
-        @Test func withoutSnapshotsAndGenesisOnlyARebuildGoesOn() throws {
-            let (scene, collector) = try worked("rebuild")
+        @Test func missingSnapshotsAndGenesisRequireARebuild() throws {
+            let (scene, collector) = try runAndStop("rebuild")
             // Process more records until the journal is trimmed, which happens after the second snapshot.
-            let trimmed = try workUntilTrimmed(scene)
+            let trimmed = try runUntilTrimmed(scene)
             #expect(trimmed > 0)
             try deleteSnapshots(scene)
             try expectRefusal(
                 try scene.start(),
-                naming: ["there is no usable snapshot", "--rebuild", "the records that the inputs still contain"])
+                mentioning: ["there is no usable snapshot", "--rebuild", "the records that the inputs still contain"])
             let before = try scene.events().count
-            let letters = try scene.read(scene.outputs.deadLetters).count
+            let deadLetters = try scene.read(scene.outputs.deadLetters).count
 
             let rebuilt = try scene.start(arguments: ["--rebuild"]).awaitReady()
             try rebuilt.awaitLog("code=shard_rebuilt")
             try scene.awaitDrained(rebuilt)
             try rebuilt.stop()
             #expect(try scene.events().count == before)
-            #expect(try scene.read(scene.outputs.deadLetters).count == letters)
+            #expect(try scene.read(scene.outputs.deadLetters).count == deadLetters)
 
             try scene.producer().send(
                 [NewRecord("new", purchase("new", "n1", "9.00", "2026-06-01T00:00:00Z"), timestamp: 1_780_272_000_000)],
@@ -178,7 +181,7 @@ extension BrokerTests {
 
         /// Sends small batches until every journal partition's genesis has been trimmed. Returns the number of trimmed
         /// partitions.
-        private func workUntilTrimmed(_ scene: Scene) throws -> Int {
+        private func runUntilTrimmed(_ scene: Scene) throws -> Int {
             let daemon = try scene.start().awaitReady()
             let producer = try scene.producer()
             let reader = try scene.cluster.reader()

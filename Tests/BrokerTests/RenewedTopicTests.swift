@@ -12,7 +12,7 @@ extension BrokerTests {
         }
 
         /// Deletes the only input and recreates it with a few records.
-        private func renew(_ scene: Scene) throws {
+        private func recreateInput(_ scene: Scene) throws {
             try delete(scene)
             // A broker accepts the name again only when the old topic has been fully deleted.
             try wait(for: "the topic to be recreated", seconds: 30) {
@@ -25,7 +25,7 @@ extension BrokerTests {
             try scene.producer().send((0..<20).map { _ in generator.next() }, to: scene.inputs[0])
         }
 
-        private func worked(_ label: String) throws -> (Scene, DaemonProcess, [StoredRecord]) {
+        private func startAndDrain(_ label: String) throws -> (Scene, DaemonProcess, [StoredRecord]) {
             let scene = try Scene(label)
             var generator = EventGenerator(seed: 7, customers: 50, step: 600_000)
             try scene.producer().send((0..<2_000).map { _ in generator.next() }, to: scene.inputs[0])
@@ -43,18 +43,18 @@ extension BrokerTests {
             #expect(try scene.events().count == before.count)
         }
 
-        @Test func itIsRefusedAtTheStartAndNotRebuilt() throws {
-            let (scene, daemon, before) = try worked("renewed")
+        @Test func recreatedInputIsRefusedEvenWithRebuild() throws {
+            let (scene, daemon, before) = try startAndDrain("renewed")
             try daemon.stop()
-            try renew(scene)
+            try recreateInput(scene)
             try expectRefusal(try scene.start(), scene, before)
             try expectRefusal(try scene.start(arguments: ["--rebuild"]), scene, before)
         }
 
         /// The daemon must exit even though librdkafka 2.0.2 may hang while destroying a client whose topic was
         /// deleted.
-        @Test func aDaemonWithoutItsInputStops() throws {
-            let (scene, daemon, _) = try worked("deleted")
+        @Test func daemonShutsDownCleanlyAfterItsInputIsDeleted() throws {
+            let (scene, daemon, _) = try startAndDrain("deleted")
             try delete(scene)
             // The consumer that reads the topic reports the error. If a batch was still uncommitted, the worker's next
             // session reports it when it subscribes.
@@ -68,8 +68,8 @@ extension BrokerTests {
 
         /// The topic's events are lost, and later events wait for it. The log names the topic, and a restart recreates
         /// it.
-        @Test func anOutputTopicThatIsDeletedIsNamed() throws {
-            let (scene, daemon, _) = try worked("output")
+        @Test func deletedOutputTopicIsReportedAndRecreated() throws {
+            let (scene, daemon, _) = try startAndDrain("output")
             let topic = try #require(scene.outputs.ladders["tier"])
             try delete(scene, topic: topic)
             var generator = EventGenerator(seed: 9, customers: 50, step: 600_000)
@@ -83,9 +83,9 @@ extension BrokerTests {
             #expect(try !scene.read(topic).isEmpty)
         }
 
-        @Test func itEndsADaemonThatRuns() throws {
-            let (scene, daemon, before) = try worked("renewed-alive")
-            try renew(scene)
+        @Test func recreatedInputStopsARunningDaemon() throws {
+            let (scene, daemon, before) = try startAndDrain("renewed-alive")
+            try recreateInput(scene)
             try expectRefusal(daemon, scene, before)
         }
     }

@@ -45,7 +45,7 @@ extension BrokerTests {
             }
         }
 
-        @Test func memoryStaysWhatItIsAfterWarmingUp() throws {
+        @Test func memoryDoesNotGrowAfterWarmUp() throws {
             let scene = try Scene("soak")
             let producer = try scene.producer()
             let daemon = try scene.start { $0.snapshotEvery = "2s" }.awaitReady()
@@ -57,17 +57,17 @@ extension BrokerTests {
                 }
                 try producer.flush()
                 try scene.awaitDrained(daemon, seconds: 600)
-                resident.append(try daemon.memory().now)
+                resident.append(try daemon.memory().current)
             }
-            let most = try daemon.memory().most
+            let peak = try daemon.memory().peak
             try daemon.stop()
-            let told = resident.map { String($0 >> 10) }.joined(separator: " ")
-            print("soak: \(events) events; resident KiB after each twelfth: \(told); peak \(most >> 10)")
+            let samples = resident.map { String($0 >> 10) }.joined(separator: " ")
+            print("soak: \(events) events; resident KiB after each twelfth: \(samples); peak \(peak >> 10)")
             // Compare the median of the last third of the run with that of the middle third. The first third is
             // warm-up.
             let warm = Array(resident[4..<8]).sorted()[2]
             let end = Array(resident[8..<12]).sorted()[2]
-            #expect(end - warm < Soak.tolerance, "KiB after each twelfth of \(events) events: \(told)")
+            #expect(end - warm < Soak.tolerance, "KiB after each twelfth of \(events) events: \(samples)")
             let last = try #require(daemon.log.split(separator: "\n").last { $0.contains("refused_at_limits=") })
             #expect(last.contains("records=\(events) "), "\(daemon.log.suffix(4_000))")
         }

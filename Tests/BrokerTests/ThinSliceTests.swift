@@ -6,7 +6,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct ThinSlice {
-        @Test func aRecordInAndTheRightEventsOut() throws {
+        @Test func inputRecordProducesTheExpectedEvents() throws {
             let scene = try Scene("thin")
             let producer = try scene.producer()
             try producer.send(
@@ -42,7 +42,7 @@ extension BrokerTests {
         }
 
         /// Checks that a client that shares no code with librdkafka sees the same committed records.
-        @Test func javasConsumerSeesTheSame() throws {
+        @Test func javaConsumerSeesTheSameEvents() throws {
             let scene = try Scene("java")
             var generator = EventGenerator(seed: 3, customers: 50, step: 3_600_000)
             try scene.producer().send((0..<2_000).map { _ in generator.next() }, to: scene.inputs[0])
@@ -50,16 +50,16 @@ extension BrokerTests {
             try scene.awaitDrained(daemon)
             try daemon.stop()
             let topic = scene.name + ".tier"
-            let own = try scene.read(topic).map(\.valueText).sorted()
-            #expect(!own.isEmpty)
+            let expected = try scene.read(topic).map(\.valueText).sorted()
+            #expect(!expected.isEmpty)
             let java = try Kafka.tool(
                 "kafka-console-consumer.sh",
                 [
                     "--bootstrap-server", scene.cluster.bootstrap, "--topic", topic, "--from-beginning",
                     "--isolation-level", "read_committed",
-                    "--max-messages", "\(own.count)", "--timeout-ms", "30000",
+                    "--max-messages", "\(expected.count)", "--timeout-ms", "30000",
                 ])
-            #expect(java.outputText.split(separator: "\n").map(String.init).sorted() == own)
+            #expect(java.outputText.split(separator: "\n").map(String.init).sorted() == expected)
         }
 
         @Test func binaryModeHasTheAttributesInHeaders() throws {

@@ -8,7 +8,7 @@ extension BrokerTests {
     @Suite struct Time {
         private func now() -> String { ISO8601DateFormatter().string(from: Date()) }
 
-        @Test func historyChangesStateAndEmitsNothing() throws {
+        @Test func backfillChangesStateAndEmitsNothing() throws {
             let scene = try Scene("backfill", partitions: 1)
             let producer = try scene.producer()
             try producer.send(
@@ -43,7 +43,7 @@ extension BrokerTests {
             let scene = try Scene("silence", partitions: 2, ladders: ["pulse"])
             let daemon = try scene.start {
                 $0.clock = "wall"
-                $0.more = BrokerTests.pulse
+                $0.extraYAML = BrokerTests.idleRules
             }.awaitReady()
             let collector = try JournalCollector(scene)
             let producer = try scene.producer()
@@ -79,22 +79,22 @@ extension BrokerTests {
             let producer = try TestProducer(scene.cluster.bootstrap, transactionalID: "\(scene.name)-plain")
             var slowest: Int64 = 0
             for number in 0...20 {
-                let began = Date()
+                let startedAt = Date()
                 try producer.begin()
                 try producer.send([NewRecord("c\(number)", "{}")], to: scene.inputs[0])
                 try producer.commit()
-                if number > 0 { slowest = max(slowest, Int64(Date().timeIntervalSince(began) * 1_000)) }
+                if number > 0 { slowest = max(slowest, Int64(Date().timeIntervalSince(startedAt) * 1_000)) }
             }
             return slowest
         }
 
         @Test(arguments: [true, false])
-        func anOpenTransactionHidesWhatIsBehindItAndHoldsNoOtherShard(commits: Bool) throws {
+        func openInputTransactionBlocksOnlyItsOwnShard(commits: Bool) throws {
             let scene = try Scene("open", partitions: 2, ladders: ["pulse"])
             let producer = try scene.producer()
             let daemon = try scene.start {
                 $0.clock = "wall"
-                $0.more = BrokerTests.pulse
+                $0.extraYAML = BrokerTests.idleRules
             }.awaitReady()
             let collector = try JournalCollector(scene)
             for partition in 0..<2 as Range<Int32> {

@@ -19,7 +19,7 @@ extension BrokerTests {
                   - { name: ordinary }
             """
 
-        @Test func newRulesComeIntoForceWithASliceOfTheirOwn() throws {
+        @Test func newRulesAreActivatedInTheirOwnSlice() throws {
             let added = "added-\(UUID().uuidString.lowercased())"
             let scene = try Scene("rules")
             let producer = try scene.producer()
@@ -30,14 +30,14 @@ extension BrokerTests {
                         timestamp: 1_735_689_600_000)
                 },
                 to: scene.inputs[0])
-            let one = try scene.start { $0.more = Versions.first }.awaitReady()
+            let one = try scene.start { $0.extraYAML = Versions.first }.awaitReady()
             let collector = try JournalCollector(scene)
             try scene.awaitDrained(one)
             try one.stop()
             #expect(try scene.read(scene.outputs.warnings).count == 50)
 
             let two = try scene.start {
-                $0.more = Versions.second
+                $0.extraYAML = Versions.second
                 $0.properties[0] = ("session.timeout.ms", "14000")
             }.awaitReady()
             try scene.awaitEvents("the removed warning to be resolved", two) { events in
@@ -49,7 +49,7 @@ extension BrokerTests {
             #expect(changes.count == 50)
             #expect(changes.allSatisfy { $0.valueText.contains("\"cause\":{\"kind\":\"version\"") })
             let installs = try collector.catchUp(scene).entries.values.joined().flatMap(\.record.slices).filter(
-                \.installs)
+                \.installsVersion)
             #expect(installs.count == 2)
             #expect(installs.allSatisfy { $0.ranges.allSatisfy(\.isEmpty) })
 
@@ -63,7 +63,7 @@ extension BrokerTests {
                 }, to: added)
             let both = (scene.inputs + [added]).map { "  - { topic: \($0) }" }.joined(separator: "\n")
             let three = try scene.start {
-                $0.more = Versions.second
+                $0.extraYAML = Versions.second
                 $0.inputYAML = both
             }.awaitReady()
             // A member with different inputs joins as a new member, so the group first waits for the old one to time
@@ -75,7 +75,7 @@ extension BrokerTests {
             #expect(audit.counts.accepted == 100)
 
             let four = try scene.start {
-                $0.more = Versions.second + "\nwarnings:\n  - { name: rare, when: \"orders(200d) < 2\" }"
+                $0.extraYAML = Versions.second + "\nwarnings:\n  - { name: rare, when: \"orders(200d) < 2\" }"
                 $0.inputYAML = both
             }
             #expect(try four.waitForEnd() == 78)
@@ -83,7 +83,7 @@ extension BrokerTests {
             #expect(four.log.contains("rare") && four.log.contains("90 days of history"), "\(four.log)")
 
             let five = try scene.start {
-                $0.more = Versions.second + "\nmoney: { currency: JPY }"
+                $0.extraYAML = Versions.second + "\nmoney: { currency: JPY }"
                 $0.inputYAML = both
             }
             #expect(try five.waitForEnd() == 78)
@@ -92,7 +92,7 @@ extension BrokerTests {
         }
 
         /// A reload activates new rules in the running process, which keeps consuming.
-        @Test func aReloadPutsNewRulesInForce() throws {
+        @Test func reloadActivatesNewRules() throws {
             let scene = try Scene("reload")
             let producer = try scene.producer()
             func send(_ customers: Range<Int>) throws {
@@ -104,9 +104,9 @@ extension BrokerTests {
                     }, to: scene.inputs[0])
             }
             func yaml(_ more: String) -> String {
-                scene.yaml { $0.more = "http: { listen: \"127.0.0.1:0\" }\n\(more)" }
+                scene.yaml { $0.extraYAML = "http: { listen: \"127.0.0.1:0\" }\n\(more)" }
             }
-            func wins(_ events: [StoredRecord]) -> Int {
+            func goldCount(_ events: [StoredRecord]) -> Int {
                 events.filter { $0.valueText.contains("\"to\":\"gold\"") }.count
             }
             try send(0..<50)
@@ -134,7 +134,7 @@ extension BrokerTests {
 
             let address = String(daemon.log[try #require(daemon.log.firstRange(of: #/http://127\.0\.0\.1:\d+/#))])
             func isOutdated() throws -> Bool {
-                try Web.ask("\(address)/metrics").body.contains("\nrfmd_config_last_reload_successful 0\n")
+                try WebResponse.fetch("\(address)/metrics").body.contains("\nrfmd_config_last_reload_successful 0\n")
             }
             #expect(try !isOutdated())
             for (broken, reason) in [
@@ -152,23 +152,23 @@ extension BrokerTests {
             // The previous rules stay active. They also survive a recovery, just like rules that were loaded at
             // start-up.
             try send(50..<80)
-            try scene.awaitEvents("gold customers", daemon) { wins($0) == 80 }
+            try scene.awaitEvents("gold customers", daemon) { goldCount($0) == 80 }
             #expect(try daemon.reload(yaml(third)) == nil)
             #expect(try !isOutdated())
             try daemon.kill9()
-            let again = try DaemonProcess(yaml(third)).awaitReady()
+            let restarted = try DaemonProcess(yaml(third)).awaitReady()
             try send(80..<90)
-            try scene.awaitEvents("gold customers", again) { wins($0) == 90 }
-            try again.stop()
+            try scene.awaitEvents("gold customers", restarted) { goldCount($0) == 90 }
+            try restarted.stop()
             let installs = try collector.catchUp(scene).entries.values.joined().flatMap(\.record.slices).filter(
-                \.installs)
+                \.installsVersion)
             #expect(installs.count == 4)
             let audit = try Auditor(scene).run(collector)
             #expect(audit.counts.accepted == 90)
         }
 
         /// Each customer's only record is older than the daemon's first start, so it is backfill.
-        @Test func whoIsKnownFromHistoryHearsOfNewRules() throws {
+        @Test func newRulesEmitEventsForBackfilledCustomers() throws {
             let scene = try Scene("history")
             try scene.producer().send(
                 (0..<50).map { number in
@@ -177,29 +177,29 @@ extension BrokerTests {
                         timestamp: 1_735_689_600_000)
                 }, to: scene.inputs[0])
             func yaml(_ more: String) -> String {
-                scene.yaml { ($0.clock, $0.emitFrom, $0.more) = ("wall", nil, more) }
+                scene.yaml { ($0.clock, $0.emitFrom, $0.extraYAML) = ("wall", nil, more) }
             }
-            func gold(_ events: [StoredRecord]) -> Int {
+            func goldCount(_ events: [StoredRecord]) -> Int {
                 events.filter { $0.valueText.contains("\"to\":\"gold\"") }.count
             }
             let daemon = try DaemonProcess(yaml(Versions.first)).awaitReady()
             try scene.awaitDrained(daemon)
-            #expect(gold(try scene.events()) == 0)
+            #expect(goldCount(try scene.events()) == 0)
             #expect(try daemon.reload(yaml(Versions.second)) == nil)
-            try scene.awaitEvents("gold customers", daemon) { gold($0) == 50 }
+            try scene.awaitEvents("gold customers", daemon) { goldCount($0) == 50 }
             try daemon.stop()
         }
 
         /// The daemon is killed before its first snapshot, so its records must be replayed, and they are in the old
         /// currency.
-        @Test func anotherCurrencyIsRefusedBeforeAnythingFlows() throws {
+        @Test func currencyChangeIsRefusedBeforeProcessingStarts() throws {
             let scene = try Scene("currency", partitions: 1)
             let order = purchase("c1", "e1", "20.00", "2025-02-01T00:00:00Z")
             try scene.producer().send([NewRecord("c1", order)], to: scene.inputs[0])
             let before = try scene.start { $0.snapshotEvery = "1h" }.awaitReady()
             try scene.awaitDrained(before)
             try before.kill9()
-            let after = try scene.start { $0.more = "money: { currency: JPY }" }
+            let after = try scene.start { $0.extraYAML = "money: { currency: JPY }" }
             #expect(try after.waitForEnd() == 78)
             #expect(after.log.contains("money.currency cannot change from USD to JPY"), "\(after.log)")
             #expect(!after.log.contains("code=ready"), "\(after.log)")

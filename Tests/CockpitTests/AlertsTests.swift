@@ -8,11 +8,11 @@ import Testing
         (0.0, 4.0, false), (0, 5, true), (4, 9, false), (4, 10, true), (100, 129, false), (100, 130, true),
         (10_000, 10_299, false), (10_000, 10_300, true),
     ])
-    func chanceRaisesNoAlarm(usual: Double, value: Double, isTold: Bool) {
-        #expect(Alerts.isMore(value, than: usual) == isTold)
+    func randomVariationRaisesNoAlert(baseline: Double, value: Double, isAlert: Bool) {
+        #expect(Alerts.isSignificantlyHigher(value, than: baseline) == isAlert)
     }
 
-    @Test func usualIsTheMiddle() {
+    @Test func theBaselineIsTheMedian() {
         #expect(Alerts.median([]) == nil)
         #expect(Alerts.median([7]) == 7)
         #expect(Alerts.median([1, 900, 3]) == 3)

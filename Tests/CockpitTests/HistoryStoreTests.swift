@@ -18,10 +18,10 @@ import Testing
     }
 
     /// Customers who move randomly between three rungs for a number of days.
-    private struct Wandering {
+    private struct RandomWalk {
         var changes: [Change] = []
         /// The rung of each customer at the end of each day.
-        var ends: [[Int: String]] = []
+        var rungsAtDayEnd: [[Int: String]] = []
 
         init(days: Int64, seed: UInt64) {
             var random = SplitMix64(seed: seed)
@@ -38,43 +38,43 @@ import Testing
                             to: to, cause: .event, version: "v1"))
                     now[customer] = to
                 }
-                ends.append(now)
+                rungsAtDayEnd.append(now)
             }
         }
 
         func counts(_ day: Int) -> HistoryStore.Counts {
-            ends[day].values.reduce(into: [:]) { $0[$1, default: 0] += 1 }
+            rungsAtDayEnd[day].values.reduce(into: [:]) { $0[$1, default: 0] += 1 }
         }
     }
 
-    private func chapter(_ changes: some Sequence<Change>, next: Int64) -> Chapter {
-        var chapter = Chapter()
+    private func chapter(_ changes: some Sequence<Change>, next: Int64) -> HistoryBatch {
+        var chapter = HistoryBatch()
         chapter.changes = Array(changes)
-        chapter.positions = [Chapter.Place("t", 0): next]
+        chapter.offsets = [HistoryBatch.Partition("t", 0): next]
         return chapter
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64]) func earlierDaysAreCountedBack(seed: UInt64) throws {
-        let wandering = Wandering(days: 40, seed: seed)
+    @Test(arguments: [1, 2, 3] as [UInt64]) func earlierDaysAreReconstructed(seed: UInt64) throws {
+        let walk = RandomWalk(days: 40, seed: seed)
         let store = try store()
-        for (place, change) in wandering.changes.enumerated() {
-            try store.write(chapter([change], next: Int64(place + 1)))
+        for (index, change) in walk.changes.enumerated() {
+            try store.write(chapter([change], next: Int64(index + 1)))
         }
         // Days that are already stored are not changed.
-        try store.complete("tier", back: 30, from: 40, wandering.counts(39))
-        try store.complete("tier", back: 0, from: 40, ["best": 1_000])
-        let standing = try store.standing(on: "tier", Array(0..<40))
+        try store.fillInRungCounts("tier", backTo: 30, from: 40, walk.counts(39))
+        try store.fillInRungCounts("tier", backTo: 0, from: 40, ["best": 1_000])
+        let rungCounts = try store.rungCounts(on: "tier", Array(0..<40))
         for day in 0..<40 {
-            #expect((standing[Int64(day)] ?? [:]).filter { $0.value != 0 } == wandering.counts(day), "day \(day)")
+            #expect((rungCounts[Int64(day)] ?? [:]).filter { $0.value != 0 } == walk.counts(day), "day \(day)")
         }
-        #expect(try store.firstStanding(on: "tier") == 0)
+        #expect(try store.firstDayWithRungCounts(on: "tier") == 0)
     }
 
     @Test(arguments: [4, 5] as [UInt64]) func movesAreNet(seed: UInt64) throws {
-        let wandering = Wandering(days: 30, seed: seed)
+        let walk = RandomWalk(days: 30, seed: seed)
         let store = try store()
-        try store.write(chapter(wandering.changes, next: 9))
-        let (before, now) = (wandering.ends[9], wandering.ends[29])
+        try store.write(chapter(walk.changes, next: 9))
+        let (before, now) = (walk.rungsAtDayEnd[9], walk.rungsAtDayEnd[29])
         var expected: [HistoryStore.Move: Int] = [:]
         for (customer, rung) in now where before[customer] != rung {
             expected[HistoryStore.Move(from: before[customer], to: rung), default: 0] += 1
@@ -82,9 +82,10 @@ import Testing
         let after = 10 * HistoryStoreTests.day - 1
         #expect(try store.moves(on: "tier", after: after) == expected)
         for (move, count) in expected {
-            let who = try store.customers(
+            let customerIDs = try store.customers(
                 on: "tier", after: after, from: move.from.map { .rung($0) } ?? .nowhere, to: move.to)
-            #expect(who.count == count && who == who.sorted { $0.lexicographicallyPrecedes($1) })
+            #expect(
+                customerIDs.count == count && customerIDs == customerIDs.sorted { $0.lexicographicallyPrecedes($1) })
         }
         let lost = now.filter { $0.value == "lost" && before[$0.key] != nil && before[$0.key] != "lost" }.count
         #expect(try store.arrivals(on: "tier", at: "lost", after: after, until: .max) == lost)
@@ -92,38 +93,38 @@ import Testing
         #expect(try store.departures(on: "tier", from: "best", after: after, until: .max) == left)
     }
 
-    @Test func whatIsWrittenGoesOnWhereItStopped() throws {
-        let changes = Wandering(days: 3, seed: 6).changes
+    @Test func writingResumesAtTheStoredOffsets() throws {
+        let changes = RandomWalk(days: 3, seed: 6).changes
         do { try store().write(chapter(changes.prefix(10), next: 10)) }
-        let again = try store()
-        #expect(try again.positions() == [Chapter.Place("t", 0): 10])
-        try again.write(chapter(changes.dropFirst(10), next: 99))
+        let reopened = try store()
+        #expect(try reopened.offsets() == [HistoryBatch.Partition("t", 0): 10])
+        try reopened.write(chapter(changes.dropFirst(10), next: 99))
         var filter = HistoryStore.Filter()
         filter.customer = changes[0].customer
-        let told = try again.changes(filter, limit: 1_000)
-        #expect(told.map(\.to) == changes.filter { $0.customer == changes[0].customer }.reversed().map(\.to))
+        let stored = try reopened.changes(filter, limit: 1_000)
+        #expect(stored.map(\.to) == changes.filter { $0.customer == changes[0].customer }.reversed().map(\.to))
         filter = HistoryStore.Filter()
         filter.to = "lost"
-        #expect(try again.changes(filter, limit: 5).allSatisfy { $0.to == "lost" })
+        #expect(try reopened.changes(filter, limit: 5).allSatisfy { $0.to == "lost" })
     }
 
     /// Pruning deletes the oldest changes first and keeps the daily aggregates.
-    @Test func limitsAreKept() throws {
-        let wandering = Wandering(days: 60, seed: 7)
+    @Test func pruningEnforcesTheLimits() throws {
+        let walk = RandomWalk(days: 60, seed: 7)
         let store = try store(days: 20)
-        try store.write(chapter(wandering.changes, next: 1))
-        try store.complete("tier", back: 0, from: 60, wandering.counts(59))
+        try store.write(chapter(walk.changes, next: 1))
+        try store.fillInRungCounts("tier", backTo: 0, from: 60, walk.counts(59))
         #expect(try store.prune(today: 60) { $0 * HistoryStoreTests.day })
         #expect(try store.firstChange().map { $0 / HistoryStoreTests.day } == 40)
-        #expect(try store.standing(on: "tier", [5]).count == 1)
+        #expect(try store.rungCounts(on: "tier", [5]).count == 1)
         let small = try HistoryStore(path, .init(days: 200, bytes: 1))
         #expect(try small.prune(today: 60) { $0 * HistoryStoreTests.day })
         #expect(try small.firstChange().map { $0 >= 59 * HistoryStoreTests.day } ?? true)
     }
 
-    @Test func aDamagedFileIsPutAside() throws {
+    @Test func aDamagedFileIsMovedAside() throws {
         _ = try folder.write("this is no database, and was one perhaps", to: "history.db")
-        #expect(try store().positions().isEmpty)
+        #expect(try store().offsets().isEmpty)
         #expect(try String(contentsOfFile: path + ".damaged", encoding: .utf8).hasPrefix("this is no database"))
     }
 
@@ -134,13 +135,13 @@ import Testing
         #expect(throws: DatabaseFailure.self) { _ = try store() }
     }
 
-    @Test func ticksStay() throws {
+    @Test func followUpMarksPersist() throws {
         let path = folder.url("ticks.db").path
-        let tick = FollowUpMark(reason: "overdue", episode: 7, by: "梅", at: 1)
-        do { try FollowUpStore(path).add(tick, of: Array("a'b".utf8)) }
+        let mark = FollowUpMark(reason: "overdue", episode: 7, by: "梅", at: 1)
+        do { try FollowUpStore(path).add(mark, of: Array("a'b".utf8)) }
         let store = try FollowUpStore(path)
-        #expect(store.ticks == [Array("a'b".utf8): [tick]])
+        #expect(store.marks == [Array("a'b".utf8): [mark]])
         try store.remove(reason: "overdue", episode: 7, of: Array("a'b".utf8))
-        #expect(try FollowUpStore(path).ticks.isEmpty)
+        #expect(try FollowUpStore(path).marks.isEmpty)
     }
 }

@@ -46,8 +46,8 @@ import Testing
         "POST /people": .administrator,
     ]
 
-    private static let viewer = Principal(name: "bo", mayWork: false)
-    private static let editor = Principal(name: "mei", mayWork: true)
+    private static let viewer = Principal(name: "bo", canEdit: false)
+    private static let editor = Principal(name: "mei", canEdit: true)
 
     private let folder: TemporaryFolder
     private let authenticator: Authenticator
@@ -55,10 +55,11 @@ import Testing
 
     init() throws {
         let folder = try TemporaryFolder()
-        let authenticator = Authenticator(names: [])
-        let failure = Cockpit.Options.Refusal(text: "not available in this test")
+        let authenticator = Authenticator(hostNames: [])
+        let failure = Cockpit.Options.Failure(text: "not available in this test")
         let options = Cockpit.Options(
-            version: "test", startedAt: 0, rules: { _ in .failure(failure) }, ends: { _ in .failure(failure) })
+            version: "test", startedAt: 0, rules: { _ in .failure(failure) },
+            fetchEndOffsets: { _ in .failure(failure) })
         let users = try UserStore(folder.url("people").path)
         self.folder = folder
         self.authenticator = authenticator
@@ -81,14 +82,14 @@ import Testing
     private func status(_ line: String, _ parameters: [String: String] = [:], from principal: Principal?) -> UInt32 {
         var request = makeRequest(line, parameters)
         if let principal {
-            let cookie = authenticator.begin(principal, request)
+            let cookie = authenticator.startSession(principal, request)
             request.headers["cookie"] = cookie
         }
-        return server.answer(request).status
+        return server.handle(request).status
     }
 
     private func socketStatus(_ line: String) -> UInt32 {
-        server.answerLocally(makeRequest(line), address: "http://localhost").status
+        server.handleLocal(makeRequest(line), address: "http://localhost").status
     }
 
     @Test func everyRouteHasTheExpectedRole() {
@@ -139,7 +140,7 @@ import Testing
         "POST /v1/customers.csv", "POST /v1/customers.ndjson", "POST /v1/customers.txt",
         "POST /v1/follow-up.csv", "POST /v1/follow-up.txt",
     ])
-    func someRequestsRaiseTheRequiredRole(line: String) {
+    func anotherMethodNeedsTheSameRole(line: String) {
         #expect(status(line, from: RouteTests.viewer) == 403)
         #expect(status(line, from: RouteTests.editor) != 403)
     }
@@ -172,7 +173,7 @@ import Testing
         #expect(Route.table.filter { $0.compatibility != .strict }.count == 31)
     }
 
-    /// Compares methods, paths and parameters. `everyAnswerIsAsItIsDescribed` checks the responses of a running cockpit.
+    /// Compares methods, paths and parameters. `everyResponseMatchesTheOpenAPIDescription` checks the responses of a running cockpit.
     @Test func theTableAgreesWithTheOpenAPIDescription() throws {
         let text = try Repository.text("Sources/Serve/Cockpit/openapi.json")
         let document = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])

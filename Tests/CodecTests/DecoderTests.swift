@@ -4,34 +4,37 @@ import Model
 import Testing
 
 /// A decoded record, rendered as a string for comparison.
-struct Read: Equatable, CustomStringConvertible {
+struct DecodedText: Equatable, CustomStringConvertible {
     var text: String
     var description: String { text }
 
     init(_ text: String) { self.text = text }
 }
 
-private func standing(_ standing: OrderState) -> String {
-    let (updated, returned) = (standing.updatedAt.map(String.init) ?? "-", standing.returned.map(String.init) ?? "-")
-    return " \(standing.isGone ? "gone" : "counts") \(updated) \(returned)"
+private func orderState(_ orderState: OrderState) -> String {
+    let (updated, returned) = (
+        orderState.updatedAt.map(String.init) ?? "-", orderState.returned.map(String.init) ?? "-"
+    )
+    return " \(orderState.isGone ? "gone" : "counts") \(updated) \(returned)"
 }
 
 func read(
     _ json: [UInt8]?, _ mapping: Mapping = .native(topic: "t"), money: MoneyRules = euro,
     headers: [String: String]? = nil
-) -> Read {
+) -> DecodedText {
     var attributes = headers.map { _ in CloudEventAttributes() }
-    for (name, value) in headers ?? [:] { attributes?.take(name, Array(value.utf8)) }
+    for (name, value) in headers ?? [:] { attributes?.addHeader(name, Array(value.utf8)) }
     let decoder = RecordDecoder(mapping, money: money)
-    func describe(_ decoded: Decoded) -> Read {
+    func describe(_ decoded: Decoded) -> DecodedText {
         switch decoded {
-        case .skipped: return Read("skipped")
-        case .rejected(let rejection): return Read(rejection.reason.name + (rejection.field.map { " \($0)" } ?? ""))
+        case .skipped: return DecodedText("skipped")
+        case .rejected(let rejection):
+            return DecodedText(rejection.reason.name + (rejection.field.map { " \($0)" } ?? ""))
         case .event:
             let event = decoder.event.pointee
             func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
-            return Read(
-                "\(event.kind) \(text(event.customer)) \(text(event.event)) \(text(event.order)) \(event.occurredAt) \(event.amount.map(String.init) ?? "-")\(event.isBackfill ? " backfill" : "")\(event.kind == .order ? standing(decoder.standing.pointee) : "")"
+            return DecodedText(
+                "\(event.kind) \(text(event.customer)) \(text(event.event)) \(text(event.order)) \(event.occurredAt) \(event.amount.map(String.init) ?? "-")\(event.isBackfill ? " backfill" : "")\(event.kind == .order ? orderState(decoder.orderState.pointee) : "")"
             )
         }
     }
@@ -41,7 +44,7 @@ func read(
 
 func read(
     _ json: String, _ mapping: Mapping = .native(topic: "t"), money: MoneyRules = euro, headers: [String: String]? = nil
-) -> Read {
+) -> DecodedText {
     read(Array(json.utf8), mapping, money: money, headers: headers)
 }
 
@@ -66,12 +69,12 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     /// A placeholder id counts as missing. A purchase then falls back to its event id, but a refund must name its
     /// order.
     @Test(arguments: ["\"undefined\"", "0", "\"(not set)\"", "\"00000000-0000-0000-0000-000000000000\""])
-    func whatProgramsWriteWithoutANumberIsNone(number: String) {
-        #expect(read(purchase("order_id", number)) == Read("purchase c7 e1 e1 1795428000123 12345"))
+    func placeholderIdentifiersCountAsMissing(placeholder: String) {
+        #expect(read(purchase("order_id", placeholder)) == DecodedText("purchase c7 e1 e1 1795428000123 12345"))
         #expect(
-            read(purchase("order_id", number).replacing("\"purchase\"", with: "\"refund\""))
-                == Read("missing_field order_id"))
-        #expect(read(purchase("customer_id", number)) == Read("missing_field customer_id"))
+            read(purchase("order_id", placeholder).replacing("\"purchase\"", with: "\"refund\""))
+                == DecodedText("missing_field order_id"))
+        #expect(read(purchase("customer_id", placeholder)) == DecodedText("missing_field customer_id"))
     }
 
     /// Checks the description of the expected value that users see in a dead letter and in the output of a replay.
@@ -92,26 +95,27 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(rejection.reason == .wrongField && rejection.message == "\(field): expected \(expected)")
     }
 
-    private static let good = Read("purchase c7 e1 o1 1795428000123 12345")
+    private static let validPurchase = DecodedText("purchase c7 e1 o1 1795428000123 12345")
 
     @Test func readsNativeRecords() {
-        #expect(read(purchase()) == DecoderTests.good)
-        #expect(read(purchase("currency")) == DecoderTests.good)
-        #expect(read(purchase("order_id")) == Read("purchase c7 e1 e1 1795428000123 12345"))
-        #expect(read(purchase("order_id", "null")) == Read("purchase c7 e1 e1 1795428000123 12345"))
-        #expect(read(purchase("channel", "{\"deep\":[1,{\"x\":null}]}")) == DecoderTests.good)
+        #expect(read(purchase()) == DecoderTests.validPurchase)
+        #expect(read(purchase("currency")) == DecoderTests.validPurchase)
+        #expect(read(purchase("order_id")) == DecodedText("purchase c7 e1 e1 1795428000123 12345"))
+        #expect(read(purchase("order_id", "null")) == DecodedText("purchase c7 e1 e1 1795428000123 12345"))
+        #expect(read(purchase("channel", "{\"deep\":[1,{\"x\":null}]}")) == DecoderTests.validPurchase)
         #expect(
             read(
                 #"{"type":"refund","event_id":"r1","customer_id":"c7","order_id":"o1","occurred_at":"2026-11-23T10:00:00Z"}"#
             )
-                == Read("refund c7 r1 o1 1795428000000 -"))
+                == DecodedText("refund c7 r1 o1 1795428000000 -"))
         #expect(
             read(
                 #"{"type":"click","event_id":"k1","customer_id":"c7","amount":"ignored","occurred_at":"2026-11-23T18:00:00+08:00"}"#
             )
-                == Read("click c7 k1 k1 1795428000000 -"))
+                == DecodedText("click c7 k1 k1 1795428000000 -"))
         #expect(
-            read(purchase("customer_id", #""客户\u0041\ud83d\ude00""#)) == Read("purchase 客户A😀 e1 o1 1795428000123 12345")
+            read(purchase("customer_id", #""客户\u0041\ud83d\ude00""#))
+                == DecodedText("purchase 客户A😀 e1 o1 1795428000123 12345")
         )
     }
 
@@ -120,9 +124,9 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("123456789012345678901234567890", "123456789012345678901234567890"),
     ])
     func readsIntegersAsIdentifiersByTheirDigits(json: String, id: String) {
-        #expect(read(purchase("customer_id", json)) == Read("purchase \(id) e1 o1 1795428000123 12345"))
-        #expect(read(purchase("order_id", json)) == Read("purchase c7 e1 \(id) 1795428000123 12345"))
-        #expect(read(purchase("event_id", json)) == Read("purchase c7 \(id) o1 1795428000123 12345"))
+        #expect(read(purchase("customer_id", json)) == DecodedText("purchase \(id) e1 o1 1795428000123 12345"))
+        #expect(read(purchase("order_id", json)) == DecodedText("purchase c7 e1 \(id) 1795428000123 12345"))
+        #expect(read(purchase("event_id", json)) == DecodedText("purchase c7 \(id) o1 1795428000123 12345"))
     }
 
     @Test(arguments: [
@@ -137,7 +141,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("29.970000000000002", 2997), ("59.699999999999996", 5970), ("0.30000000000000004", 30),
     ])
     func readsAmountsFromTheirDigits(json: String, minorUnits: Int64) {
-        #expect(read(purchase("amount", json)) == Read("purchase c7 e1 o1 1795428000123 \(minorUnits)"))
+        #expect(read(purchase("amount", json)) == DecodedText("purchase c7 e1 o1 1795428000123 \(minorUnits)"))
     }
 
     @Test(arguments: [
@@ -156,10 +160,10 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         (.seconds, "-100000.0005", -100_000_001), (.microseconds, "-100000000001", -100_000_001),
         (.milliseconds, "-100000000.5", -100_000_001),
     ])
-    func readsTimesInTheirUnit(unit: TimeUnit, json: String, instant: Int64) {
+    func readsTimesInTheirUnit(unit: TimeUnit, json: String, timestamp: Int64) {
         var mapping = Mapping.native(topic: "t")
         mapping.timeUnit = unit
-        #expect(read(purchase("occurred_at", json), mapping) == Read("purchase c7 e1 o1 \(instant) 12345"))
+        #expect(read(purchase("occurred_at", json), mapping) == DecodedText("purchase c7 e1 o1 \(timestamp) 12345"))
     }
 
     /// Seconds read as milliseconds, or milliseconds read as microseconds, give a time in the first days of 1970.
@@ -170,7 +174,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     func refusesATimeInAnotherUnit(unit: TimeUnit, json: String) {
         var mapping = Mapping.native(topic: "t")
         mapping.timeUnit = unit
-        #expect(read(purchase("occurred_at", json), mapping) == Read("wrong_field occurred_at"))
+        #expect(read(purchase("occurred_at", json), mapping) == DecodedText("wrong_field occurred_at"))
     }
 
     /// WooCommerce writes `date_created_gmt` without a zone.
@@ -178,10 +182,12 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("2026-11-23T10:00:00", 1_795_428_000_000), ("2026-11-23 10:00:00.123", 1_795_428_000_123),
         ("2026-11-23T18:00:00+08:00", 1_795_428_000_000), ("2026-11-23T10:00:00.123Z", 1_795_428_000_123),
     ])
-    func readsTimesWithoutAZone(text: String, instant: Int64) {
+    func readsTimesWithoutAZone(text: String, timestamp: Int64) {
         var mapping = Mapping.native(topic: "t")
         mapping.timeUnit = .utc
-        #expect(read(purchase("occurred_at", "\"\(text)\""), mapping) == Read("purchase c7 e1 o1 \(instant) 12345"))
+        #expect(
+            read(purchase("occurred_at", "\"\(text)\""), mapping) == DecodedText("purchase c7 e1 o1 \(timestamp) 12345")
+        )
     }
 
     /// Stripe writes amounts as whole numbers of cents or yen.
@@ -191,10 +197,10 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     ])
     func readsAmountsInMinorUnits(currency: String, amount: String, minorUnits: String?) {
         var mapping = Mapping.native(topic: "t")
-        mapping.amountsAreMinor = true
+        mapping.amountsAreInMinorUnits = true
         let json = purchase("currency", "\"\(currency)\"").replacing("123.45", with: amount)
         let expected = minorUnits.map { "purchase c7 e1 o1 1795428000123 \($0)" } ?? "too_many_digits amount"
-        #expect(read(json, mapping) == Read(expected))
+        #expect(read(json, mapping) == DecodedText(expected))
     }
 
     /// A user who writes `Purchase` needs a way to find out why those records have no effect.
@@ -222,14 +228,14 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     ])
     func convertsForeignAmounts(currency: String, amount: String, minorUnits: Int64) {
         let json = purchase("currency", "\"\(currency)\"").replacing("123.45", with: amount)
-        #expect(read(json) == Read("purchase c7 e1 o1 1795428000123 \(minorUnits)"))
+        #expect(read(json) == DecodedText("purchase c7 e1 o1 1795428000123 \(minorUnits)"))
     }
 
     /// The number of decimal places allowed is that of the record's currency.
     @Test(arguments: [("JPY", "5.5"), ("USD", "5.001")])
     func refusesMoreDigitsThanAForeignCurrencyHas(currency: String, amount: String) {
         let json = purchase("currency", "\"\(currency)\"").replacing("123.45", with: amount)
-        #expect(read(json) == Read("too_many_digits amount"))
+        #expect(read(json) == DecodedText("too_many_digits amount"))
     }
 
     /// A refund's currency is read like a purchase's. Without an amount there is nothing to convert.
@@ -241,7 +247,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     func readsTheCurrencyOfARefund(fields: String, expected: String) {
         let refund =
             #"{"type":"refund","event_id":"r1","customer_id":"c7","order_id":"o1","occurred_at":"2026-11-23T10:00:00Z",\#(fields)}"#
-        #expect(read(refund) == Read(expected))
+        #expect(read(refund) == DecodedText(expected))
     }
 
     /// Any behaviour counts as a click. The decoder ignores `action` and the other optional fields.
@@ -249,7 +255,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     func countsAnyAction(action: String) {
         let click =
             #"{"type":"click","event_id":"k1","customer_id":"c7","occurred_at":"2026-11-23T10:00:00Z","action":\#(action)}"#
-        #expect(read(click) == Read("click c7 k1 k1 1795428000000 -"))
+        #expect(read(click) == DecodedText("click c7 k1 k1 1795428000000 -"))
     }
 
     // MARK: Rejections
@@ -268,17 +274,19 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("{\"a\":1e}", "not_json"),
         ("{a:1}", "not_json"), ("{\"a\":\"", "not_json"), ("\u{FEFF}[]", "not_json"),
     ])
-    func refusesWhatIsNoObject(json: String, reason: String) {
-        #expect(read(json) == Read(reason))
+    func refusesAnythingButAJSONObject(json: String, reason: String) {
+        #expect(read(json) == DecodedText(reason))
         // The error must also be found when it comes after all the fields that the decoder reads.
         if json.hasPrefix("{\"a\":") {
-            #expect(read(purchase().dropLast() + "," + json.dropFirst()) == Read(reason), "\(json)")
+            #expect(read(purchase().dropLast() + "," + json.dropFirst()) == DecodedText(reason), "\(json)")
         }
     }
 
     @Test func refusesInvalidUTF8() {
         for bad: [UInt8] in [[0xFF], [0xC0, 0x80], [0xED, 0xA0, 0x80], [0xE4, 0xBD], [0xF5, 0x80, 0x80, 0x80]] {
-            #expect(read(Array("{\"type\":\"purchase\",\"x\":\"".utf8) + bad + Array("\"}".utf8)) == Read("not_json"))
+            #expect(
+                read(Array("{\"type\":\"purchase\",\"x\":\"".utf8) + bad + Array("\"}".utf8)) == DecodedText("not_json")
+            )
         }
     }
 
@@ -286,9 +294,9 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         func nested(_ depth: Int) -> String {
             purchase("x", String(repeating: "[", count: depth - 1) + String(repeating: "]", count: depth - 1))
         }
-        #expect(read(nested(Limits.jsonDepth)) == DecoderTests.good)
-        #expect(read(nested(Limits.jsonDepth + 1)) == Read("not_json"))
-        #expect(read(nested(100_000)) == Read("not_json"))
+        #expect(read(nested(Limits.jsonDepth)) == DecoderTests.validPurchase)
+        #expect(read(nested(Limits.jsonDepth + 1)) == DecodedText("not_json"))
+        #expect(read(nested(100_000)) == DecodedText("not_json"))
     }
 
     @Test(arguments: [
@@ -321,20 +329,20 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("currency", "\"eu\"", "unknown_currency currency"), ("currency", "978", "wrong_field currency"),
     ])
     func refusesFieldsByReason(field: String, json: String?, expected: String) {
-        #expect(read(purchase(field, json)) == Read(expected))
+        #expect(read(purchase(field, json)) == DecodedText(expected))
     }
 
     @Test func refusesLongIdentifiers() {
         func text(_ count: Int) -> String { "\"" + String(repeating: "x", count: count) + "\"" }
         #expect(read(purchase("customer_id", text(255))).text.hasPrefix("purchase"))
-        #expect(read(purchase("customer_id", text(256))) == Read("customer_id_length customer_id"))
+        #expect(read(purchase("customer_id", text(256))) == DecodedText("customer_id_length customer_id"))
         #expect(read(purchase("event_id", text(1_024))).text.hasPrefix("purchase"))
-        #expect(read(purchase("event_id", text(1_025))) == Read("event_id_length event_id"))
-        #expect(read(purchase("order_id", text(1_025))) == Read("event_id_length order_id"))
+        #expect(read(purchase("event_id", text(1_025))) == DecodedText("event_id_length event_id"))
+        #expect(read(purchase("order_id", text(1_025))) == DecodedText("event_id_length order_id"))
         // The limit is in bytes, not characters.
         #expect(
             read(purchase("customer_id", "\"" + String(repeating: "客", count: 86) + "\""))
-                == Read("customer_id_length customer_id"))
+                == DecodedText("customer_id_length customer_id"))
     }
 
     @Test(arguments: [
@@ -345,7 +353,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     func hugeTimesAreRefused(json: String, expected: String) {
         var mapping = Mapping.native(topic: "t")
         mapping.timeUnit = .seconds
-        #expect(read(purchase("occurred_at", json), mapping) == Read(expected))
+        #expect(read(purchase("occurred_at", json), mapping) == DecodedText(expected))
     }
 
     /// These amounts have more digits than the decoder keeps, before or after the decimal point.
@@ -354,13 +362,13 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("123456789012345678901", "amount_out_of_range"), ("1234567890123456789.01", "amount_out_of_range"),
         ("123456789012345678901e30", "amount_out_of_range"),
     ])
-    func longAmountsAreRefusedForWhatIsWrong(json: String, reason: String) {
-        #expect(read(purchase("amount", json)) == Read("\(reason) amount"))
+    func longAmountsAreRefusedWithTheRightReason(json: String, reason: String) {
+        #expect(read(purchase("amount", json)) == DecodedText("\(reason) amount"))
     }
 
     @Test func aRefundNeedsItsOrder() {
         let refund = #"{"type":"refund","event_id":"r1","customer_id":"c7","occurred_at":"2026-11-23T10:00:00Z"}"#
-        #expect(read(refund) == Read("missing_field order_id"))
+        #expect(read(refund) == DecodedText("missing_field order_id"))
     }
 
     /// Returns an order update with one field replaced or added, or removed if `value` is nil.
@@ -393,27 +401,27 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
             ("amount", nil, "missing_field amount"), ("amount", "-1", "negative_amount amount"),
             ("order_id", nil, "missing_field order_id"),
         ] as [(String, String?, String)])
-    func readsOrdersAsTheyStand(field: String, json: String?, expected: String) {
-        #expect(read(DecoderTests.order(field, json)) == Read(expected))
+    func readsOrderUpdates(field: String, json: String?, expected: String) {
+        #expect(read(DecoderTests.order(field, json)) == DecodedText(expected))
     }
 
     /// The refunded amount is given in the same currency as the order's amount, and is kept in that currency.
-    @Test func whatWentBackIsInTheOrdersCurrency() {
+    @Test func refundedAmountIsInTheOrdersCurrency() {
         let json = DecoderTests.order("currency", "\"USD\",\"returned\":\"10.00\"")
-        #expect(read(json) == Read("order c7 e1 o1 1795428000000 11419 counts - 1000"))
+        #expect(read(json) == DecodedText("order c7 e1 o1 1795428000000 11419 counts - 1000"))
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
         _ = Array(json.utf8).withUnsafeBytes { decoder.decode($0) }
         #expect(decoder.event.pointee.isForeign && decoder.paid.pointee.units == 12345)
     }
 
-    @Test func aTombstoneIsSkipped() { #expect(read(nil as [UInt8]?) == Read("skipped")) }
+    @Test func aTombstoneIsSkipped() { #expect(read(nil as [UInt8]?) == DecodedText("skipped")) }
 
     @Test func theLastOfTwoKeysCounts() {
-        #expect(read(purchase().dropLast() + ",\"amount\":7}") == Read("purchase c7 e1 o1 1795428000123 700"))
-        #expect(read(purchase().dropLast() + ",\"amount\":null}") == Read("missing_field amount"))
+        #expect(read(purchase().dropLast() + ",\"amount\":7}") == DecodedText("purchase c7 e1 o1 1795428000123 700"))
+        #expect(read(purchase().dropLast() + ",\"amount\":null}") == DecodedText("missing_field amount"))
         let mapping = Mapping.debezium(topic: "t")
-        #expect(read("{\"after\":\(purchase()),\"after\":{}}", mapping) == Read("missing_field type"))
-        #expect(read("{\"after\":{},\"after\":\(purchase())}", mapping) == DecoderTests.good)
+        #expect(read("{\"after\":\(purchase()),\"after\":{}}", mapping) == DecodedText("missing_field type"))
+        #expect(read("{\"after\":{},\"after\":\(purchase())}", mapping) == DecoderTests.validPurchase)
     }
 
     /// Keys are compared as written. They are unescaped only if that finds no match.
@@ -423,15 +431,15 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
     ])
     func findsKeysHoweverTheyAreWritten(first: String, last: String) {
         let rest = purchase("event_id").dropFirst().dropLast()
-        #expect(read("{\(first):\"e0\",\(rest),\(last):\"e1\"}") == DecoderTests.good)
+        #expect(read("{\(first):\"e0\",\(rest),\(last):\"e1\"}") == DecoderTests.validPurchase)
     }
 
-    @Test func takesNoKeyForAnotherThatBeginsLikeIt() {
+    @Test func keysWithACommonPrefixAreNotConfused() {
         let others = ["event_i", "event_id2", "event_id\\u0000", "event_id\\\"", "type2", "typ", ""]
         let fields = others.map { ",\"\($0)\":\"x\"" }.joined()
-        #expect(read(purchase().dropLast() + fields + "}") == DecoderTests.good)
-        #expect(read(purchase("event_id").dropLast() + fields + "}") == Read("missing_field event_id"))
-        #expect(read(purchase().dropLast() + ",\"event_id\\x\":1}") == Read("not_json"))
+        #expect(read(purchase().dropLast() + fields + "}") == DecoderTests.validPurchase)
+        #expect(read(purchase("event_id").dropLast() + fields + "}") == DecodedText("missing_field event_id"))
+        #expect(read(purchase().dropLast() + ",\"event_id\\x\":1}") == DecodedText("not_json"))
     }
 
     /// A key is matched by its first and last bytes, or in full if it is longer than 16 bytes. Every byte and the
@@ -441,22 +449,22 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         let key = String(decoding: (0..<length).map { UInt8(ascii: "f") + UInt8($0) }, as: UTF8.self)
         var mapping = Mapping.native(topic: "t")
         mapping.fields[.eventID] = .pointers(["/" + key])
-        #expect(read(purchase(key, "\"e1\""), mapping) == DecoderTests.good)
-        for place in 0..<length {
+        #expect(read(purchase(key, "\"e1\""), mapping) == DecoderTests.validPurchase)
+        for index in 0..<length {
             var other = Array(key.utf8)
-            other[place] = UInt8(ascii: "Z")
+            other[index] = UInt8(ascii: "Z")
             #expect(
                 read(purchase(String(decoding: other, as: UTF8.self), "\"e1\""), mapping)
-                    == Read("missing_field event_id"))
+                    == DecodedText("missing_field event_id"))
         }
-        #expect(read(purchase(key + key.suffix(1), "\"e1\""), mapping) == Read("missing_field event_id"))
+        #expect(read(purchase(key + key.suffix(1), "\"e1\""), mapping) == DecodedText("missing_field event_id"))
     }
 
-    @Test func findsKeysThatCannotStandUnescaped() {
+    @Test func findsKeysThatMustBeEscaped() {
         var mapping = Mapping.native(topic: "t")
         mapping.fields[.eventID] = .pointers(["/a\"b\\c/\u{9}"])
-        #expect(read(purchase("a\\\"b\\\\c", #"{"\t":"e1"}"#), mapping) == DecoderTests.good)
-        #expect(read(purchase("a", #"{"\t":"e1"}"#), mapping) == Read("missing_field event_id"))
+        #expect(read(purchase("a\\\"b\\\\c", #"{"\t":"e1"}"#), mapping) == DecoderTests.validPurchase)
+        #expect(read(purchase("a", #"{"\t":"e1"}"#), mapping) == DecodedText("missing_field event_id"))
     }
 
     @Test func everyReasonHasItsOwnName() {

@@ -56,7 +56,7 @@ import Testing
             (-.max, "-9223372036854.775807"),
             (nil, "null"),
         ] as [(Int64?, String)])
-    func numbers(millionths: Int64?, expected: String) throws {
+    func numbersAreWrittenAsDecimals(millionths: Int64?, expected: String) throws {
         let rules = try DistanceTests.rules(exponent: 2)
         let number = EffectCondition(holds: true, value: millionths, threshold: 1_000_000)
         let money = EffectCondition(holds: false, value: -5, threshold: nil)
@@ -88,7 +88,7 @@ import Testing
     }
 
     /// A rule without comparisons has no conditions, but its rung is still reported.
-    @Test func textsAndRulesWithoutComparisons() throws {
+    @Test func writesStringsAndRulesWithoutComparisons() throws {
         let rules = try DistanceTests.rules(exponent: 2)
         let day = EffectCondition(holds: false, value: 1, threshold: 2)
         #expect(

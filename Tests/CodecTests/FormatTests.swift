@@ -8,11 +8,12 @@ import Testing
         let mapping = Mapping.cloudEvents(topic: "t")
         let structured =
             #"{"specversion":"1.0","type":"com.shop.purchase","source":"/s","id":"ce1","subject":"c9","time":"2026-11-23T10:00:00Z","data":{"order_id":"o1","amount":"5.00"}}"#
-        #expect(read(structured, mapping) == Read("purchase c9 ce1 o1 1795428000000 500"))
+        #expect(read(structured, mapping) == DecodedText("purchase c9 ce1 o1 1795428000000 500"))
         let own =
             #"{"type":"click","id":"ce1","subject":"c9","time":"2026-11-23T10:00:00Z","data":{"customer_id":"c1","event_id":"k1","occurred_at":"2026-11-23T10:00:00.001Z"}}"#
-        #expect(read(own, mapping) == Read("click c1 k1 k1 1795428000001 -"))
-        #expect(read(structured.replacing("com.shop.purchase", with: "com.shop.login"), mapping) == Read("skipped"))
+        #expect(read(own, mapping) == DecodedText("click c1 k1 k1 1795428000001 -"))
+        #expect(
+            read(structured.replacing("com.shop.purchase", with: "com.shop.login"), mapping) == DecodedText("skipped"))
     }
 
     /// In binary mode, the headers are the attributes and the value is the data. Fields in the data take precedence.
@@ -20,21 +21,25 @@ import Testing
         let mapping = Mapping.cloudEvents(topic: "t")
         let data = #"{"event_id":"e1","customer_id":"c7","amount":5,"occurred_at":"2026-11-23T10:00:00Z"}"#
         var headers = ["ce_type": "com.shop.purchase", "ce_source": "/s", "ce_id": "ce1", "ce_subject": "客"]
-        #expect(read(data, mapping, headers: headers) == Read("purchase c7 e1 e1 1795428000000 500"))
+        #expect(read(data, mapping, headers: headers) == DecodedText("purchase c7 e1 e1 1795428000000 500"))
         headers["ce_time"] = "2026-11-23T10:00:00.001Z"
-        #expect(read(#"{"amount":5}"#, mapping, headers: headers) == Read("purchase 客 ce1 ce1 1795428000001 500"))
+        #expect(
+            read(#"{"amount":5}"#, mapping, headers: headers) == DecodedText("purchase 客 ce1 ce1 1795428000001 500"))
         // Names that are attributes in structured mode are ordinary data fields here.
         let other = #"{"amount":5,"id":"x","subject":"y","time":"z","type":"click"}"#
-        #expect(read(other, mapping, headers: headers) == Read("purchase 客 ce1 ce1 1795428000001 500"))
+        #expect(read(other, mapping, headers: headers) == DecodedText("purchase 客 ce1 ce1 1795428000001 500"))
         var inSeconds = mapping
         inSeconds.timeUnit = .seconds
-        #expect(read(#"{"amount":5}"#, inSeconds, headers: headers) == Read("purchase 客 ce1 ce1 1795428000001 500"))
+        #expect(
+            read(#"{"amount":5}"#, inSeconds, headers: headers) == DecodedText("purchase 客 ce1 ce1 1795428000001 500"))
         headers["ce_type"] = "com.shop.login"
-        #expect(read(data, mapping, headers: headers) == Read("skipped"))
+        #expect(read(data, mapping, headers: headers) == DecodedText("skipped"))
         headers["ce_type"] = nil
-        #expect(read(data, mapping, headers: headers) == Read("missing_field type"))
-        #expect(read(data, mapping) == Read("missing_field type"))
-        #expect(read(#"{"amount":5}"#, mapping, headers: ["ce_type": "purchase"]) == Read("missing_field customer_id"))
+        #expect(read(data, mapping, headers: headers) == DecodedText("missing_field type"))
+        #expect(read(data, mapping) == DecodedText("missing_field type"))
+        #expect(
+            read(#"{"amount":5}"#, mapping, headers: ["ce_type": "purchase"])
+                == DecodedText("missing_field customer_id"))
         #expect(read(purchase(), headers: ["ce_type": "click", "ce_id": "x"]).text.hasPrefix("purchase c7 e1"))
     }
 
@@ -42,23 +47,23 @@ import Testing
     @Test func readsAnEventWithoutData() {
         let mapping = Mapping.cloudEvents(topic: "t")
         var headers = ["ce_type": "click", "ce_id": "k1", "ce_subject": "c7", "ce_time": "2026-11-23T10:00:00Z"]
-        #expect(read(nil as [UInt8]?, mapping, headers: headers) == Read("click c7 k1 k1 1795428000000 -"))
-        #expect(read("", mapping, headers: headers) == Read("not_json"))
+        #expect(read(nil as [UInt8]?, mapping, headers: headers) == DecodedText("click c7 k1 k1 1795428000000 -"))
+        #expect(read("", mapping, headers: headers) == DecodedText("not_json"))
         headers["ce_type"] = "purchase"
-        #expect(read(nil as [UInt8]?, mapping, headers: headers) == Read("missing_field amount"))
+        #expect(read(nil as [UInt8]?, mapping, headers: headers) == DecodedText("missing_field amount"))
         headers["ce_type"] = "com.shop.customer.deleted"
-        #expect(read(nil as [UInt8]?, mapping, headers: headers) == Read("skipped"))
+        #expect(read(nil as [UInt8]?, mapping, headers: headers) == DecodedText("skipped"))
         headers["ce_type"] = nil
-        #expect(read(nil as [UInt8]?, mapping, headers: headers) == Read("skipped"))
-        #expect(read(nil as [UInt8]?, mapping) == Read("skipped"))
-        #expect(read(nil as [UInt8]?, headers: ["ce_type": "click"]) == Read("skipped"))
+        #expect(read(nil as [UInt8]?, mapping, headers: headers) == DecodedText("skipped"))
+        #expect(read(nil as [UInt8]?, mapping) == DecodedText("skipped"))
+        #expect(read(nil as [UInt8]?, headers: ["ce_type": "click"]) == DecodedText("skipped"))
     }
 
     /// An event without data must not inherit fields from the previous record.
-    @Test func anEventWithoutDataHasNothingOfTheOneBefore() {
+    @Test func eventWithoutDataInheritsNoFields() {
         let decoder = RecordDecoder(.cloudEvents(topic: "t"), money: euro)
         var attributes = CloudEventAttributes()
-        attributes.take("ce_type", Array("purchase".utf8))
+        attributes.addHeader("ce_type", Array("purchase".utf8))
         let first = Array(purchase().utf8).withUnsafeBytes { decoder.decode($0, headers: attributes) }
         let second = decoder.decode(nil, headers: attributes)
         guard case .event = first, case .rejected(let rejection) = second else {
@@ -95,20 +100,22 @@ import Testing
         ("eyJhbW91bnQiOjV9LCJ0eXBlIjoiY2xpY2siLCJ4Ijp7fQ==", "missing_field amount"),
         ("iVBORw0KGgo=", "missing_field amount"), ("", "missing_field amount"), ("eyJ_", "missing_field amount"),
     ])
-    func readsPackedData(packed: String, expected: String) {
+    func readsBase64Data(base64: String, expected: String) {
         let mapping = Mapping.cloudEvents(topic: "t")
         let event =
-            #"{"specversion":"1.0","type":"purchase","source":"/s","id":"ce1","subject":"c9","time":"2026-11-23T10:00:00Z","data_base64":"\#(packed)"} "#
-        #expect(read(event, mapping) == Read(expected))
+            #"{"specversion":"1.0","type":"purchase","source":"/s","id":"ce1","subject":"c9","time":"2026-11-23T10:00:00Z","data_base64":"\#(base64)"} "#
+        #expect(read(event, mapping) == DecodedText(expected))
         // A click needs no data.
-        #expect(read(event.replacing("purchase", with: "click"), mapping) == Read("click c9 ce1 ce1 1795428000000 -"))
+        #expect(
+            read(event.replacing("purchase", with: "click"), mapping) == DecodedText("click c9 ce1 ce1 1795428000000 -")
+        )
     }
 
     /// A header can hold any bytes, but an attribute that is read from it must be valid UTF-8.
-    @Test func refusesAnAttributeThatIsNoText() {
+    @Test func refusesAnAttributeThatIsNotValidText() {
         var attributes = CloudEventAttributes()
-        attributes.take("ce_type", Array("purchase".utf8))
-        attributes.take("ce_subject", [0x63, 0xFF])
+        attributes.addHeader("ce_type", Array("purchase".utf8))
+        attributes.addHeader("ce_subject", [0x63, 0xFF])
         let decoder = RecordDecoder(.cloudEvents(topic: "t"), money: euro)
         let found = Array(#"{"event_id":"e1","amount":5,"occurred_at":"2026-11-23T10:00:00Z"}"#.utf8).withUnsafeBytes {
             data in
@@ -124,47 +131,48 @@ import Testing
         let mapping = Mapping.segment(topic: "t")
         let order =
             #"{"type":"track","event":"Order Completed","messageId":"m1","userId":"u1","timestamp":"2026-11-23T10:00:00Z","originalTimestamp":"2019-01-01T00:00:00Z","properties":{"order_id":"o1","total":27.5,"currency":"EUR"}}"#
-        #expect(read(order, mapping) == Read("purchase u1 m1 o1 1795428000000 2750"))
+        #expect(read(order, mapping) == DecodedText("purchase u1 m1 o1 1795428000000 2750"))
         #expect(
             read(order.replacing("Order Completed", with: " order COMPLETED "), mapping)
-                == Read("purchase u1 m1 o1 1795428000000 2750"))
+                == DecodedText("purchase u1 m1 o1 1795428000000 2750"))
         #expect(
             read(order.replacing("Order Completed", with: "Order Refunded"), mapping)
-                == Read("refund u1 m1 o1 1795428000000 2750"))
+                == DecodedText("refund u1 m1 o1 1795428000000 2750"))
         #expect(
             read(order.replacing("Order Completed", with: "Product Viewed"), mapping)
-                == Read("click u1 m1 m1 1795428000000 -"))
-        #expect(read(order.replacing("Order Completed", with: "Signed Up"), mapping) == Read("skipped"))
+                == DecodedText("click u1 m1 m1 1795428000000 -"))
+        #expect(read(order.replacing("Order Completed", with: "Signed Up"), mapping) == DecodedText("skipped"))
         for unknown in ["null", "\"\""] {
             let anonymous = order.replacing("\"userId\":\"u1\"", with: "\"userId\":\(unknown),\"anonymousId\":\"a1\"")
-            #expect(read(anonymous, mapping) == Read("purchase a1 m1 o1 1795428000000 2750"))
+            #expect(read(anonymous, mapping) == DecodedText("purchase a1 m1 o1 1795428000000 2750"))
         }
         #expect(
             read(order.replacing("\"total\"", with: "\"revenue\""), mapping)
-                == Read("purchase u1 m1 o1 1795428000000 2750"))
+                == DecodedText("purchase u1 m1 o1 1795428000000 2750"))
         for call in ["identify", "page", "screen", "group", "alias"] {
-            #expect(read(#"{"type":"\#(call)","userId":"u1"}"#, mapping) == Read("skipped"))
+            #expect(read(#"{"type":"\#(call)","userId":"u1"}"#, mapping) == DecodedText("skipped"))
         }
-        #expect(read(#"{"type":"track","userId":"u1"}"#, mapping) == Read("missing_field type"))
+        #expect(read(#"{"type":"track","userId":"u1"}"#, mapping) == DecodedText("missing_field type"))
     }
 
     @Test(arguments: [true, false])
     func readsDebezium(hasEnvelope: Bool) {
         let mapping = Mapping.debezium(topic: "t")
-        func change(_ operation: String, _ after: String) -> Read {
+        func change(_ operation: String, _ after: String) -> DecodedText {
             let payload = "{\"before\":null,\"after\":\(after),\"op\":\"\(operation)\"}"
             return read(hasEnvelope ? "{\"schema\":{\"type\":\"struct\"},\"payload\":\(payload)}" : payload, mapping)
         }
-        #expect(change("c", purchase()) == Read("purchase c7 e1 o1 1795428000123 12345"))
-        #expect(change("r", purchase()) == Read("purchase c7 e1 o1 1795428000123 12345 backfill"))
-        #expect(change("u", purchase()) == Read("purchase c7 e1 o1 1795428000123 12345"))
-        for operation in ["d", "t", "m"] { #expect(change(operation, "null") == Read("skipped")) }
-        #expect(change("c", "null") == Read("missing_field type"))
+        #expect(change("c", purchase()) == DecodedText("purchase c7 e1 o1 1795428000123 12345"))
+        #expect(change("r", purchase()) == DecodedText("purchase c7 e1 o1 1795428000123 12345 backfill"))
+        #expect(change("u", purchase()) == DecodedText("purchase c7 e1 o1 1795428000123 12345"))
+        for operation in ["d", "t", "m"] { #expect(change(operation, "null") == DecodedText("skipped")) }
+        #expect(change("c", "null") == DecodedText("missing_field type"))
     }
 
-    @Test func readsAMappingOfItsOwn() {
+    @Test func readsACustomMapping() {
         var mapping = Mapping(
-            topic: "pos", kindAt: .pointers(["/event"]), kinds: ["sale": .purchase, "return": .refund, "view": .click],
+            topic: "pos", kindSource: .pointers(["/event"]),
+            kinds: ["sale": .purchase, "return": .refund, "view": .click],
             fields: [
                 .eventID: .pointers(["/id"]), .customerID: .pointers(["/member/id"]),
                 .orderID: .pointers(["/order/no"]),
@@ -173,21 +181,22 @@ import Testing
             ], timeUnit: .milliseconds)
         let sale =
             #"{"event":"sale","id":77,"member":{"id":"m1"},"order":{"no":"n1","lines":[{"total":1},{"total":"10"}]},"a/b":{"~ts":1795428000123}}"#
-        #expect(read(sale, mapping) == Read("purchase m1 77 n1 1795428000123 925"))
-        #expect(read(sale.replacing("sale", with: "return"), mapping) == Read("refund m1 77 n1 1795428000123 925"))
-        #expect(read(sale.replacing("sale", with: "purchase"), mapping) == Read("skipped"))
-        mapping.kindAt = .constant("view")
-        #expect(read(sale, mapping) == Read("click m1 77 77 1795428000123 -"))
+        #expect(read(sale, mapping) == DecodedText("purchase m1 77 n1 1795428000123 925"))
+        #expect(
+            read(sale.replacing("sale", with: "return"), mapping) == DecodedText("refund m1 77 n1 1795428000123 925"))
+        #expect(read(sale.replacing("sale", with: "purchase"), mapping) == DecodedText("skipped"))
+        mapping.kindSource = .constant("view")
+        #expect(read(sale, mapping) == DecodedText("click m1 77 77 1795428000123 -"))
     }
 
     /// The decoder reads external input to its end, so every truncated record is rejected.
-    @Test func refusesEveryBeginningOfARecord() {
+    @Test func refusesEveryTruncatedRecord() {
         let mappings: [Mapping] = [
             .native(topic: "t"), .cloudEvents(topic: "t"), .segment(topic: "t"), .debezium(topic: "t"),
         ]
         let good = Array(purchase("x", #"{"a":[1,2.5e3,"\u00e9\n",null,true]}"#).utf8)
         for mapping in mappings {
-            for length in 0..<good.count { #expect(read(Array(good[..<length]), mapping) == Read("not_json")) }
+            for length in 0..<good.count { #expect(read(Array(good[..<length]), mapping) == DecodedText("not_json")) }
         }
     }
 }

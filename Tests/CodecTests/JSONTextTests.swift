@@ -26,14 +26,14 @@ import Testing
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 
-    @Test func escapesWhatMustBeWhereverItStands() {
+    @Test func escapesSpecialCharactersAtEveryPosition() {
         let scalars = (0..<256).compactMap { Unicode.Scalar($0) } + ["客", "🛒", "\u{2028}"]
         for length in [1, 2, 7, 8, 9, 15, 16, 17, 24] {
-            for place in 0..<length {
+            for position in 0..<length {
                 for scalar in scalars {
                     let text =
-                        String(repeating: "!", count: place) + String(scalar)
-                        + String(repeating: "~", count: length - place - 1)
+                        String(repeating: "!", count: position) + String(scalar)
+                        + String(repeating: "~", count: length - position - 1)
                     #expect(JSONTextTests.written(text) == "\"" + JSONTextTests.expected(text) + "\"")
                 }
             }

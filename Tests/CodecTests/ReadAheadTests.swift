@@ -5,19 +5,19 @@ import TestSupport
 import Testing
 
 @Suite struct ReadAheadTests {
-    private static let whole = purchase()
+    private static let validRecord = purchase()
     /// Includes broken records that leave a token open, and fragments that start in the middle of one.
-    private static let odd: [[UInt8]] = [
-        Array(whole.utf8), Array(purchase("order_id", #""o\u0031\n""#).utf8),
+    private static let edgeCases: [[UInt8]] = [
+        Array(validRecord.utf8), Array(purchase("order_id", #""o\u0031\n""#).utf8),
         Array(purchase("customer_id", "\"\"").utf8),
         Array(#"{"type":"purchase"#.utf8), Array(#"{"type":"purchase\"#.utf8), Array(#"{"type":"purchase\\"#.utf8),
-        Array((whole + "\\").utf8), Array((whole + "\"").utf8), Array(#"":"x"}"#.utf8), Array("}".utf8),
+        Array((validRecord + "\\").utf8), Array((validRecord + "\"").utf8), Array(#"":"x"}"#.utf8), Array("}".utf8),
         Array("{".utf8),
         Array("]".utf8), Array("[".utf8), Array(",".utf8), Array(":1}".utf8), Array("12".utf8), Array(" \n\t".utf8),
         Array("\u{1}".utf8), Array("{\"type\":\"é".utf8).dropLast(), [0xA9, 0x22, 0x7D], [0xF0, 0x9F],
     ]
     private static let texts: [[UInt8]?] =
-        odd + [nil, [], Array(purchase("event_id", "\"\(String(repeating: "e", count: 20_000))\"").utf8)]
+        edgeCases + [nil, [], Array(purchase("event_id", "\"\(String(repeating: "e", count: 20_000))\"").utf8)]
 
     private static func described(_ decoded: Decoded, by decoder: RecordDecoder) -> String {
         switch decoded {
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func neighboursDoNotShow() {
+    @Test func neighbouringRecordsDoNotAffectEachOther() {
         let alone = ReadAheadTests.texts.map { ReadAheadTests.decoded([$0], ahead: false)[0] }
         #expect(alone[0] == "purchase c7 e1 o1 1795428000123 12345")
         for first in ReadAheadTests.texts.indices {
@@ -68,7 +68,7 @@ import Testing
         var random = RandomSource(seed: 5)
         for _ in 0..<200 {
             let records = (0..<random.int(0...30)).map { _ in
-                random.one(in: 3) ? random.pick(ReadAheadTests.texts) : Array(ReadAheadTests.whole.utf8)
+                random.one(in: 3) ? random.pick(ReadAheadTests.texts) : Array(ReadAheadTests.validRecord.utf8)
             }
             #expect(ReadAheadTests.decoded(records, ahead: true) == ReadAheadTests.decoded(records, ahead: false))
         }

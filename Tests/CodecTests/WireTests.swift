@@ -18,25 +18,25 @@ import Testing
     private static func record(_ random: inout RandomSource) -> JournalRecord {
         func digest(_ random: inout RandomSource) -> Digest { Digest(high: random.next(), low: random.next()) }
         var genesis = Genesis(
-            id: digest(&random), group: random.one(in: 2) ? "rfmd" : "群", at: random.int64(0...1 << 42),
-            emitFrom: random.one(in: 2) ? .min : 5, starts: ["a": 0, "客": 17])
+            id: digest(&random), group: random.one(in: 2) ? "rfmd" : "群", createdAt: random.int64(0...1 << 42),
+            emitFrom: random.one(in: 2) ? .min : 5, startOffsets: ["a": 0, "客": 17])
         if random.one(in: 2) {
-            genesis.rebuiltPositions = ["a": random.int64(0...99)]
+            genesis.rebuiltOffsets = ["a": random.int64(0...99)]
             genesis.rebuiltUpTo = 12
         }
         var slices: [Slice] = []
         for _ in 0..<random.int(0...5) {
             let from = random.int64(0...1 << 50)
             var slice = Slice(
-                version: digest(&random), reading: random.int64(0...1 << 42),
-                endedAt: random.one(in: 2) ? nil : random.int64(-5...1 << 42),
+                version: digest(&random), wallTime: random.int64(0...1 << 42),
+                caughtUpAt: random.one(in: 2) ? nil : random.int64(-5...1 << 42),
                 ranges: [from..<from, from..<from + random.int64(0...1_000)])
-            slice.installs = random.one(in: 3)
+            slice.installsVersion = random.one(in: 3)
             slices.append(slice)
         }
         return JournalRecord(
             genesis: genesis, shard: Int32(random.int(0...999)), batch: random.next(), slices: slices,
-            positions: ["b": 3, "a": 2],
+            offsets: ["b": 3, "a": 2],
             version: digest(&random), clock: random.one(in: 4) ? nil : random.int64(-9...1 << 42),
             effects: digest(&random))
     }
@@ -47,10 +47,10 @@ import Testing
         var record = WireTests.record(&random)
         let previous = Digest(high: random.next(), low: random.next())
         let bytes = record.seal(after: previous)
-        let back = try #require(bytes.withUnsafeBytes { JournalRecord($0) }, "seed \(seed)")
-        #expect(back == record)
-        #expect(back.follows(previous))
-        #expect(!back.follows(.zero))
+        let decoded = try #require(bytes.withUnsafeBytes { JournalRecord($0) }, "seed \(seed)")
+        #expect(decoded == record)
+        #expect(decoded.follows(previous))
+        #expect(!decoded.follows(.zero))
         for length in 0..<bytes.count {
             #expect(
                 Array(bytes[..<length]).withUnsafeBytes { JournalRecord($0) } == nil,
@@ -68,46 +68,47 @@ import Testing
 
     /// A record has one canonical encoding: its topics are sorted by name and appear once each.
     @Test(arguments: [("b", "a"), ("a", "a")])
-    func otherFormsOfAJournalRecordAreNone(first: String, second: String) throws {
+    func nonCanonicalJournalRecordsAreRejected(first: String, second: String) throws {
         var record = JournalRecord(
-            genesis: Genesis(id: .zero, group: "", at: 0, emitFrom: 0, starts: ["a": 0, "b": 0]), shard: 0, batch: 0,
+            genesis: Genesis(id: .zero, group: "", createdAt: 0, emitFrom: 0, startOffsets: ["a": 0, "b": 0]), shard: 0,
+            batch: 0,
             slices: [],
-            positions: [:], version: .zero, clock: nil, effects: .zero)
+            offsets: [:], version: .zero, clock: nil, effects: .zero)
         var bytes = record.seal(after: .zero)
         // Skip the format, id, group, two timestamps and topic count. Each topic then has a length, a name and an
         // offset.
-        let place = 1 + 16 + 4 + 8 + 8 + 4
-        try #require(bytes[place + 4] == 0x61 && bytes[place + 17] == 0x62)
-        (bytes[place + 4], bytes[place + 17]) = (Array(first.utf8)[0], Array(second.utf8)[0])
+        let offset = 1 + 16 + 4 + 8 + 8 + 4
+        try #require(bytes[offset + 4] == 0x61 && bytes[offset + 17] == 0x62)
+        (bytes[offset + 4], bytes[offset + 17]) = (Array(first.utf8)[0], Array(second.utf8)[0])
         #expect(bytes.withUnsafeBytes { JournalRecord($0) } == nil)
     }
 
     private static func version() -> Version {
         var mapping = Mapping.segment(topic: "web")
         mapping.clickDeduplication = 600_000
-        var own = Mapping(
-            topic: "pos", kindAt: .constant("sale"), kinds: ["sale": .purchase],
+        var custom = Mapping(
+            topic: "pos", kindSource: .constant("sale"), kinds: ["sale": .purchase],
             fields: [.eventID: .pointers(["/id", "/x"]), .currency: .constant("")], timeUnit: .microseconds,
             addsToOrder: true)
-        own.amountsAreMinor = true
-        own.backfillAt = "/op"
-        own.backfillValues = ["r", "s"]
+        custom.amountsAreInMinorUnits = true
+        custom.backfillPointer = "/op"
+        custom.backfillValues = ["r", "s"]
         return Version(
             engineNumber: 3, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
             halfLives: [7 * 86_400_000, 28 * 86_400_000], zone: TestZones.backOverMidnight, clockMode: .event,
             maxFuture: 600_000,
             money: euro,
-            mappings: [mapping, own, .debezium(topic: "db"), .cloudEvents(topic: "ce"), .native(topic: "n")])
+            mappings: [mapping, custom, .debezium(topic: "db"), .cloudEvents(topic: "ce"), .native(topic: "n")])
     }
 
     @Test func versionsAreReadBack() throws {
         let version = WireTests.version()
         let bytes = version.encoded
-        let back = try #require(bytes.withUnsafeBytes { Version(encoded: $0) })
-        #expect(back == version)
-        #expect(back.digest == version.digest)
-        #expect(back.mappings.map(\.topic) == ["ce", "db", "n", "pos", "web"])
-        _ = try back.ruleset()
+        let decoded = try #require(bytes.withUnsafeBytes { Version(encoded: $0) })
+        #expect(decoded == version)
+        #expect(decoded.digest == version.digest)
+        #expect(decoded.mappings.map(\.topic) == ["ce", "db", "n", "pos", "web"])
+        _ = try decoded.ruleset()
     }
 
     /// A rules version without configured limits keeps the digest that it had before limits were introduced.
@@ -121,8 +122,8 @@ import Testing
         version.limits = limits
         let bytes = version.encoded
         #expect(bytes[0] == format)
-        let back = try #require(bytes.withUnsafeBytes { Version(encoded: $0) })
-        #expect(back == version && back.digest == version.digest)
+        let decoded = try #require(bytes.withUnsafeBytes { Version(encoded: $0) })
+        #expect(decoded == version && decoded.digest == version.digest)
         // A version has one canonical encoding, so format 2 with the built-in limits of format 1 is invalid.
         var longer = WireTests.version().encoded
         longer[0] = 2
@@ -131,7 +132,7 @@ import Testing
     }
 
     /// Everything that can change an effect or a rejection is part of the digest.
-    @Test func everyPartOfAVersionNamesIt() {
+    @Test func everyPartOfAVersionChangesItsDigest() {
         let changes: [(String, (inout Version) -> Void)] = [
             ("engine", { $0.engineNumber += 1 }), ("rule", { $0.ladders[0].rungs[0].rule = "true" }),
             ("label", { $0.ladders[0].rungs[0].labels["zh"] = "x" }), ("rung", { $0.ladders[1].rungs[2].name = "x" }),
@@ -145,10 +146,10 @@ import Testing
             ("click_dedup", { $0.mappings[0].clickDeduplication += 1 }),
             ("field", { $0.mappings[0].fields[.amount] = .constant("1") }),
             ("kind", { $0.mappings[3].kinds["sale"] = .click }), ("unit", { $0.mappings[0].timeUnit = .seconds }),
-            ("amounts", { $0.mappings[0].amountsAreMinor = true }),
+            ("amounts", { $0.mappings[0].amountsAreInMinorUnits = true }),
             ("topic", { $0.mappings[0].topic = "x" }), ("backfill", { $0.mappings[3].backfillValues = [] }),
             ("skipped", { $0.mappings[1].skippedValues = ["d"] }),
-            ("skipped at", { $0.mappings[1].skippedAt = ["/op"] }),
+            ("skipped at", { $0.mappings[1].skipPointers = ["/op"] }),
             ("customers", { $0.limits.customers -= 1 }), ("bytes", { $0.limits.bytes = 1 << 20 }),
             ("both", { $0.limits = StateLimits(customers: 1 << 20, bytes: 1 << 30) }),
         ]
@@ -182,7 +183,7 @@ import Testing
         }
     }
 
-    @Test func damagedVersionsAreNone() {
+    @Test func damagedVersionsAreRejected() {
         let bytes = WireTests.version().encoded
         for length in 0..<bytes.count {
             #expect(Array(bytes[..<length]).withUnsafeBytes { Version(encoded: $0) } == nil)

@@ -9,28 +9,28 @@ import Testing
         try Command.run("env", ["-u", "KAFKA_HOME", try Repository.binary(), "bench"] + arguments)
     }
 
-    @Test func everyPartMeasures() throws {
+    @Test func everyBenchmarkReportsMeasurements() throws {
         let result = try bench(["--customers", "2000", "--events", "100000", "--json"])
         #expect(result.status == 0, "\(result.errorText)")
         let object = try #require(try JSONSerialization.jsonObject(with: result.output) as? [String: [String: Any]])
         for part in ["engine", "decode", "workers", "snapshot", "restore", "deadlines", "question"] {
-            let figures = object.filter { $0.key.hasPrefix(part) }
-            #expect(!figures.isEmpty, "\(part)")
-            #expect(figures.values.contains { $0["ratio"] != nil && $0["divided_by"] != nil }, "\(part)")
-            for (name, figure) in figures { #expect((figure["value"] as? Double ?? -1) >= 0, "\(name)") }
+            let measurements = object.filter { $0.key.hasPrefix(part) }
+            #expect(!measurements.isEmpty, "\(part)")
+            #expect(measurements.values.contains { $0["ratio"] != nil && $0["divided_by"] != nil }, "\(part)")
+            for (name, measurement) in measurements { #expect((measurement["value"] as? Double ?? -1) >= 0, "\(name)") }
         }
         #expect(object["engine_customers"]?["value"] as? Int == 2_000)
         #expect(object["deadlines_due"]?["value"] as? Int == 2_000)
         // Checks that the optimiser has not removed the baseline, a copy that is never read. It would then take about
         // 40 ns.
         let snapshot = try #require(object["snapshot_time"])
-        let took = try #require(snapshot["value"] as? Double)
+        let seconds = try #require(snapshot["value"] as? Double)
         let ratio = try #require(snapshot["ratio"] as? Double)
-        #expect(ratio > 0 && took / ratio > 200e-9)
+        #expect(ratio > 0 && seconds / ratio > 200e-9)
     }
 
     /// The state is large enough for the restore to use all of its background executors.
-    @Test func manyComeBack() throws {
+    @Test func largeStateIsRestored() throws {
         let result = try bench(["restore", "--customers", "60000", "--events", "1000", "--json"])
         #expect(result.status == 0, "\(result.errorText)")
         let object = try #require(try JSONSerialization.jsonObject(with: result.output) as? [String: [String: Any]])
@@ -38,14 +38,14 @@ import Testing
         #expect(object["restore_time"]?["value"] as? Double ?? 0 > 0)
     }
 
-    @Test func aTableHasTheSameNames() throws {
+    @Test func tableOutputUsesTheSameNamesAsJSON() throws {
         let result = try bench(["engine", "decode", "--customers", "100", "--events", "1000"])
         #expect(result.status == 0, "\(result.errorText)")
         let names = result.outputText.split(separator: "\n").compactMap { $0.split(separator: " ").first }
         #expect(names.first == "engine_customers" && names.contains("decode_rate"), "\(names)")
     }
 
-    @Test func whatCannotBeMeasuredIsSaid() throws {
+    @Test func unknownBenchmarkIsAUsageError() throws {
         let result = try bench(["engines"])
         #expect(
             result.status == 64 && result.errorText.contains("'engines' is not a benchmark; choose from engine, decode")

@@ -21,7 +21,7 @@ import Testing
         worker.shards = (0..<2).map { index in
             WorkerStatus.Shard(
                 index: index, batch: 3, clock: 1_796_083_200_000, customers: 10, stateBytes: 1 << 20, lag: 5,
-                waitsSince: 1_796_083_200_000 - 90_000, isRedoing: false,
+                waitingSince: 1_796_083_200_000 - 90_000, isReplaying: false,
                 snapshot: .init(writtenAt: 1_000_000 - 60_000, milliseconds: 250, bytes: 4_096),
                 unsavedSince: 1_000_000 - 30_000,
                 inputs: [PartitionLag(partition: TopicPartition(topic: "shop", partition: index), records: 4)],
@@ -32,13 +32,13 @@ import Testing
         }
         change(&worker)
         var sources = IntakeStatus()
-        (sources.isHere, sources.lag) = (true, 3)
-        (sources.waitsSince, sources.readUntil) = (1_796_083_190_000, 1_796_083_190_000)
+        (sources.isLocal, sources.lag) = (true, 3)
+        (sources.oldestPendingTimestamp, sources.readUntil) = (1_796_083_190_000, 1_796_083_190_000)
         var intake = WorkerStatus()
         intake.intake = sources
         let metrics = DaemonMetrics(
             workers: [worker], intake: intake, isReady: true,
-            settings: .init(memory: 1 << 30, shardState: 1 << 29, snapshotEvery: 300_000), now: 1_796_083_200_000,
+            settings: .init(memory: 1 << 30, bytesPerShard: 1 << 29, snapshotEvery: 300_000), now: 1_796_083_200_000,
             elapsed: 1_000_000)
         return metrics.text
     }
@@ -46,14 +46,14 @@ import Testing
     /// The complete metrics of a cockpit.
     static var cockpitText: String {
         var status = FollowerStatus()
-        (status.compared, status.differences) = (12, 1)
+        (status.verifiedBatches, status.mismatches) = (12, 1)
         status.shards = [
-            .init(index: 0, problem: nil, customers: 5, batch: 3, instant: 1_796_083_200_000, behind: 1_500),
+            .init(index: 0, problem: nil, customers: 5, batch: 3, asOf: 1_796_083_200_000, lagMilliseconds: 1_500),
             .init(index: 1, problem: "a \"reason\""),
         ]
         var questions = DurationHistogram()
         questions.add(30)
-        return CockpitMetrics(followers: [status], questions: questions, memoryLimit: 1 << 30).text
+        return CockpitMetrics(followers: [status], requestDurations: questions, memoryLimit: 1 << 30).text
     }
 
     /// Returns the names of the samples, without labels.
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test(arguments: [(Self.text(), 35), (Self.cockpitText, 14)])
-    func figuresHaveTheFormThatPrometheusReads(text: String, least: Int) throws {
+    func metricsAreInPrometheusFormat(text: String, minimumCount: Int) throws {
         #expect(try Promtool.run(["check", "metrics"], input: text) == "")
         var described: [String: String] = [:]
         var seen: Set<Substring> = []
@@ -82,42 +82,42 @@ import Testing
             #expect(described[name] != nil || described[family] == "histogram", "\(name) is not described")
             #expect((described[name] == "counter") == name.hasSuffix("_total"), "\(name)")
         }
-        #expect(described.count > least)
+        #expect(described.count > minimumCount)
     }
 
-    @Test func agesAreCountedFromWhatWorkersPublish() {
+    @Test func agesAreComputedFromWorkerStatus() {
         let text = Self.text()
-        for figure in [
+        for sample in [
             "rfmd_lag_seconds{shard=\"0\"} 90", "rfmd_snapshot_last_success_timestamp_seconds{shard=\"1\"} 1796083140",
             "rfmd_snapshot_unsaved_seconds{shard=\"0\"} 30", "rfmd_snapshot_duration_seconds{shard=\"0\"} 0.25",
             "rfmd_snapshot_size_bytes{shard=\"0\"} 4096", "rfmd_intake_lag_seconds 10",
             "rfmd_recovery_duration_seconds 1.5", "rfmd_commit_duration_seconds_bucket{le=\"0.01\"} 1",
             "rfmd_commit_duration_seconds_bucket{le=\"+Inf\"} 2", "rfmd_records_rejected_total{reason=\"not_json\"} 1",
-        ] { #expect(text.contains("\n\(figure)\n"), "\(figure)") }
+        ] { #expect(text.contains("\n\(sample)\n"), "\(sample)") }
         let idle = Self.text { status in
-            for place in status.shards.indices {
-                (status.shards[place].lag, status.shards[place].waitsSince) = (place == 0 ? 0 : nil, nil)
+            for index in status.shards.indices {
+                (status.shards[index].lag, status.shards[index].waitingSince) = (index == 0 ? 0 : nil, nil)
             }
         }
         #expect(idle.contains("rfmd_lag_seconds{shard=\"0\"} 0\n") && !idle.contains("rfmd_lag_seconds{shard=\"1\"}"))
     }
 
-    @Test func shardsAreSummedOnlyWhereAllOfThemTell() {
-        let figures = ScrapedMetrics(Self.text())
-        #expect(figures["tier_customers", "gold"] == 6 && figures["tier_changes_total", "gold/plain"] == 0)
-        #expect(figures["churn_warnings_total", "medium"] == 2 && figures.sum("emitted_events_total") == 4)
-        #expect(figures["kafka_consumer_lag", "shop/1"] == 4 && figures["kafka_consumer_lag_seconds", "shop/1"] == 90)
+    @Test func shardMetricsAreSummedOnlyIfAllShardsReport() {
+        let scraped = ScrapedMetrics(Self.text())
+        #expect(scraped["tier_customers", "gold"] == 6 && scraped["tier_changes_total", "gold/plain"] == 0)
+        #expect(scraped["churn_warnings_total", "medium"] == 2 && scraped.sum("emitted_events_total") == 4)
+        #expect(scraped["kafka_consumer_lag", "shop/1"] == 4 && scraped["kafka_consumer_lag_seconds", "shop/1"] == 90)
         #expect(ScrapedMetrics(Self.text { $0.shards[1].tiers = nil }).all("tier_customers").isEmpty)
     }
 
     /// Renaming a metric would otherwise silence its alert permanently.
-    @Test func alertsAndDashboardSpeakOfFiguresThatThereAre() throws {
-        let there = names(Self.text() + Self.cockpitText)
+    @Test func alertsAndDashboardUseExistingMetrics() throws {
+        let existing = names(Self.text() + Self.cockpitText)
         var count = 0
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {
             for match in try Repository.text("docs/alerts/\(file)").matches(of: #/\b(rfmd|process)_[a-z_]+/#) {
                 count += 1
-                #expect(there.contains(String(match.0)), "docs/alerts/\(file): unknown metric \(match.0)")
+                #expect(existing.contains(String(match.0)), "docs/alerts/\(file): unknown metric \(match.0)")
             }
         }
         #expect(count > 60)
@@ -126,13 +126,13 @@ import Testing
         )
     }
 
-    @Test func alertsAreRaisedWhenTheyAreDue() throws {
+    @Test func alertRulesPassPromtoolTests() throws {
         let folder = Repository.root.appending(path: "docs/alerts").path()
         #expect(try Promtool.run(["check", "rules", "\(folder)/rfmd.rules.yml"]) == "")
         #expect(try Promtool.run(["test", "rules", "\(folder)/rfmd.rules.test.yml"]) == "")
     }
 
-    @Test func theManualHasEveryFigureAndEveryAlert() throws {
+    @Test func manualDocumentsEveryMetricAndAlert() throws {
         let page = try Repository.text("docs/operating.md")
         for name in names(Self.text()) where name.hasPrefix("rfmd_") {
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")

@@ -12,10 +12,10 @@ import Testing
         "man", "help", "version", "completion bash", "run --help", "bench engine --customers 10 --events 10",
         "demo --duration 1s",
     ])
-    func whatCannotBePrintedIsAFailure(verb: String) throws {
-        let full = try shell("exec RFMD \(verb) > /dev/full")
-        #expect(full.status == 1, "\(verb)")
-        #expect(full.errorText == "rfmd: cannot write to standard output: No space left on device\n", "\(verb)")
+    func fullStandardOutputIsAFailure(command: String) throws {
+        let full = try shell("exec RFMD \(command) > /dev/full")
+        #expect(full.status == 1, "\(command)")
+        #expect(full.errorText == "rfmd: cannot write to standard output: No space left on device\n", "\(command)")
     }
 
     @Test func aClosedStandardOutputIsAFailure() throws {
@@ -25,17 +25,17 @@ import Testing
     }
 
     @Test(arguments: ["demo", "run --config CONFIG"])
-    func limitsThatAreTooLowAreNamed(verb: String) throws {
+    func lowResourceLimitsAreReported(command: String) throws {
         let folder = try TemporaryFolder()
         let path = try folder.write(
             "kafka: { bootstrap: \"127.0.0.1:1\" }\ninputs: [{ topic: t }]\nsnapshots: { folder: \(folder.url.path) }\n",
             to: "c.yaml")
-        let verb = verb.replacing("CONFIG", with: path)
-        let files = try shell("ulimit -n 20; exec RFMD \(verb)")
+        let command = command.replacing("CONFIG", with: path)
+        let files = try shell("ulimit -n 20; exec RFMD \(command)")
         #expect(files.status == 1)
         #expect(
             files.errorText.contains("only 20 files may be open, and at least 256 are needed"), "\(files.errorText)")
-        let memory = try shell("ulimit -v 400000; exec RFMD \(verb)")
+        let memory = try shell("ulimit -v 400000; exec RFMD \(command)")
         #expect(memory.status == 1)
         #expect(
             memory.errorText.contains("the address space is limited to 390 MiB, and at least 2048 MiB"),

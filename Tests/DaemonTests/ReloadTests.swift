@@ -32,7 +32,7 @@ import Worker
             text = text.replacingOccurrences(of: old, with: new)
         }
         do throws(SettingsProblems) { return try Configuration.load(text: text, file: "test") } catch {
-            throw Missing(error.problems.map(\.description).joined(separator: "\n"))
+            throw UnmetExpectation(error.problems.map(\.description).joined(separator: "\n"))
         }
     }
 
@@ -45,13 +45,13 @@ import Worker
         ("every: 1m", "every: 2m", "snapshots"), ("keep: 2", "keep: 3", "snapshots"),
         ("workers: 1", "workers: 2", "workers"), ("workers: 1", "partitions: 3", "partitions"),
         ("emit_from: earliest", "emit_from: first-start", "emit_from"),
-    ]) func whatIsReadAtAStartAloneIsNamed(old: String, new: String, key: String) throws {
-        let keys = try load([(old, new)]).keysThatWantARestart(after: load([]))
+    ]) func keysThatRequireARestartAreReported(old: String, new: String, key: String) throws {
+        let keys = try load([(old, new)]).keysRequiringRestart(after: load([]))
         #expect(keys.count == 1 && keys[0].hasPrefix(key), "\(keys)")
     }
 
     /// Moving a line or spelling out a default value does not count as a change.
-    @Test func whatDecidesAboutCustomersIsTakenOver() throws {
+    @Test func ruleAndMappingChangesNeedNoRestart() throws {
         let next = try load([
             ("instance: a", "# a word\npreset: four-tier\ninstance: a"),
             ("mapped, intake: true", "mapped, intake: true, kind: { purchase: [sale] }"),
@@ -63,24 +63,24 @@ import Worker
             ),
         ])
         let before = try load([])
-        #expect(next.keysThatWantARestart(after: before) == [])
+        #expect(next.keysRequiringRestart(after: before) == [])
         #expect(next.version != before.version)
     }
 
     /// The daemon reads custom topic names only at start-up.
-    @Test func aNewLadderWithATopicOfItsOwnNameWantsARestart() throws {
+    @Test func newLadderWithCustomTopicRequiresARestart() throws {
         let next = try load([
             ("tier: tiers", "tier: tiers, vip: vips"),
             ("workers: 1", "ladders: [{ name: vip, rungs: [{ name: all }] }]"),
         ])
-        #expect(try next.keysThatWantARestart(after: load([])) == ["outputs.topics"])
+        #expect(try next.keysRequiringRestart(after: load([])) == ["outputs.topics"])
     }
 
     @Test(arguments: [
         ("EUR, rates: { USD: \"0.9\" }", "USD", "money.currency cannot change from EUR to USD"),
         ("workers: 1", "activity: { half_lives: [1d, 2d] }", "activity.half_lives cannot change"),
         ("workers: 1", "warnings: [{ name: w, when: \"orders(200d) < 2\" }]", "needs a window longer than the 90 days"),
-    ]) func whatCannotFollowIsNamed(old: String, new: String, reason: String) throws {
+    ]) func incompatibleRulesVersionIsReported(old: String, new: String, reason: String) throws {
         let (before, next) = (try load([]), try load([(old, new)]))
         let problem = VersionSuccession.problem(
             of: (next.version, next.rules), after: (before.version, before.rules))

@@ -10,7 +10,7 @@ import Testing
 
     init() throws { folder = try TemporaryFolder() }
 
-    private func replayed(_ name: String) throws -> String {
+    private func saveState(_ name: String) throws -> String {
         let path = folder.url(name).path
         let run = try Command.run(
             try Repository.binary(),
@@ -24,14 +24,14 @@ import Testing
 
     private func rfmd(_ arguments: String...) throws -> Command { try Command.run(try Repository.binary(), arguments) }
 
-    @Test func aStateAnswersAsItsTextSays() throws {
-        let (state, text) = (try replayed("all.snapshot"), try replayed("all.ndjson"))
+    @Test func snapshotQueriesMatchTheNDJSONDump() throws {
+        let (state, text) = (try saveState("all.snapshot"), try saveState("all.ndjson"))
         let lines = try String(contentsOfFile: text, encoding: .utf8)
         #expect(lines.split(separator: "\n").count == 2)
         #expect(try rfmd("query", "--state", state, "--json", "--sort", "customer_id").outputText == lines)
         #expect(try rfmd("query", "--state", state, "--count", "orders(45d) >= 1").outputText == "1\n")
-        let why = try rfmd("explain", "--state", state, "ann")
-        #expect(why.status == 0 && why.outputText.hasPrefix("ann: "), "\(why)")
+        let explanation = try rfmd("explain", "--state", state, "ann")
+        #expect(explanation.status == 0 && explanation.outputText.hasPrefix("ann: "), "\(explanation)")
         let moves = try rfmd("whatif", "--state", state, SavedStateTests.configuration)
         #expect(moves.outputText == "0 of 2 customers would move, and 0 events would be sent\n", "\(moves)")
         // The commands leave no other files behind.
@@ -41,7 +41,7 @@ import Testing
             ])
     }
 
-    @Test func aLongListHasItsOrderAndItsLimit() throws {
+    @Test func longListIsSortedAndLimited() throws {
         let events = (1...100_002).map {
             #"{"type":"purchase","event_id":"e","customer_id":"c\#($0)","amount":\#($0),"occurred_at":"2026-01-01T00:00:00Z"}"#
         }
@@ -60,7 +60,7 @@ import Testing
 
     /// A reload would reject the change too.
     @Test func anotherCurrencyIsRefused() throws {
-        let state = try replayed("all.snapshot")
+        let state = try saveState("all.snapshot")
         let text = try String(contentsOfFile: SavedStateTests.configuration, encoding: .utf8)
         let other = try folder.write(
             text.replacing("currency: USD, rates: { EUR: \"1.08\" }", with: "currency: EUR"), to: "other.yaml")
@@ -68,16 +68,16 @@ import Testing
         #expect(moves.status != 0 && moves.errorText.contains("money.currency cannot change"), "\(moves)")
     }
 
-    @Test func whatIsNoStateIsSaid() throws {
-        let text = try rfmd("query", "--state", try replayed("all.ndjson"))
+    @Test func invalidStateFileIsReported() throws {
+        let text = try rfmd("query", "--state", try saveState("all.ndjson"))
         #expect(
             text.status == 1
                 && text.errorText.contains("give 'rfmd replay --state' a file name that ends with .snapshot"))
         #expect(try rfmd("query", "--state", folder.url("none").path).errorText.contains("there is no such file"))
-        let state = try replayed("cut.snapshot")
+        let state = try saveState("cut.snapshot")
         let bytes = try Data(contentsOf: URL(filePath: state))
         try bytes.dropLast(9).write(to: URL(filePath: state))
-        let cut = try rfmd("query", "--state", state)
-        #expect(cut.status == 1 && cut.errorText.contains("cut.snapshot"), "\(cut)")
+        let truncated = try rfmd("query", "--state", state)
+        #expect(truncated.status == 1 && truncated.errorText.contains("cut.snapshot"), "\(truncated)")
     }
 }

@@ -18,47 +18,49 @@ import Worker
     }
 
     /// A topic inherits the broker default for every setting that its creator leaves out.
-    @Test(arguments: ["compact", "compact,delete", "delete"]) func whatIsMadeIsTaken(policy: String) throws {
+    @Test(arguments: ["compact", "compact,delete", "delete"]) func createdTopicsPassTheStartupChecks(policy: String)
+        throws
+    {
         let preparation = try TopicPreparationTests.preparation()
         defer { preparation.admin.close() }
-        let made = preparation.specifications(.init(partitions: 3, largestInput: 1_048_588), [:])
-        #expect(made.map(\.name) == ["rfm.tier-changes", "warnings", "letters", "journal", "versions"])
-        for topic in made {
+        let specifications = preparation.specifications(.init(partitions: 3, largestInput: 1_048_588), [:])
+        #expect(specifications.map(\.name) == ["rfm.tier-changes", "warnings", "letters", "journal", "versions"])
+        for topic in specifications {
             let defaults = ["cleanup.policy": policy, "retention.ms": "604800000", "retention.bytes": "-1"]
             let configuration = defaults.merging(topic.configuration) { $1 }
-            #expect(preparation.ownTopic(topic.name, configuration) == nil, "\(topic.name)")
+            #expect(preparation.ownTopicProblem(topic.name, configuration) == nil, "\(topic.name)")
             #expect(Set(topic.configuration.map(\.0)).count == topic.configuration.count, "\(topic.name)")
         }
     }
 
-    @Test func threeReplicasConfirmByTwo() {
+    @Test func threeReplicasRequireTwoInSync() {
         let topic = TopicSpecification(name: "t", partitions: 1, configuration: [])
-        func made(_ replicas: String, _ inSync: String) -> String {
-            let made = TopicPreparation.durable(
+        func durability(_ replicas: String, _ inSync: String) -> String {
+            let durability = TopicPreparation.withDurableReplication(
                 topic, ["default.replication.factor": replicas, "min.insync.replicas": inSync])
-            return "\(made.replicas ?? -1) " + made.configuration.map { "\($0)=\($1)" }.joined()
+            return "\(durability.replicas ?? -1) " + durability.configuration.map { "\($0)=\($1)" }.joined()
         }
-        #expect(made("3", "1") == "3 min.insync.replicas=2")
-        #expect(made("5", "1") == "5 min.insync.replicas=2")
+        #expect(durability("3", "1") == "3 min.insync.replicas=2")
+        #expect(durability("5", "1") == "5 min.insync.replicas=2")
         // With fewer replicas, writes would stall as soon as one replica is down, or permanently.
-        #expect(made("2", "1") == "-1 " && made("1", "1") == "-1 ")
-        #expect(made("3", "2") == "-1 " && made("3", "3") == "-1 ")
-        #expect(TopicPreparation.durable(topic, [:]).replicas == nil)
+        #expect(durability("2", "1") == "-1 " && durability("1", "1") == "-1 ")
+        #expect(durability("3", "2") == "-1 " && durability("3", "3") == "-1 ")
+        #expect(TopicPreparation.withDurableReplication(topic, [:]).replicas == nil)
     }
 
-    @Test func whatDoesNotHoldExactlyOnceIsTold() {
+    @Test func settingsThatEndangerExactlyOnceAreReported() {
         let good = ["min.insync.replicas": "2", "unclean.leader.election.enable": "false"]
-        func told(_ replicas: Int32, _ changes: [String: String] = [:]) -> [String] {
-            TopicPreparation.weaknesses(
+        func warnings(_ replicas: Int32, _ changes: [String: String] = [:]) -> [String] {
+            TopicPreparation.durabilityWarnings(
                 ["a", "b"], ["a": replicas, "b": 3], ["a": good.merging(changes) { $1 }, "b": good]
             ).map { String($0.message.prefix { $0 != ":" }) }
         }
-        #expect(told(3) == [])
-        #expect(told(1, ["min.insync.replicas": "1"]) == ["'a' has one replica"])
-        #expect(told(3, ["min.insync.replicas": "1"]) == ["'a' has min.insync.replicas=1"])
-        #expect(told(2, ["min.insync.replicas": "1"]) == ["'a' has min.insync.replicas=1"])
+        #expect(warnings(3) == [])
+        #expect(warnings(1, ["min.insync.replicas": "1"]) == ["'a' has one replica"])
+        #expect(warnings(3, ["min.insync.replicas": "1"]) == ["'a' has min.insync.replicas=1"])
+        #expect(warnings(2, ["min.insync.replicas": "1"]) == ["'a' has min.insync.replicas=1"])
         #expect(
-            told(3, ["unclean.leader.election.enable": "true"]) == ["'a' has unclean.leader.election.enable=true"])
-        #expect(TopicPreparation.weaknesses(["new"], [:], [:]) == [])
+            warnings(3, ["unclean.leader.election.enable": "true"]) == ["'a' has unclean.leader.election.enable=true"])
+        #expect(TopicPreparation.durabilityWarnings(["new"], [:], [:]) == [])
     }
 }

@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test func whatIsSentIsInTheTopicWhole() throws {
+    @Test func everySentRecordArrivesIntact() throws {
         let cluster = try MockCluster()
         try cluster.createTopics(["shop.events"], partitions: 4)
         let producer = try DemoProducer(cluster, topic: "shop.events", partitions: 4)
@@ -69,23 +69,23 @@ import Testing
             sent.events == records.count
                 && sent.events == sent.purchases + sent.refunds + sent.clicks + sent.duplicates + sent.bad)
         #expect(sent.customers == Set(records.filter { $0.kind != .bad }.map(\.key)).count)
-        let messages = try Reader.read("shop.events", ends: sent.ends, bootstrap: cluster.bootstrap)
+        let messages = try Reader.read("shop.events", ends: sent.endOffsets, bootstrap: cluster.bootstrap)
         for partition in 0..<Int32(4) {
             let expected = records.filter { $0.partition(of: 4) == partition }
             let found = messages.filter { $0.partition == partition }
-            #expect(found.map(\.offset) == (0..<sent.ends[Int(partition)]).map { $0 })
+            #expect(found.map(\.offset) == (0..<sent.endOffsets[Int(partition)]).map { $0 })
             #expect(found.map { Array($0.value.utf8) } == expected.map(\.value))
             #expect(found.map { Array($0.key.utf8) } == expected.map(\.key))
             #expect(found.map(\.timestamp) == expected.map(\.occurredAt))
         }
     }
 
-    @Test func theShopSendsForItsDurationAndTheWatcherTells() throws {
+    @Test func shopSendsRecordsAndWatcherReportsEvents() throws {
         let shop = try DemoShop(
             duration: 500, inputTopic: "shop.events", watched: DemoShopTests.watched, others: [("rfm.versions", 1)])
         var shown: [String] = []
         try shop.run(isCancelled: { false }, show: { shown.append($0) })
-        #expect(shop.sent.events > 100 && shop.sent.ends.reduce(0, +) == Int64(shop.sent.events))
+        #expect(shop.sent.events > 100 && shop.sent.endOffsets.reduce(0, +) == Int64(shop.sent.events))
         #expect(shown == [] && shop.changes == DemoChanges())
 
         // Stands in for rfmd by writing a few events to the output topics.
@@ -126,7 +126,7 @@ import Testing
             ])
     }
 
-    @Test func aFloodShowsAFewLines() throws {
+    @Test func watcherRateLimitsItsOutput() throws {
         let cluster = try MockCluster()
         try cluster.createTopics(["rfm.tier-changes"], partitions: 1)
         let watcher = try DemoWatcher(cluster, topics: ["rfm.tier-changes"], partitions: 1)
@@ -136,22 +136,22 @@ import Testing
             (0..<5_000).map { _ in DemoRecord(kind: .click, key: [97], value: Array(event.utf8), occurredAt: 0) })
         try producer.finish()
         let clock = ContinuousClock()
-        let began = clock.now
+        let startedAt = clock.now
         var shown = 0
         for _ in 0..<150 where watcher.changes.tierChanges < 5_000 { shown += watcher.watch(milliseconds: 200).count }
         #expect(watcher.changes.tierChanges == 5_000)
-        #expect(shown >= 1 && shown <= 2 + Int((clock.now - began).components.seconds))
+        #expect(shown >= 1 && shown <= 2 + Int((clock.now - startedAt).components.seconds))
     }
 
-    @Test func aDemoThatIsCancelledEnds() throws {
+    @Test func cancelledDemoStopsSending() throws {
         let shop = try DemoShop(
             duration: 3_600_000, inputTopic: "shop.events", watched: DemoShopTests.watched, others: [])
-        var left = 3
+        var remaining = 3
         try shop.run(
             isCancelled: {
-                left -= 1
-                return left < 0
+                remaining -= 1
+                return remaining < 0
             }, show: { _ in })
-        #expect(shop.sent.events > 0 && shop.sent.ends.reduce(0, +) == Int64(shop.sent.events))
+        #expect(shop.sent.events > 0 && shop.sent.endOffsets.reduce(0, +) == Int64(shop.sent.events))
     }
 }

@@ -18,13 +18,13 @@ import Testing
         #expect(days(40) != days(40, seed: 2))
     }
 
-    @Test func recordsAreInTheOrderOfTimeAndOfTheirDay() {
+    @Test func recordsAreInTimeOrderWithinTheGeneratedDays() {
         let records = days(40)
         #expect(zip(records, records.dropFirst()).allSatisfy { $0.occurredAt <= $1.occurredAt })
         #expect(records.allSatisfy { (0..<40 * 86_400_000).contains($0.occurredAt - ShopperGeneratorTests.start) })
     }
 
-    @Test func everyKindTurnsUpAndEveryPartitionIsUsed() {
+    @Test func everyKindAndEveryPartitionIsUsed() {
         let records = days(40)
         #expect(Set(records.map(\.kind)).count == 5)
         #expect(Set(records.map { $0.partition(of: 4) }) == [0, 1, 2, 3])

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @Suite struct EnginePropertyTests {
-    private static let day = DumbShopper.day
+    private static let day = ReferenceCustomer.day
 
     private static let ladders = [
         LadderSource(
@@ -31,18 +31,20 @@ import Testing
         WarningSource(name: "thin", severity: .low, rule: "spend(7d) < 50 && orders_total > 0", cooldown: 10 * day),
     ]
 
-    private static var dumb: DumbShopper.Rules {
-        DumbShopper.Rules(
+    private static var referenceRules: ReferenceCustomer.Rules {
+        ReferenceCustomer.Rules(
             windows: [90, 7],
             ladders: [
                 (
                     "tier",
-                    { seen in
-                        if seen.orders[0] >= 3 && seen.spend[0] >= 100_00 * seen.orders[0] { return "high_value" }
-                        if (seen.recency ?? .max) < 30 || (seen.ordersTotal == 0 && seen.idle < 30 * day) {
+                    { features in
+                        if features.orders[0] >= 3 && features.spend[0] >= 100_00 * features.orders[0] {
+                            return "high_value"
+                        }
+                        if (features.recency ?? .max) < 30 || (features.ordersTotal == 0 && features.idle < 30 * day) {
                             return "potential"
                         }
-                        return (seen.recency ?? 0) >= 90 || (seen.ordersTotal == 0 && seen.idle >= 90 * day)
+                        return (features.recency ?? 0) >= 90 || (features.ordersTotal == 0 && features.idle >= 90 * day)
                             ? "lost" : "ordinary"
                     }
                 ),
@@ -52,9 +54,9 @@ import Testing
                 ("slipping", "low", 3 * day, { ($0.trend ?? 1) < 0.5 && $0.ordersTotal >= 1 }),
                 (
                     "overdue", "medium", 5 * day,
-                    { seen in
-                        guard let since = seen.sinceOrder, let gap = seen.typicalGap else { return false }
-                        return since * gap.1 > 3 * gap.0 && seen.ordersTotal >= 3
+                    { features in
+                        guard let since = features.sinceOrder, let gap = features.typicalGap else { return false }
+                        return since * gap.1 > 3 * gap.0 && features.ordersTotal >= 3
                     }
                 ),
                 ("quiet", "high", 2 * day, { $0.rungs[0] == "potential" && $0.idle > 36 * 3_600_000 }),
@@ -71,8 +73,10 @@ import Testing
             currencyExponent: 2,
             halfLives: [7 * EnginePropertyTests.day, 28 * EnginePropertyTests.day])
         let ids = ["a", "客户", "a customer whose id has more than sixteen bytes"]
-        var shoppers = Dictionary(
-            uniqueKeysWithValues: ids.map { ($0, DumbShopper($0, zone: zone, rules: EnginePropertyTests.dumb)) })
+        var references = Dictionary(
+            uniqueKeysWithValues: ids.map {
+                ($0, ReferenceCustomer($0, zone: zone, rules: EnginePropertyTests.referenceRules))
+            })
         let engine = Engine(rules: rules, key: UInt64(seed))
         var copy = Engine(rules: rules, key: UInt64(seed))
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
@@ -86,30 +90,30 @@ import Testing
             clock += random.pick([
                 0, 1, 60_000, random.int64(0...EnginePropertyTests.day), random.int64(0...40 * EnginePropertyTests.day),
             ])
-            let what: String
+            let action: String
             if !sent.isEmpty && random.one(in: 4) {
-                what = "slice \(CivilTime.text(clock))"
+                action = "slice \(CivilTime.text(clock))"
                 for engine in [engine, copy] { engine.finishSlice(advancingTo: clock) }
-                for id in ids { shoppers[id]?.advance(to: clock) }
+                for id in ids { references[id]?.advance(to: clock) }
             } else {
                 let event = EnginePropertyTests.event(step, ids, clock, sent, &random)
                 sent.append(event)
-                what = "\(event) at \(CivilTime.text(clock))"
+                action = "\(event) at \(CivilTime.text(clock))"
                 let outcome = event.apply(to: engine, at: clock)
                 #expect(event.apply(to: copy, at: clock) == outcome)
-                let expected = shoppers[event.customer]?.apply(event, at: clock)
-                #expect(outcome == expected, "seed \(seed), step \(step): \(what)")
+                let expected = references[event.customer]?.apply(event, at: clock)
+                #expect(outcome == expected, "seed \(seed), step \(step): \(action)")
             }
             let changes = try engine.takeChanges()
             #expect(
                 try copy.takeChanges() == changes,
-                "seed \(seed), step \(step): the restored engine decided differently: \(what)")
+                "seed \(seed), step \(step): the restored engine decided differently: \(action)")
             for id in ids {
-                let expected = shoppers[id]?.takeChanges() ?? []
+                let expected = references[id]?.takeChanges() ?? []
                 let found = changes.filter { $0.customer == id }
                 if !EnginePropertyTests.areSame(found, expected) {
                     Issue.record(
-                        "seed \(seed), step \(step), \(zone.name): \(what)\nfound \(found.map(\.description).joined(separator: "\n"))\nexpected \(expected.map(\.description).joined(separator: "\n"))"
+                        "seed \(seed), step \(step), \(zone.name): \(action)\nfound \(found.map(\.description).joined(separator: "\n"))\nexpected \(expected.map(\.description).joined(separator: "\n"))"
                     )
                     return
                 }
@@ -124,7 +128,7 @@ import Testing
     private static func areSame(_ found: [Change], _ expected: [Change]) -> Bool {
         guard found.count == expected.count else { return false }
         return zip(found, expected).allSatisfy { a, b in
-            a.what == b.what && a.cause == b.cause && a.values == b.values && abs(a.decidedAt - b.decidedAt) <= 1
+            a.summary == b.summary && a.cause == b.cause && a.values == b.values && abs(a.decidedAt - b.decidedAt) <= 1
                 && abs(a.raisedAt - b.raisedAt) <= 1
         }
     }
@@ -143,17 +147,17 @@ import Testing
             customer: random.pick(ids),
             id: "e\(step)",
             occurredAt: clock - late)
-        event.isHistory = random.one(in: 8)
-        event.isToldAgain = !event.isHistory && random.one(in: 8)
+        event.isBackfill = random.one(in: 8)
+        event.isReimported = !event.isBackfill && random.one(in: 8)
         switch event.kind {
         case .click: event.deduplication = random.pick([0, 3_600_000])
         case .purchase:
             event.amount = random.pick([0, 40_00, 100_00, 160_00])
             event.order = random.one(in: 3) ? "shared\(random.int(0...2))" : "o\(step)"
-            event.adds = random.one(in: 2)
+            event.addsToOrder = random.one(in: 2)
         case .order:
             event.amount = random.pick([0, 40_00, 100_00, 160_00])
-            event.standing = OrderState(
+            event.orderState = OrderState(
                 isGone: random.one(in: 5),
                 updatedAt: random.pick([nil, clock, event.occurredAt, clock - random.int64(0...20 * day)]),
                 returned: random.pick([nil, nil, 0, 10_00, 100_00]))

@@ -30,8 +30,8 @@ import Testing
         Entry(.order, key: .max, time: time, dayDistance: -1, value: value, flags: flags)
     }
 
-    @Test func whatIsPackedComesBack() {
-        let flags: [Entry.Flags] = [[], .refunded, .wiped, [.refunded, .wiped]]
+    @Test func packedEntriesRoundTrip() {
+        let flags: [Entry.Flags] = [[], .refunded, .voided, [.refunded, .voided]]
         var entries = flags.flatMap { flags in
             [0, 1, 1 << 23 - 1].map { EntryStoreTests.order($0, flags: flags) }
         }
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func whatDoesNotFitIsNotPacked() {
+    @Test func entriesThatDoNotFitAreNotPacked() {
         let (order, now, halfAYear) = (EntryStoreTests.order, EntryStoreTests.now, EntryStoreTests.halfAYear)
         let one = Entry(.order, key: 1, time: now, value: 1)
         let others: [Entry] = [
@@ -74,7 +74,7 @@ import Testing
         var random = RandomSource(seed: UInt64(seed))
         var count = 0
         for step in 0..<20_000 {
-            let entries = (0..<random.int(1...3)).map { _ in EntryStoreTests.anyEntry(&random) }
+            let entries = (0..<random.int(1...3)).map { _ in EntryStoreTests.randomEntry(&random) }
             guard let packed = EntryStoreTests.packed(entries) else { continue }
             count += 1
             #expect(EntryStoreTests.areSame(packed, entries), "seed \(seed), step \(step)")
@@ -82,7 +82,7 @@ import Testing
         #expect(count > 1_000 && count < 19_000)
     }
 
-    private static func anyEntry(_ random: inout RandomSource) -> Entry {
+    private static func randomEntry(_ random: inout RandomSource) -> Entry {
         let time = now + random.int64(-1 << 36...1 << 36)
         var bits = Int64(random.pick([Entry.Kind.order, .order, .order, .warning]).rawValue) | random.int64(0...2) << 3
         bits |= random.one(in: 8) ? random.int64(0...0xFFFF) & 0xFFE0 : random.int64(0...3) << 5
@@ -92,7 +92,7 @@ import Testing
     }
 
     /// Checks that the snapshot encoding of a customer's entries depends only on the entries, and that it round-trips.
-    private static func expectOneForm(
+    private static func expectCanonicalEncoding(
         _ row: UnsafeMutablePointer<CustomerRow>, in store: EntryStore, _ entries: [Entry]
     ) {
         store.withStoredEntries(of: row) { bytes, epoch in
@@ -105,7 +105,7 @@ import Testing
             if epoch != nil { other.contents.insert(.packed) }
             copy.place(bytes, epoch: epoch, &other)
             withUnsafeMutablePointer(to: &other) { other in
-                #expect(areSame(copy.reading(other) { Array(copy.entries(of: other)) }, entries))
+                #expect(areSame(copy.withOpenEntries(other) { Array(copy.entries(of: other)) }, entries))
                 copy.withStoredEntries(of: other) { again, epochAgain in
                     #expect(bytes.elementsEqual(again) && epoch == epochAgain)
                 }
@@ -115,7 +115,7 @@ import Testing
 
     /// Several customers share a store, and each is compared with a plain list. Entries are added, changed and removed,
     /// with reads in between.
-    @Test(arguments: 0..<6) func everyoneHasHisOwn(seed: Int) {
+    @Test(arguments: 0..<6) func customersSharingAStoreKeepTheirOwnEntries(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
         var store = EntryStore()
         defer { store.deallocate() }
@@ -129,44 +129,44 @@ import Testing
         for step in 0..<6_000 {
             let customer = random.int(0...customers - 1)
             let row = rows + customer
-            let kept = store.open(row)
+            let savedBlock = store.open(row)
             #expect(!row.pointee.contents.contains(.packed))
             for _ in 0..<random.int(0...(random.one(in: 30) ? 60 : 3)) {
                 let count = lists[customer].count
                 if count > 0 && random.int(0...9) < (customer < 6 ? 6 : 4) {
-                    let place = random.int(0...count - 1)
-                    store.entries(of: row)[place] = lists[customer][count - 1]
+                    let index = random.int(0...count - 1)
+                    store.entries(of: row)[index] = lists[customer][count - 1]
                     store.removeLast(row)
-                    lists[customer][place] = lists[customer][count - 1]
+                    lists[customer][index] = lists[customer][count - 1]
                     lists[customer].removeLast()
                 } else {
                     let entry =
-                        customer % 2 == 0 ? EntryStoreTests.order(Int64(step)) : EntryStoreTests.anyEntry(&random)
+                        customer % 2 == 0 ? EntryStoreTests.order(Int64(step)) : EntryStoreTests.randomEntry(&random)
                     store.append(entry, row)
                     lists[customer].append(entry)
                 }
             }
-            store.close(row, kept)
+            store.close(row, savedBlock)
             if row.pointee.contents.contains(.packed) { packed += 1 }
             if lists[customer].count > 40 { many += 1 }
             let other = random.int(0...customers - 1)
             let block = (rows[other].entries, rows[other].entryOrder, rows[other].contents)
-            let read = store.reading(rows + other) { Array(store.entries(of: rows + other)) }
+            let read = store.withOpenEntries(rows + other) { Array(store.entries(of: rows + other)) }
             #expect(EntryStoreTests.areSame(read, lists[other]), "seed \(seed), step \(step)")
             #expect(block == (rows[other].entries, rows[other].entryOrder, rows[other].contents))
-            if step % 8 == 0 { EntryStoreTests.expectOneForm(rows + other, in: store, lists[other]) }
+            if step % 8 == 0 { EntryStoreTests.expectCanonicalEncoding(rows + other, in: store, lists[other]) }
             var contents: CustomerRow.Contents = []
             for entry in lists[customer] { contents.insert(entry.kind.content) }
-            let known = row.pointee.contents.intersection(.entries)
-            #expect(known.isSuperset(of: contents) && (!lists[customer].isEmpty || known.isEmpty))
+            let recorded = row.pointee.contents.intersection(.entries)
+            #expect(recorded.isSuperset(of: contents) && (!lists[customer].isEmpty || recorded.isEmpty))
         }
         #expect(packed > 1_000 && many > 100)
         // Once all customers have released their blocks, the blocks must coalesce again.
         for customer in 0..<customers {
             let row = rows + customer
-            let kept = store.open(row)
+            let savedBlock = store.open(row)
             while row.pointee.entryCount > 0 { store.removeLast(row) }
-            store.close(row, kept)
+            store.close(row, savedBlock)
         }
         let bytes = store.bytes
         for _ in 0..<(bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder {
@@ -181,9 +181,9 @@ import Testing
         let row = UnsafeMutablePointer<CustomerRow>.allocate(capacity: 1)
         defer { row.deallocate() }
         UnsafeMutableRawPointer(row).initializeMemory(as: UInt8.self, repeating: 0, count: 64)
-        let kept = store.open(row)
+        let savedBlock = store.open(row)
         for _ in 0..<4 { store.append(EntryStoreTests.order(100), row) }
-        store.close(row, kept)
+        store.close(row, savedBlock)
         let bytes = store.bytes(of: row)
         #expect(bytes.count == 64 && UInt(bitPattern: bytes.baseAddress) % 64 == 0)
     }

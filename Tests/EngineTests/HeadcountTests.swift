@@ -10,10 +10,10 @@ import Testing
         try Ruleset(
             ladders: [LadderSource(name: "tier", rungs: rungs.map { .init(name: $0, rule: $1) })], warnings: [],
             zone: .utc,
-            currencyExponent: 2, halfLives: [7 * DumbShopper.day, 28 * DumbShopper.day])
+            currencyExponent: 2, halfLives: [7 * ReferenceCustomer.day, 28 * ReferenceCustomer.day])
     }
 
-    @Test(arguments: 0..<4) func itHoldsThroughNewRulesAndRestores(seed: Int) throws {
+    @Test(arguments: 0..<4) func headcountSurvivesNewRulesAndRestores(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         let versions = [
             try rules([("gold", "orders(90d) >= 2"), ("warm", "recency < 30"), ("plain", nil)]),
@@ -27,7 +27,7 @@ import Testing
                 engine.install(random.pick(versions), limits: StateLimits())
                 #expect(engine.customers(on: "tier") == nil)
             }
-            clock += random.int64(0...3 * DumbShopper.day)
+            clock += random.int64(0...3 * ReferenceCustomer.day)
             _ = EnginePropertyTests.event(step, (0..<20).map { "c\($0)" }, clock, [], &random).apply(
                 to: engine, at: clock)
             if random.one(in: 3) { engine = try engine.restored(rules: engine.rules, oldRules: before, limit: 500) }

@@ -29,10 +29,10 @@ import Testing
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
         var chunks: [[UInt8]] = []
-        var goesOn = true
-        while goesOn {
+        var hasMore = true
+        while hasMore {
             let chunk = ByteBuffer()
-            goesOn = engine.continueSnapshot(into: chunk, limit: limit)
+            hasMore = engine.continueSnapshot(into: chunk, limit: limit)
             chunks.append(chunk.array)
         }
         engine.endSnapshot()
@@ -46,7 +46,7 @@ import Testing
         withUnsafeBytes(of: number.littleEndian) { bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
     }
 
-    @Test func aFileThatSaysThereAreManyTakesNoMemoryForThem() throws {
+    @Test func inflatedCustomerCountAllocatesNoMemory() throws {
         var (header, chunks) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         RestoreTests.replace(&header, at: 21, with: UInt64(Limits.customersPerShard))
         RestoreTests.replace(&chunks[0], at: 0, with: UInt32(Limits.customersPerShard - 1))
@@ -59,7 +59,7 @@ import Testing
     }
 
     /// Customers may arrive in any order. Those whose ordinals are far ahead are deferred until the others catch up.
-    @Test func customersComeInAnyOrder() throws {
+    @Test func customersAreRestoredInAnyOrder() throws {
         let engine = RestoreTests.engine(customers: 270_000)
         let (header, chunks) = RestoreTests.snapshot(engine, limit: 1 << 20)
         #expect(chunks.count > 5)
@@ -80,7 +80,7 @@ import Testing
 
     /// Another thread builds the index while customers are restored. The result is the same, and duplicate ids are
     /// detected.
-    @Test(arguments: [false, true]) func anotherThreadIndexes(hasTwins: Bool) throws {
+    @Test(arguments: [false, true]) func indexCanBeBuiltOnAnotherThread(hasDuplicateIDs: Bool) throws {
         let engine = RestoreTests.engine(customers: 150_000)
         for number in 0..<2_000 {
             Event(
@@ -89,27 +89,27 @@ import Testing
             .apply(to: engine)
         }
         var (header, chunks) = RestoreTests.snapshot(engine, limit: 1 << 18)
-        if hasTwins {
+        if hasDuplicateIDs {
             let (one, other) = (Data("c149998".utf8), Data("c149999".utf8))
-            let place = try #require(chunks.firstIndex { Data($0).range(of: other) != nil })
-            var chunk = Data(chunks[place])
+            let index = try #require(chunks.firstIndex { Data($0).range(of: other) != nil })
+            var chunk = Data(chunks[index])
             let range = try #require(chunk.range(of: other))
             chunk.replaceSubrange(range, with: one)
-            chunks[place] = [UInt8](chunk)
+            chunks[index] = [UInt8](chunk)
         }
         let restored = Engine(rules: RestoreTests.rules, key: 7)
         try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
         let (thread, all) = (DispatchQueue(label: "index"), DispatchGroup())
-        var given = 0
+        var taskCount = 0
         for chunk in chunks {
             try chunk.withUnsafeBytes { try restored.restoreCustomers($0) }
-            guard let work = restored.takeIndexing() else { continue }
-            given += 1
-            thread.async(group: all) { work.run() }
+            guard let task = restored.takeIndexingTask() else { continue }
+            taskCount += 1
+            thread.async(group: all) { task.run() }
         }
         all.wait()
-        #expect(given >= 5)
-        if hasTwins {
+        #expect(taskCount >= 5)
+        if hasDuplicateIDs {
             #expect(throws: Engine.DamagedState.self) { try restored.finishRestore() }
             return
         }
@@ -126,30 +126,30 @@ import Testing
 
     /// A header can claim any number of customers, so the full index is not allocated until enough of them have
     /// arrived.
-    @Test func noIndexIsBegunForFewOfMany() throws {
+    @Test func indexIsNotAllocatedUntilEnoughCustomersArrive() throws {
         var (header, chunks) = RestoreTests.snapshot(RestoreTests.engine(customers: 30_000))
         RestoreTests.replace(&header, at: 21, with: UInt64(500_000))
         let restored = Engine(rules: RestoreTests.rules, key: 7)
         try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
         try chunks[0].withUnsafeBytes { try restored.restoreCustomers($0) }
-        #expect(restored.takeIndexing() == nil)
+        #expect(restored.takeIndexingTask() == nil)
         RestoreTests.replace(&header, at: 21, with: UInt64(400_000))
         let other = Engine(rules: RestoreTests.rules, key: 7)
         try header.withUnsafeBytes { try other.restoreHeader($0, oldRules: nil) }
         try chunks[0].withUnsafeBytes { try other.restoreCustomers($0) }
-        #expect(other.takeIndexing() != nil)
+        #expect(other.takeIndexingTask() != nil)
     }
 
     /// Each state has exactly one encoding. Packable entries must be packed, packed entries must not use an earlier
     /// epoch, and unused fields must be 0.
-    @Test func anotherFormOfTheSameIsRefused() throws {
+    @Test func nonCanonicalCustomerEncodingIsRejected() throws {
         let engine = Engine(rules: RestoreTests.rules, key: 7)
         let time: Int64 = 1_770_000_000_000
         Event(kind: .purchase, customer: "c", id: "e", order: "o", occurredAt: time, amount: 500).apply(to: engine)
         let (header, chunks) = RestoreTests.snapshot(engine)
         let bytes = chunks[0]
-        let (partsAt, epochAt, restAt) = (36, 37, bytes.count - 8)
-        try #require(bytes[partsAt] & 0b1110 == 0b1000, "one packed order, and nothing else")
+        let (partsOffset, epochOffset, payloadOffset) = (36, 37, bytes.count - 8)
+        try #require(bytes[partsOffset] & 0b1110 == 0b1000, "one packed order, and nothing else")
         func restore(_ bytes: [UInt8]) throws {
             let restored = Engine(rules: RestoreTests.rules, key: 7)
             try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
@@ -157,23 +157,23 @@ import Testing
             try restored.finishRestore()
         }
         try restore(bytes)
-        func expectRefused(_ what: Comment, _ change: (inout [UInt8]) -> Void) {
+        func expectRefused(_ comment: Comment, _ change: (inout [UInt8]) -> Void) {
             var changed = bytes
             change(&changed)
-            #expect(throws: Engine.DamagedState.self, what) { try restore(changed) }
+            #expect(throws: Engine.DamagedState.self, comment) { try restore(changed) }
         }
-        expectRefused("an unknown part flag") { $0[partsAt] |= 16 }
+        expectRefused("an unknown part flag") { $0[partsOffset] |= 16 }
         expectRefused("an earlier epoch") {
-            $0[epochAt] -= 1
+            $0[epochOffset] -= 1
             // Add 2^34 ms to the offset from the epoch, so that the timestamp stays the same.
-            $0[restAt + 4] += 4
+            $0[payloadOffset + 4] += 4
         }
-        expectRefused("an invalid day distance") { $0[restAt + 4] |= 0x30 }
+        expectRefused("an invalid day distance") { $0[payloadOffset + 4] |= 0x30 }
         let entry = Entry(.order, key: 1, time: time, value: 500)
         expectRefused("an unpacked entry that could be packed") {
             $0.removeLast(16)
-            $0[partsAt] &= 7
-            $0[epochAt] = 0
+            $0[partsOffset] &= 7
+            $0[epochOffset] = 0
             $0 += withUnsafeBytes(of: entry, Array.init)
         }
         func large(_ change: (inout Entry) -> Void) -> [UInt8] {
@@ -181,14 +181,14 @@ import Testing
             large.value = 1 << 40
             change(&large)
             var changed = Array(bytes.dropLast(16))
-            changed[partsAt] &= 7
-            changed[epochAt] = 0
+            changed[partsOffset] &= 7
+            changed[epochOffset] = 0
             return changed + withUnsafeBytes(of: large, Array.init)
         }
         try restore(large { _ in })
         expectRefused("an epoch on unpacked entries") {
             $0 = large { _ in }
-            $0[epochAt] = 1
+            $0[epochOffset] = 1
         }
         expectRefused("a flag that is invalid for a refund") {
             $0 = large { $0 = Entry(.pendingRefund, key: 1, time: time, value: 1, flags: .open) }
@@ -202,7 +202,7 @@ import Testing
     }
 
     /// These headers would pass the checksum, but no engine writes them, and they would crash the process later.
-    @Test func aHeaderThatLiesIsRefused() throws {
+    @Test func impossibleSnapshotHeaderIsRejected() throws {
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         func restore(_ header: [UInt8]) throws {
             try header.withUnsafeBytes {
@@ -211,7 +211,7 @@ import Testing
         }
         try restore(header)
         var noClock = header
-        for place in 0..<9 { noClock[place] = 0 }
+        for index in 0..<9 { noClock[index] = 0 }
         #expect(throws: Engine.DamagedState.self, "a customer without a clock") { try restore(noClock) }
         var manyVersions = header
         RestoreTests.replace(&manyVersions, at: 13, with: UInt64.max)
@@ -221,19 +221,19 @@ import Testing
     }
 
     /// An engine that is discarded in the middle of a restore or a snapshot frees all its memory.
-    @Test func whatIsGivenUpIsFreed() throws {
+    @Test func abandonedRestoreOrSnapshotFreesItsMemory() throws {
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         let buffer = ByteBuffer()
-        func giveUp() throws {
+        func startAndAbandon() throws {
             let restoring = Engine(rules: RestoreTests.rules, key: 7)
             try header.withUnsafeBytes { try restoring.restoreHeader($0, oldRules: nil) }
             buffer.removeAll()
             Engine(rules: RestoreTests.rules, key: 7).beginSnapshot(into: buffer)
         }
-        for _ in 0..<100 { try giveUp() }
+        for _ in 0..<100 { try startAndAbandon() }
         let before = try RestoreTests.residentBytes()
         // A leak would cost about 20 KB per iteration.
-        for _ in 0..<8_000 { try giveUp() }
+        for _ in 0..<8_000 { try startAndAbandon() }
         let grown = try RestoreTests.residentBytes() - before
         #expect(grown < 50 << 20, "\(grown) bytes are not freed")
     }

@@ -27,15 +27,15 @@ import TestSupport
 ///     count on|off                                prints the number of changes instead of each change
 ///     distance on|off                             prints each rung change's comparisons for the rungs above and below
 final class Script {
-    struct Mistake: Error { var line: String }
+    struct InvalidLine: Error { var line: String }
 
     private var zone = ZoneTable.utc
     private var ladders: [LadderSource] = []
     private var warnings: [WarningSource] = []
     private var engine: Engine?
     private var rules: Ruleset?
-    private var counts = false
-    private var tellsDistance = false
+    private var printsCounts = false
+    private var printsDistance = false
     private var limits = StateLimits()
 
     /// Runs the script and returns it with its output lines regenerated.
@@ -60,8 +60,8 @@ final class Script {
         case "preset": (ladders, warnings) = (Presets.fourTierLadders, Presets.fourTierWarnings)
         case "forget": (ladders, warnings) = ([], [])
         case "begin": try begin(words)
-        case "count": counts = words[1] == "on"
-        case "distance": tellsDistance = words[1] == "on"
+        case "count": printsCounts = words[1] == "on"
+        case "distance": printsDistance = words[1] == "on"
         case "limits": limits = StateLimits(customers: Int(words[1]) ?? Limits.customersPerShard, bytes: Int(words[2]))
         default: return try runEngine(line, words)
         }
@@ -87,14 +87,14 @@ final class Script {
     }
 
     private func runEngine(_ line: String, _ words: [String]) throws -> [String] {
-        guard let engine, let rules else { throw Mistake(line: line) }
+        guard let engine, let rules else { throw InvalidLine(line: line) }
         switch words[0] {
         case "purchase", "refund", "click", "order":
             let (event, at) = try Script.event(words)
-            return Script.answer(event.apply(to: engine, at: at)) + (try changes(engine))
+            return Script.outputLines(event.apply(to: engine, at: at)) + (try changes(engine))
         case "many":
             let time = try Script.time(words[2])
-            guard let count = Int(words[1]), let amount = Int64(words[3]) else { throw Mistake(line: line) }
+            guard let count = Int(words[1]), let amount = Int64(words[3]) else { throw InvalidLine(line: line) }
             for number in 0..<count {
                 Event(kind: .purchase, customer: "m\(number)", id: "m\(number)", occurredAt: time, amount: amount)
                     .apply(to: engine)
@@ -114,16 +114,16 @@ final class Script {
             return copy.stateDigest() == before ? [] : ["the copy differs"]
         case "size": return ["\(engine.size)"]
         case "state": return [try state(engine, words[1])]
-        default: throw Mistake(line: line)
+        default: throw InvalidLine(line: line)
         }
         return try changes(engine)
     }
 
     private func changes(_ engine: Engine) throws -> [String] {
-        let distances = tellsDistance ? try distances(engine) : []
+        let distances = printsDistance ? try distances(engine) : []
         let changes = try engine.takeChanges()
-        if counts { return changes.isEmpty ? [] : ["\(changes.count) changes, settled: \(engine.isSettled)"] }
-        if tellsDistance { return zip(changes, distances).flatMap { [$0.description] + $1.map { "    " + $0 } } }
+        if printsCounts { return changes.isEmpty ? [] : ["\(changes.count) changes, settled: \(engine.isSettled)"] }
+        if printsDistance { return zip(changes, distances).flatMap { [$0.description] + $1.map { "    " + $0 } } }
         return changes.map(\.description)
     }
 
@@ -134,13 +134,13 @@ final class Script {
             guard let rule else { return values.isEmpty ? "\(name) null" : "\(name) has conditions without a rule" }
             let texts = rule.conditionTexts
             guard texts.count == values.count else {
-                throw Mistake(line: "\(name): the conditions do not match the rule's")
+                throw InvalidLine(line: "\(name): the conditions do not match the rule's")
             }
-            let told = zip(texts, values).map { text, condition in
+            let conditions = zip(texts, values).map { text, condition in
                 let sides = [condition.value, condition.threshold].map { $0.map(String.init) ?? "null" }
                 return "\(text) [\(sides.joined(separator: " ")) \(condition.holds ? "yes" : "no")]"
             }
-            return "\(name): \(told.isEmpty ? "no conditions" : told.joined(separator: ", "))"
+            return "\(name): \(conditions.isEmpty ? "no conditions" : conditions.joined(separator: ", "))"
         }
         var reader = ByteReader(engine.effects.bytes)
         var result: [[String]] = []
@@ -164,7 +164,7 @@ final class Script {
         return result
     }
 
-    private static func answer(_ outcome: Outcome) -> [String] {
+    private static func outputLines(_ outcome: Outcome) -> [String] {
         switch outcome {
         case .accepted: []
         case .unmatchedRefund: ["waits for its order"]
@@ -196,30 +196,30 @@ extension Script {
         case "berlin": TestZones.berlin
         case "backOverMidnight": TestZones.backOverMidnight
         case "noMidnight": TestZones.noMidnight
-        default: throw Mistake(line: name)
+        default: throw InvalidLine(line: name)
         }
     }
 
     private static func time(_ text: String) throws -> Int64 {
-        guard let time = CivilTime.parse(text) else { throw Mistake(line: text) }
+        guard let time = CivilTime.parse(text) else { throw InvalidLine(line: text) }
         return time
     }
 
     private static func duration(_ text: String) throws -> Int64 {
         let units: [Character: Int64] = ["s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
         guard let last = text.last, let unit = units[last], let count = Int64(text.dropLast()) else {
-            throw Mistake(line: text)
+            throw InvalidLine(line: text)
         }
         return count * unit
     }
 
-    private static func halves(_ line: String) throws -> (head: [String], tail: String) {
-        guard let colon = line.firstRange(of: ": ") else { throw Mistake(line: line) }
+    private static func splitAtColon(_ line: String) throws -> (head: [String], tail: String) {
+        guard let colon = line.firstRange(of: ": ") else { throw InvalidLine(line: line) }
         return (line[..<colon.lowerBound].split(separator: " ").map(String.init), String(line[colon.upperBound...]))
     }
 
     private static func ladder(_ line: String) throws -> LadderSource {
-        let (head, tail) = try halves(line)
+        let (head, tail) = try splitAtColon(line)
         let rungs = tail.split(separator: ";").map { part in
             let words = part.split(separator: " ").map(String.init)
             return LadderSource.Rung(
@@ -229,8 +229,8 @@ extension Script {
     }
 
     private static func warning(_ line: String, _ words: [String]) throws -> WarningSource {
-        let (head, tail) = try halves(line)
-        guard let severity = WarningSource.Severity(rawValue: head[2]) else { throw Mistake(line: line) }
+        let (head, tail) = try splitAtColon(line)
+        guard let severity = WarningSource.Severity(rawValue: head[2]) else { throw InvalidLine(line: line) }
         return WarningSource(name: head[1], severity: severity, rule: tail, cooldown: try duration(head[3]))
     }
 
@@ -243,27 +243,27 @@ extension Script {
                 kind: words[0] == "refund" ? .refund : words[0] == "order" ? .order : .purchase, customer: words[1],
                 id: words[2], order: words[3],
                 occurredAt: try time(words[4]), amount: Int64(words[5]))
-            if event.amount == nil && words[5] != "all" { throw Mistake(line: words[5]) }
+            if event.amount == nil && words[5] != "all" { throw InvalidLine(line: words[5]) }
         }
         var at: Int64?
         for word in words.dropFirst(words[0] == "click" ? 4 : 6) {
             switch word {
-            case "add": event.adds = true
+            case "add": event.addsToOrder = true
             case "mute": event.mute = .backfill
             case "rebuild": event.mute = .rebuild
-            case "gone": event.standing.isGone = true
+            case "gone": event.orderState.isGone = true
             default:
                 if word.hasPrefix("@") {
                     at = try time(String(word.dropFirst()))
                 } else if word.hasPrefix("updated=") {
-                    event.standing.updatedAt = try time(String(word.dropFirst(8)))
+                    event.orderState.updatedAt = try time(String(word.dropFirst(8)))
                 } else if word.hasPrefix("returned=") {
-                    guard let returned = Int64(word.dropFirst(9)) else { throw Mistake(line: word) }
-                    event.standing.returned = returned
+                    guard let returned = Int64(word.dropFirst(9)) else { throw InvalidLine(line: word) }
+                    event.orderState.returned = returned
                 } else if word.hasPrefix("dedup=") {
                     event.deduplication = try duration(String(word.dropFirst(6)))
                 } else {
-                    throw Mistake(line: word)
+                    throw InvalidLine(line: word)
                 }
             }
         }

@@ -5,11 +5,11 @@ import TestSupport
 import Testing
 
 @Suite struct ScriptTests {
-    @Test(arguments: try Repository.files("Tests/EngineTests/Scripts", endings: [".txt"]))
-    func behaves(path: String) throws {
+    @Test(arguments: try Repository.files("Tests/EngineTests/Scripts", suffixes: [".txt"]))
+    func scriptOutputIsUnchanged(path: String) throws {
         let text = try Repository.text(path)
         let actual = try Script.run(text)
-        if Repository.updates {
+        if Repository.updatesExpectedOutput {
             try actual.write(to: Repository.root.appending(path: path), atomically: true, encoding: .utf8)
         }
         #expect(actual == text, "review the difference, then run: UPDATE=1 swift test --filter ScriptTests")

@@ -19,7 +19,7 @@ import Testing
         }
     }
 
-    @Test func theTablesCountEveryByte() throws {
+    @Test func documentedTablesCountEveryByte() throws {
         let rules = try Ruleset(
             ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings, zone: .utc, currencyExponent: 2,
             halfLives: [7 * 86_400_000, 28 * 86_400_000])

@@ -24,7 +24,7 @@ import Testing
 
     /// Computes the size from a snapshot (docs/development/formats/snapshot.md) with the formula in docs/limits.md. It
     /// shares no code with the engine.
-    private static func counted(_ engine: Engine) throws -> Int { try sizes(engine).values.reduce(0, +) }
+    private static func sizeFromSnapshot(_ engine: Engine) throws -> Int { try sizes(engine).values.reduce(0, +) }
 
     /// Returns the size of each customer, by id.
     private static func sizes(_ engine: Engine) throws -> [[UInt8]: Int] {
@@ -45,15 +45,15 @@ import Testing
             let id = [UInt8](try reader.readBytes(idLength))
             _ = try reader.readBytes((parts & 2 == 0 ? 0 : 28) + (parts & 4 == 0 ? 0 : 24))
             _ = try reader.readBytes(entries * (parts & 8 == 0 ? 24 : 16))
-            var places = entries == 0 ? 0 : 1
-            while places < entries { places *= 2 }
-            sizes[id] = 144 + (idLength > 16 ? idLength : 0) + 25 * places
+            var slots = entries == 0 ? 0 : 1
+            while slots < entries { slots *= 2 }
+            sizes[id] = 144 + (idLength > 16 ? idLength : 0) + 25 * slots
         }
         return sizes
     }
 
     @Test(arguments: 0..<40)
-    func isWhatASnapshotSaysAndIsKept(seed: Int) throws {
+    func sizeMatchesTheSnapshotAndTheBudgetIsEnforced(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         let zone = random.pick(TestZones.all)
         // Warnings occupy slots without a budget check, so refusals are predictable only in runs without warnings.
@@ -78,18 +78,19 @@ import Testing
             default:
                 let event = StateSizeTests.event(step, clock, sent, &random)
                 sent.append(event)
-                let expectation = try StateSizeTests.expectation(event, engine, rules, at: clock)
+                let expectsRefusal = try StateSizeTests.mustBeRefused(event, engine, rules, at: clock)
                 let before = (engine.size, engine.stateDigest(), engine.clock)
                 let outcome = event.apply(to: engine, at: clock)
-                let here: Comment = "seed \(seed), step \(step): \(event) at \(clock) of \(before.0) bytes"
-                if warnings == 0 { #expect((outcome == .refused(.bytes)) == expectation, here) }
+                let context: Comment = "seed \(seed), step \(step): \(event) at \(clock) of \(before.0) bytes"
+                if warnings == 0 { #expect((outcome == .refused(.bytes)) == expectsRefusal, context) }
                 if outcome == .refused(.bytes) {
                     refused += 1
                     #expect(
-                        engine.size == before.0 && engine.stateDigest() == before.1 && engine.clock == before.2, here)
+                        engine.size == before.0 && engine.stateDigest() == before.1 && engine.clock == before.2, context
+                    )
                 }
             }
-            #expect(try StateSizeTests.counted(engine) == engine.size, "seed \(seed), step \(step)")
+            #expect(try StateSizeTests.sizeFromSnapshot(engine) == engine.size, "seed \(seed), step \(step)")
             _ = try engine.takeChanges()
         }
         #expect(refused > 0 || seed % 4 != 0 || engine.limits.bytes == nil, "seed \(seed): nothing was refused")
@@ -97,23 +98,24 @@ import Testing
 
     /// Returns whether the event must be refused. It tries the event on a copy that is also low on space but still has
     /// room for one event.
-    private static func expectation(_ event: Event, _ engine: Engine, _ rules: Ruleset, at clock: Int64) throws -> Bool
+    private static func mustBeRefused(_ event: Event, _ engine: Engine, _ rules: Ruleset, at clock: Int64) throws
+        -> Bool
     {
-        guard let most = engine.limits.bytes else { return false }
-        let free = try engine.restored(rules: rules, limits: StateLimits(bytes: engine.size + 100_000))
-        let outcome = event.apply(to: free, at: clock)
+        guard let budget = engine.limits.bytes else { return false }
+        let roomyCopy = try engine.restored(rules: rules, limits: StateLimits(bytes: engine.size + 100_000))
+        let outcome = event.apply(to: roomyCopy, at: clock)
         // Other customers may be pruned too, but only after the event, so only this customer's growth counts.
         let id = Array(event.customer.utf8)
-        let size = engine.size + (try sizes(free)[id] ?? 0) - (try sizes(engine)[id] ?? 0)
+        let size = engine.size + (try sizes(roomyCopy)[id] ?? 0) - (try sizes(engine)[id] ?? 0)
         // A refund that is accepted rather than left pending belongs to a known order.
-        var isOfKnown = event.kind == .refund && outcome == .accepted
+        var updatesKnownOrder = event.kind == .refund && outcome == .accepted
         if event.kind == .order {
             var refund = event
             (refund.kind, refund.id) = (.refund, "another")
             let other = try engine.restored(rules: rules, limits: StateLimits(bytes: engine.size + 100_000))
-            isOfKnown = refund.apply(to: other, at: clock) == .accepted
+            updatesKnownOrder = refund.apply(to: other, at: clock) == .accepted
         }
-        return size > engine.size && size > most + (isOfKnown ? most / 8 : 0)
+        return size > engine.size && size > budget + (updatesKnownOrder ? budget / 8 : 0)
     }
 
     private static func event(_ step: Int, _ clock: Int64, _ sent: [Event], _ random: inout RandomSource) -> Event {
@@ -128,11 +130,11 @@ import Testing
         case .purchase:
             event.amount = random.pick([0, 40_00, 160_00])
             event.order = random.one(in: 3) ? "shared\(random.int(0...2))" : "o\(step)"
-            event.adds = random.one(in: 2)
+            event.addsToOrder = random.one(in: 2)
         case .order:
             event.amount = 40_00
             event.order = "shared\(random.int(0...2))"
-            event.standing = OrderState(
+            event.orderState = OrderState(
                 isGone: random.one(in: 5), updatedAt: random.pick([nil, clock, clock - day]),
                 returned: random.pick([nil, 10_00]))
         case .refund:
@@ -146,7 +148,7 @@ import Testing
     }
 
     /// A state that exceeds a new, lower limit is still restored in full.
-    @Test func aLowerLimitRestoresWhatIsThere() throws {
+    @Test func stateAboveALowerLimitIsStillRestored() throws {
         let rules = try StateSizeTests.rules(0, .utc)
         let engine = Engine(rules: rules, key: 7)
         for id in StateSizeTests.ids { Event(kind: .click, customer: id, id: "k", occurredAt: 1_000).apply(to: engine) }
@@ -158,13 +160,13 @@ import Testing
     }
 
     /// Checks the formula and the examples in docs/limits.md.
-    @Test func theFormulaIsTheOneThatIsPublished() throws {
+    @Test func sizeFormulaMatchesTheDocumentation() throws {
         let text = try Repository.text("docs/limits.md")
         for part in [
-            "\(StateSize.customer) for a customer", "\(StateSize.place) for each place",
+            "\(StateSize.customer) for a customer", "\(StateSize.slot) for each place",
             "more than \(StateSize.shortID) bytes",
         ] { #expect(text.contains(part), "\(part)") }
-        func bytes(_ entries: Int) -> Int { StateSize.customer + StateSize.place * StateSize.places(for: entries) }
+        func bytes(_ entries: Int) -> Int { StateSize.customer + StateSize.slot * StateSize.slots(for: entries) }
         let examples = text.matches(of: /(?m)^\| (\d+) \| (\d+) \| [\d.]+ GB \|$/)
         #expect(examples.count == 5)
         for example in examples { #expect(Int(example.2) == bytes(Int(example.1) ?? 0), "\(example.0)") }

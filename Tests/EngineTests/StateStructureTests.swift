@@ -10,14 +10,14 @@ import Testing
 @Suite struct StateStructureTests {
     /// The store's blocks never overlap, and released blocks coalesce.
     @Test(arguments: 0..<4)
-    func storeGivesOutDisjointBlocks(seed: Int) {
+    func storeAllocatesDisjointBlocks(seed: Int) {
         var random = RandomSource(seed: UInt64(seed))
         var store = EntryStore()
         defer { store.deallocate() }
-        var taken: [(block: UInt32, order: Int)] = []
+        var allocated: [(block: UInt32, order: Int)] = []
         var owner: [UInt32: UInt32] = [:]
         for step in 0..<4_000 {
-            if taken.isEmpty || random.int(0...99) < 55 {
+            if allocated.isEmpty || random.int(0...99) < 55 {
                 let order = random.one(in: 20) ? random.int(0...EntryStore.largestOrder) : random.int(0...4)
                 let block = store.allocate(order: order)
                 #expect(block % (1 << UInt32(order)) == 0, "seed \(seed), step \(step)")
@@ -29,18 +29,18 @@ import Testing
                     }
                 }
                 store.write(block, order: order)
-                taken.append((block, order))
+                allocated.append((block, order))
             } else {
-                let (block, order) = taken.remove(at: random.int(0...taken.count - 1))
-                #expect(store.holds(block, order: order), "seed \(seed), step \(step): a block was overwritten")
+                let (block, order) = allocated.remove(at: random.int(0...allocated.count - 1))
+                #expect(store.isIntact(block, order: order), "seed \(seed), step \(step): a block was overwritten")
                 for index in block..<block + (1 << UInt32(order)) { owner[index] = nil }
                 store.release(block, order: order)
             }
         }
-        for (block, order) in taken { store.release(block, order: order) }
+        for (block, order) in allocated { store.release(block, order: order) }
         let bytes = store.bytes
-        let whole = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder
-        for _ in 0..<whole { _ = store.allocate(order: EntryStore.largestOrder) }
+        let largestBlockCount = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder
+        for _ in 0..<largestBlockCount { _ = store.allocate(order: EntryStore.largestOrder) }
         #expect(store.bytes == bytes, "seed \(seed): blocks did not coalesce")
     }
 
@@ -60,26 +60,26 @@ import Testing
             let earlier = random.int(0...ordinal)
             #expect(index.candidates(hashes[earlier]).contains(earlier))
         }
-        var further = 0
+        var overflowProbes = 0
         for (ordinal, hash) in hashes.enumerated() {
             let candidates = Array(index.candidates(hash))
             #expect(candidates.count { $0 == ordinal } == 1)
             // All candidates have the same tag.
             #expect(candidates.allSatisfy { hashes[$0] & 0xFFFF_0000 == hash & 0xFFFF_0000 })
-            switch index.nearest(hash) {
+            switch index.probe(hash) {
             case .ordinal(let nearest): #expect(nearest == candidates.first)
-            case .nobody: Issue.record("ordinal \(ordinal) was inserted but not found")
-            case .further: further += 1
+            case .absent: Issue.record("ordinal \(ordinal) was inserted but not found")
+            case .inOverflow: overflowProbes += 1
             }
             let unknown = ~hash
-            if case .nobody = index.nearest(unknown) { #expect(!index.candidates(unknown).contains { _ in true }) }
+            if case .absent = index.probe(unknown) { #expect(!index.candidates(unknown).contains { _ in true }) }
         }
         // If all hashes share one tag, every bucket has a match, so no probe has to continue into the overflow.
-        #expect(further * 5 < hashes.count && (further > 0) == (mask & 0xFFFF_0000 != 0))
+        #expect(overflowProbes * 5 < hashes.count && (overflowProbes > 0) == (mask & 0xFFFF_0000 != 0))
         #expect(index.bytes < 40 * hashes.count + 100_000)
     }
 
-    @Test func orderIsTheSmallestThatHolds() {
+    @Test func blockOrderIsTheSmallestThatFits() {
         for count in 1...Limits.entriesPerCustomer + Limits.warnings {
             let order = EntryStore.order(for: count)
             #expect(EntryStore.capacity(order: order) >= count)
@@ -91,18 +91,18 @@ import Testing
         #expect(MemoryLayout<CustomerRow>.stride == 64)
     }
 
-    @Test func packedInstantsKeepWhatTheyAreGiven() {
-        let origin = PackedInstant.origin
-        for instant in [origin + 1, Limits.earliestTime, -1, 0, 1, Limits.latestTime, origin + 1 << 48 - 2] {
-            #expect(PackedInstant.holds(instant))
-            #expect(PackedInstant(instant).instant == instant)
-            #expect(PackedInstant(deadline: instant).deadline == instant)
+    @Test func packedTimestampsRoundTrip() {
+        let origin = PackedTimestamp.origin
+        for timestamp in [origin + 1, Limits.earliestTime, -1, 0, 1, Limits.latestTime, origin + 1 << 48 - 2] {
+            #expect(PackedTimestamp.canRepresent(timestamp))
+            #expect(PackedTimestamp(timestamp).timestamp == timestamp)
+            #expect(PackedTimestamp(deadline: timestamp).deadline == timestamp)
         }
         for mark in [CustomerRow.never, CustomerRow.isDue] {
-            #expect(PackedInstant(deadline: mark).deadline == mark)
+            #expect(PackedTimestamp(deadline: mark).deadline == mark)
         }
-        #expect(!PackedInstant.holds(origin))
-        #expect(!PackedInstant.holds(origin + 1 << 48 - 1))
+        #expect(!PackedTimestamp.canRepresent(origin))
+        #expect(!PackedTimestamp.canRepresent(origin + 1 << 48 - 1))
     }
 
     /// Compares the wheel with a plain list. After each clock move, both must report the same customers as due.
@@ -152,7 +152,7 @@ import Testing
 
     /// If the clock advances evenly and timers are spread evenly, no step reschedules more than a small share of
     /// customers.
-    @Test func noPileIsMovedAtOnce() {
+    @Test func wheelSpreadsReschedulingOverTime() {
         let customers = 50_000
         var table = CustomerTable(seed: 1)
         var wheel = DeadlineWheel()
@@ -174,44 +174,44 @@ import Testing
             }
         }
         let steps: Int64 = 2_000
-        var most = 0
+        var maxMoved = 0
         for _ in 0..<steps {
             clock += days * 86_400_000 / steps
-            let before = wheel.filings
+            let before = wheel.scheduleCount
             wheel.collect(upTo: clock, table.rows)
-            most = max(most, wheel.filings - before)
+            maxMoved = max(maxMoved, wheel.scheduleCount - before)
         }
         #expect(wheel.due.count == customers)
         // A perfectly even spread would be 1/2000 of the customers for each wheel level that they pass through.
-        #expect(most < customers / 100, "\(most) of \(customers) were moved at once")
+        #expect(maxMoved < customers / 100, "\(maxMoved) of \(customers) were moved at once")
     }
 
     /// The pages for click activity are handed out for prefaulting only after the first click.
-    @Test func pagesOfClicksAreGivenOutWhenThereAreAny() {
+    @Test func activityPagesArePrefaultedOnlyAfterAClick() {
         let customers = 2_000_000
         var table = CustomerTable(seed: 1)
         defer { table.deallocate() }
         table.reserve(customers)
-        func taken() -> Int {
+        func takePrefaultBytes() -> Int {
             var pages: [UnsafeRawBufferPointer] = []
-            table.takePages(.usual, into: &pages)
+            table.takePages(.normal, into: &pages)
             return pages.reduce(0) { $0 + $1.count }
         }
-        #expect(taken() >= customers * MemoryLayout<CustomerRow>.stride)
-        #expect(taken() == 0)
+        #expect(takePrefaultBytes() >= customers * MemoryLayout<CustomerRow>.stride)
+        #expect(takePrefaultBytes() == 0)
         table.startActivity(customers / 2, Activity(sum0: 1, sum1: 1, at: 0))
-        #expect(taken() >= customers * MemoryLayout<Activity>.stride)
-        #expect(taken() == 0)
+        #expect(takePrefaultBytes() >= customers * MemoryLayout<Activity>.stride)
+        #expect(takePrefaultBytes() == 0)
     }
 
     /// The pages that an array will grow into, or has skipped, are handed out for prefaulting exactly once. They are
     /// whole huge pages at the addresses where the values will be stored.
-    @Test func pagesAheadAreGivenOutOnce() {
+    @Test func pagesArePrefaultedOnlyOnce() {
         let (huge, stride) = (2 << 20, MemoryLayout<Entry>.stride)
         var array = SegmentedArray<Entry>(shift: 18)
         defer { array.deallocate() }
         var taken: [UnsafeRawBufferPointer] = []
-        array.takePages(MemoryAhead.Lead(divisor: 16, most: 16 << 20), into: &taken)
+        array.takePages(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
         #expect(taken.isEmpty, "a small array must not prefault pages")
         var count = 0
         while array.bytes < 200 << 20 {
@@ -219,7 +219,7 @@ import Testing
             array.grow(toHold: count)
             array[count - 1] = Entry(.order, key: UInt64(count), time: 0, value: 0)
             let before = taken.count
-            array.takePages(MemoryAhead.Lead(divisor: 16, most: 16 << 20), into: &taken)
+            array.takePages(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
             for pages in taken[before...] {
                 #expect(pages.count > 0 && pages.count % huge == 0)
                 #expect(UInt(bitPattern: pages.baseAddress) % UInt(huge) == 0)
@@ -228,15 +228,17 @@ import Testing
                 #expect(Digest(of: pages) == digest, "touching changed a byte")
             }
         }
-        let ahead = taken.reduce(0) { $0 + $1.count }
-        #expect(ahead >= array.bytes && ahead < array.bytes + 20 << 20)
+        let prefaultedBytes = taken.reduce(0) { $0 + $1.count }
+        #expect(prefaultedBytes >= array.bytes && prefaultedBytes < array.bytes + 20 << 20)
         let starts = Set(taken.flatMap { pages in (0..<pages.count / huge).map { pages.baseAddress! + $0 * huge } })
-        #expect(starts.count * huge == ahead, "a page was handed out twice")
+        #expect(starts.count * huge == prefaultedBytes, "a page was handed out twice")
         // All pages belong to the array, and the values written earlier are intact.
         array.grow(toHold: count + (20 << 20) / stride)
-        let own = Set(
-            Swift.stride(from: 0, to: array.reach, by: 1_000).map { UInt(bitPattern: array.pointer($0)) / UInt(huge) })
-        #expect(starts.allSatisfy { own.contains(UInt(bitPattern: $0) / UInt(huge)) })
+        let arrayPages = Set(
+            Swift.stride(from: 0, to: array.reservedCount, by: 1_000).map {
+                UInt(bitPattern: array.pointer($0)) / UInt(huge)
+            })
+        #expect(starts.allSatisfy { arrayPages.contains(UInt(bitPattern: $0) / UInt(huge)) })
         for written in Swift.stride(from: 10_000, through: count, by: 10_000)
         where written <= 4_000_000 || written >= 5_000_000 {
             #expect(array[written - 1].key == UInt64(written))
@@ -244,22 +246,22 @@ import Testing
     }
 
     /// A view stays valid when its array outgrows its segment directory.
-    @Test func aViewStaysWhenItsArrayGrows() {
+    @Test func viewStaysValidWhenItsArrayGrows() {
         var array = SegmentedArray<UInt64>(shift: 2)
         defer { array.deallocate() }
         array.grow(toHold: 100)
-        for place in 0..<100 { array[place] = UInt64(place) }
+        for index in 0..<100 { array[index] = UInt64(index) }
         let view = array.view()
         defer { view.endView() }
         array.grow(toHold: 10_000)
-        for place in 100..<10_000 { array[place] = UInt64(place) }
+        for index in 100..<10_000 { array[index] = UInt64(index) }
         array[3] = 33
         #expect((0..<100).allSatisfy { view[$0] == ($0 == 3 ? 33 : UInt64($0)) })
     }
 
     /// An index that is built in bulk finds the same customers as one built incrementally. It can keep growing, and it
     /// detects duplicate ids.
-    @Test(arguments: [0, 1, 5, 6, 1_000, 20_001]) func placedCustomersAreFound(count: Int) {
+    @Test(arguments: [0, 1, 5, 6, 1_000, 20_001]) func bulkIndexedCustomersAreFound(count: Int) {
         var table = CustomerTable(seed: 3)
         defer { table.deallocate() }
         func id(_ number: Int) -> [UInt8] {
@@ -276,12 +278,12 @@ import Testing
         for number in 0..<count + 1_000 {
             id(number).withUnsafeBytes { #expect(table.find($0, hash: table.hash($0)) == number) }
         }
-        var double = CustomerTable(seed: 3)
-        defer { double.deallocate() }
-        double.reserve(count + 2)
-        for number in 0..<count + 2 { id(min(number, count)).withUnsafeBytes { double.place($0, at: number) } }
-        let haveIDsOfTheirOwn = double.indexAll()
-        #expect(!haveIDsOfTheirOwn)
+        var withDuplicate = CustomerTable(seed: 3)
+        defer { withDuplicate.deallocate() }
+        withDuplicate.reserve(count + 2)
+        for number in 0..<count + 2 { id(min(number, count)).withUnsafeBytes { withDuplicate.place($0, at: number) } }
+        let haveUniqueIDs = withDuplicate.indexAll()
+        #expect(!haveUniqueIDs)
     }
 
     /// Each customer is found only by their exact id bytes, regardless of insertion order and of how the index grew.
@@ -305,8 +307,8 @@ extension CustomerTable {
     fileprivate mutating func indexAll() -> Bool {
         let index = RestoredIndex(expected: count)
         index.add((0..<count).map { PlacedCustomer(hash: ids.hash(of: $0), ordinal: UInt32($0)) }, ids)
-        if index.hasTwins { return false }
-        use(index.take())
+        if index.hasDuplicateIDs { return false }
+        replaceIndex(index.take())
         return true
     }
 }
@@ -314,16 +316,16 @@ extension CustomerTable {
 extension EntryStore {
     /// Fills a block with a pattern that identifies it.
     fileprivate func write(_ block: UInt32, order: Int) {
-        places(of: block, order: order).initialize(repeating: UInt64(block) << 8 | UInt64(order))
+        words(of: block, order: order).initialize(repeating: UInt64(block) << 8 | UInt64(order))
     }
 
-    fileprivate func holds(_ block: UInt32, order: Int) -> Bool {
-        places(of: block, order: order).allSatisfy { $0 == UInt64(block) << 8 | UInt64(order) }
+    fileprivate func isIntact(_ block: UInt32, order: Int) -> Bool {
+        words(of: block, order: order).allSatisfy { $0 == UInt64(block) << 8 | UInt64(order) }
     }
 
-    private func places(of block: UInt32, order: Int) -> UnsafeMutableBufferPointer<UInt64> {
+    private func words(of block: UInt32, order: Int) -> UnsafeMutableBufferPointer<UInt64> {
         let count = MemoryLayout<PackedEntry>.stride << order / MemoryLayout<UInt64>.stride
-        let memory = UnsafeMutableRawPointer(whole(block))
+        let memory = UnsafeMutableRawPointer(unpacked(block))
         return UnsafeMutableBufferPointer(start: memory.assumingMemoryBound(to: UInt64.self), count: count)
     }
 }

@@ -23,9 +23,9 @@ import Testing
     /// Fills the first customer's entries directly up to `count`, which is much faster than applying that many events.
     private static func fill(_ engine: Engine, upTo count: Int, _ make: (Int) -> Entry) {
         let row = engine.table.row(0)
-        let kept = engine.store.open(row)
+        let savedBlock = engine.store.open(row)
         while Int(row.pointee.entryCount) < count { engine.append(make(Int(row.pointee.entryCount)), row) }
-        engine.store.close(row, kept)
+        engine.store.close(row, savedBlock)
     }
 
     @Test func ordersOverTheLimitAreRefusedAndLeaveNoTrace() throws {
@@ -54,7 +54,7 @@ import Testing
         let now: Int64 = 1_770_000_000_000
         StateTests.purchase("o1", at: now).apply(to: engine)
         let row = engine.table.row(0)
-        let order = engine.store.reading(row) { engine.store.entries(of: row)[0].key }
+        let order = engine.store.withOpenEntries(row) { engine.store.entries(of: row)[0].key }
         StateTests.fill(engine, upTo: Limits.entriesPerCustomer - 1) {
             Entry(.seen, key: UInt64($0), time: now - 500 * StateTests.day, value: Int64(bitPattern: order))
         }
@@ -66,12 +66,12 @@ import Testing
     }
 
     /// The events seen for an order are dropped when the order is rolled up.
-    @Test func seenEventsGoWithTheirOrder() throws {
+    @Test func seenEventsAreDroppedWithTheirOrder() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000
         StateTests.purchase("o1", at: now).apply(to: engine)
         let row = engine.table.row(0)
-        let order = Int64(bitPattern: engine.store.reading(row) { engine.store.entries(of: row)[0].key })
+        let order = Int64(bitPattern: engine.store.withOpenEntries(row) { engine.store.entries(of: row)[0].key })
         StateTests.fill(engine, upTo: 9) { Entry(.seen, key: UInt64($0), time: now, value: order) }
         #expect(StateTests.purchase("o2", at: now + 399 * StateTests.day).apply(to: engine) == .accepted)
         #expect(row.pointee.entryCount == 10)
@@ -84,18 +84,18 @@ import Testing
         let now: Int64 = 1_770_000_000_000
         StateTests.purchase("o1", at: now - 400 * StateTests.day).apply(to: engine)
         StateTests.purchase("o2", at: now).apply(to: engine)
-        engine.table.agedOrders(0).pointee.net = Limits.spendMinorUnits + 1
+        engine.table.rolledUpOrders(0).pointee.net = Limits.spendMinorUnits + 1
         #expect(StateTests.purchase("o3", at: now + 1).apply(to: engine) == .refused(.spend))
     }
 
-    @Test func agedOrdersOverTheLimitAreRefused() throws {
+    @Test func rolledUpOrdersOverTheLimitAreRefused() throws {
         let engine = try StateTests.engine()
         let now: Int64 = 1_770_000_000_000
         StateTests.purchase("o1", at: now - 400 * StateTests.day).apply(to: engine)
         StateTests.purchase("o2", at: now).apply(to: engine)
-        engine.table.agedOrders(0).pointee.count = Limits.agedOrders - 1
+        engine.table.rolledUpOrders(0).pointee.count = Limits.rolledUpOrders - 1
         #expect(StateTests.purchase("o3", at: now).apply(to: engine) == .accepted)
-        engine.table.agedOrders(0).pointee.count = Limits.agedOrders
+        engine.table.rolledUpOrders(0).pointee.count = Limits.rolledUpOrders
         let before = engine.stateDigest()
         #expect(StateTests.purchase("o4", at: now + 1).apply(to: engine) == .refused(.entries))
         #expect(engine.stateDigest() == before)
@@ -121,7 +121,7 @@ import Testing
             let engine = Engine(rules: try StateTests.engine().rules, key: UInt64(key))
             for id in ["e50", "1000", "123450", "12345670"] {
                 var line = StateTests.purchase(id, at: now)
-                (line.order, line.adds) = ("o\(id)", true)
+                (line.order, line.addsToOrder) = ("o\(id)", true)
                 #expect(line.apply(to: engine) == .accepted)
                 for digit in 0...9 {
                     let refund = id.dropLast() + "\(digit)"
@@ -135,7 +135,7 @@ import Testing
 
     /// A customer whose timer was fired by their click leaves the due set. Otherwise, during a flood of timers, every
     /// slice would examine them again.
-    @Test func whoFiredWithAClickIsNotDueAnyMore() throws {
+    @Test func timerFiredByAClickIsNoLongerDue() throws {
         let engine = try StateTests.engine()
         let start: Int64 = 1_770_000_000_000
         let customers = (0..<100).map { "c\($0)" }
@@ -151,7 +151,7 @@ import Testing
         #expect(!engine.hasDue(at: later))
     }
 
-    @Test func damagedStateIsToldApart() throws {
+    @Test func damagedStateIsDetected() throws {
         let engine = try StateTests.engine()
         for number in 0..<20 {
             StateTests.purchase("o\(number)", at: 1_770_000_000_000, customer: "c\(number)").apply(to: engine)

@@ -37,7 +37,7 @@ import Testing
 
     /// Generates events for busy customers: orders with lines, refunds before and after their order, deduplicated
     /// clicks, duplicates, late events and days without events. The test adds rules versions with different windows.
-    private struct Shoppers {
+    private struct ShopperEvents {
         var random: RandomSource
         var now: Int64 = 1_770_000_000_000
         var number = 0
@@ -62,7 +62,7 @@ import Testing
             case 4...6:
                 return Event(
                     kind: .purchase, customer: customer, id: "l\(number)", order: "o\(earlier)", occurredAt: occurredAt,
-                    amount: random.int64(0...5_000), adds: true)
+                    amount: random.int64(0...5_000), addsToOrder: true)
             default:
                 return Event(
                     kind: .purchase, customer: customer, id: "o\(random.one(in: 8) ? earlier : number)",
@@ -72,42 +72,42 @@ import Testing
     }
 
     @Test(arguments: 0..<8)
-    func anEngineThatKnowsAndOneThatDoesNotDoTheSame(seed: Int) throws {
+    func cachedSummariesDoNotChangeDecisions(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         let zone = random.pick(TestZones.all)
         var rules = try SummaryTests.rules(zone, windows: [7, 90])
-        let knowing = Engine(rules: rules, key: 5)
-        var other = Engine(rules: rules, key: 5)
-        var shoppers = Shoppers(random: RandomSource(seed: UInt64(seed) + 100))
-        var most = 0
+        let cached = Engine(rules: rules, key: 5)
+        var uncached = Engine(rules: rules, key: 5)
+        var shoppers = ShopperEvents(random: RandomSource(seed: UInt64(seed) + 100))
+        var maxEntries = 0
         for step in 0..<1_200 {
             if step % 300 == 299 {
                 let settled = shoppers.now
-                for engine in [knowing, other] {
+                for engine in [cached, uncached] {
                     repeat { engine.finishSlice(advancingTo: settled) } while !engine.isSettled
                 }
                 rules = try SummaryTests.rules(zone, windows: step % 600 == 299 ? [14, 60] : [7, 90])
-                for engine in [knowing, other] { engine.install(rules, limits: engine.limits) }
+                for engine in [cached, uncached] { engine.install(rules, limits: engine.limits) }
             }
             // A restored engine starts without cached summaries.
-            if knowing.sweep == nil { other = try other.restored(rules: rules) }
+            if cached.sweep == nil { uncached = try uncached.restored(rules: rules) }
             let event = shoppers.next()
-            let (outcome, same) = (event.apply(to: knowing), event.apply(to: other))
-            #expect(outcome == same, "seed \(seed), step \(step)")
-            for engine in [knowing, other] { engine.finishSlice(advancingTo: shoppers.now) }
-            let (changes, expected) = (try knowing.takeChanges(), try other.takeChanges())
+            let (outcome, uncachedOutcome) = (event.apply(to: cached), event.apply(to: uncached))
+            #expect(outcome == uncachedOutcome, "seed \(seed), step \(step)")
+            for engine in [cached, uncached] { engine.finishSlice(advancingTo: shoppers.now) }
+            let (changes, expected) = (try cached.takeChanges(), try uncached.takeChanges())
             try #require(changes == expected, "seed \(seed), step \(step)")
-            try #require(knowing.stateDigest() == other.stateDigest(), "seed \(seed), step \(step)")
-            for ordinal in 0..<knowing.customerCount {
-                most = max(most, Int(knowing.table.row(ordinal).pointee.entryCount))
+            try #require(cached.stateDigest() == uncached.stateDigest(), "seed \(seed), step \(step)")
+            for ordinal in 0..<cached.customerCount {
+                maxEntries = max(maxEntries, Int(cached.table.row(ordinal).pointee.entryCount))
             }
         }
-        #expect(most > 60, "no customer had enough entries: at most \(most)")
+        #expect(maxEntries > 60, "no customer had enough entries: at most \(maxEntries)")
     }
 
     /// A block is large enough for its entries, the summary and a two-byte tag for each entry.
     @Test(arguments: 1...EntryStore.largestOrder)
-    func aBlockHoldsWhatItSays(order: Int) {
+    func blockFitsItsStatedCapacity(order: Int) {
         let (entries, bytes) = (EntryStore.capacity(order: order), MemoryLayout<PackedEntry>.stride << order)
         #expect(entries > 0)
         // Tags are read eight at a time.

@@ -7,9 +7,9 @@ extension FuzzTarget {
     /// The input is a list of arguments, each terminated by a line feed.
     static let arguments = FuzzTarget(
         "arguments",
-        words: OptionTable.verbs.flatMap { [$0.name] + $0.options.map { "--\($0.name)" } }
+        tokens: OptionTable.commands.flatMap { [$0.name] + $0.options.map { "--\($0.name)" } }
             + ["--", "-h", "--help", "--version", "=", "-", "20s", "1:2"],
-        longest: 512,
+        maxLength: 512,
         check: { bytes throws(Finding) in
             let arguments = bytes.split(separator: 0x0A, omittingEmptySubsequences: false).dropLast().map {
                 String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
@@ -23,8 +23,8 @@ extension FuzzTarget {
                 if let time = CommandLineParser.duration(argument) {
                     try Finding.require(time > 0, "\(argument) is \(time) ms")
                 }
-                if let place = LetterPlaceText.read(argument) {
-                    try Finding.require(LetterPlaceText.read(place) == place, "\(argument) is \(place)")
+                if let id = DeadLetterIDText.read(argument) {
+                    try Finding.require(DeadLetterIDText.read(id) == id, "\(argument) is \(id)")
                 }
             }
         })
@@ -32,21 +32,22 @@ extension FuzzTarget {
 
 private enum ArgumentsCheck {
     static func check(_ invocation: Invocation) throws(Finding) {
-        guard let verb = OptionTable.verbs.first(where: { $0.name == invocation.verb }) else {
-            throw Finding("unknown command \(invocation.verb)")
+        guard let command = OptionTable.commands.first(where: { $0.name == invocation.command }) else {
+            throw Finding("unknown command \(invocation.command)")
         }
         for name in invocation.values.keys {
             try Finding.require(
-                verb.options.contains { $0.name == name && $0.argument != nil }, "\(verb.name) has no --\(name) VALUE")
+                command.options.contains { $0.name == name && $0.argument != nil },
+                "\(command.name) has no --\(name) VALUE")
         }
         for name in invocation.flags {
             try Finding.require(
-                verb.options.contains { $0.name == name && $0.argument == nil }, "\(verb.name) has no --\(name)")
+                command.options.contains { $0.name == name && $0.argument == nil }, "\(command.name) has no --\(name)")
         }
-        for option in verb.options where option.isRequired {
+        for option in command.options where option.isRequired {
             try Finding.require(invocation.value(option.name) != nil, "--\(option.name) is missing")
         }
         try Finding.require(
-            verb.operandCount.contains(invocation.operands.count), "\(invocation.operands.count) operands")
+            command.operandCount.contains(invocation.operands.count), "\(invocation.operands.count) operands")
     }
 }

@@ -8,7 +8,7 @@ extension FuzzTarget {
     /// The first byte selects a built-in schema, or one that follows in the input. The rest is the record.
     static let avro = FuzzTarget(
         "avro",
-        words: [
+        tokens: [
             "{\"type\":", "\"record\"", "\"name\":\"A\"", "\"fields\":[", "\"enum\"", "\"symbols\":[", "\"array\"",
             "\"items\":", "\"map\"", "\"values\":", "\"fixed\"", "\"size\":", "\"null\"", "\"long\"", "\"bytes\"",
             "\"logicalType\":", "\"decimal\"", "\"scale\":", "\"namespace\":", "\"connect.name\":",
@@ -55,8 +55,8 @@ private struct AvroCheck {
         try Finding.require(
             StrictJSON.isObject(object.bytes, depth: Limits.jsonDepth + 1), "the output is not valid JSON")
         // The last value that is written may exceed the limit.
-        let most = Limits.avroTextBytes + 64 * record.count + 10_000
-        try Finding.require(once.count <= most, "\(record.count) bytes expand to \(once.count)")
+        let maxBytes = Limits.avroTextBytes + 64 * record.count + 10_000
+        try Finding.require(once.count <= maxBytes, "\(record.count) bytes expand to \(once.count)")
         try Finding.require(try json() == once, "decoding it again gives a different result")
     }
 

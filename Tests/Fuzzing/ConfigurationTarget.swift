@@ -8,7 +8,7 @@ import Settings
 extension FuzzTarget {
     static let configuration = FuzzTarget(
         "configuration",
-        words: [
+        tokens: [
             "kafka: { bootstrap: \"localhost:9092\" }\n", "inputs:\n", "  - { topic: shop.events }\n", "topic:",
             "format:", "mapped",
             "cloudevents", "segment", "debezium", "kind:", "fields:", "at:", "value:", "unit:", "ms", "/a~1b", "/",
@@ -29,25 +29,25 @@ extension FuzzTarget {
 private struct ConfigurationCheck {
     private let bytes: [UInt8]
     /// The length of each line, in Unicode scalars.
-    private let lines: [Int]
+    private let lineLengths: [Int]
 
     init(_ bytes: [UInt8]) {
         self.bytes = bytes
         let text = String(
             decoding: bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? bytes.dropFirst(3) : bytes[...], as: UTF8.self)
-        var lines = [0]
+        var lineLengths = [0]
         var last: Unicode.Scalar?
         for scalar in text.unicodeScalars {
             // These are the line breaks of YAML 1.1 (b-break). A carriage return followed by a line feed counts as one.
-            let ends = ["\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].contains(scalar)
-            if ends {
-                if !(scalar == "\n" && last == "\r") { lines.append(0) }
+            let isLineBreak = ["\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].contains(scalar)
+            if isLineBreak {
+                if !(scalar == "\n" && last == "\r") { lineLengths.append(0) }
             } else {
-                lines[lines.count - 1] += 1
+                lineLengths[lineLengths.count - 1] += 1
             }
             last = scalar
         }
-        self.lines = lines
+        self.lineLengths = lineLengths
     }
 
     func run() throws(Finding) {
@@ -59,7 +59,7 @@ private struct ConfigurationCheck {
             for problem in error.problems { try check(problem) }
             return
         }
-        try VersionCheck.works(configuration.version)
+        try VersionCheck.checkUsable(configuration.version)
         let again: Configuration
         do throws(SettingsProblems) {
             again = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
@@ -69,13 +69,14 @@ private struct ConfigurationCheck {
 
     private func check(_ problem: SettingsProblem) throws(Finding) {
         try Finding.require(!problem.message.isEmpty, "a problem without a message")
-        if let place = problem.place {
+        if let location = problem.location {
             try Finding.require(
-                (1...lines.count).contains(place.line) && (1...lines[place.line - 1] + 1).contains(place.column),
-                "\(place) is outside the file: \(problem.description)")
+                (1...lineLengths.count).contains(location.line)
+                    && (1...lineLengths[location.line - 1] + 1).contains(location.column),
+                "\(location) is outside the file: \(problem.description)")
         }
         for scalar in problem.description.unicodeScalars where scalar != "\n" && scalar != "\t" {
-            try Finding.require(!scalar.steersTerminal, "\\u{\(String(scalar.value, radix: 16))} is printed")
+            try Finding.require(!scalar.isTerminalControl, "\\u{\(String(scalar.value, radix: 16))} is printed")
         }
         // A problem is printed as one line, optionally followed by the source line and a caret.
         let printed = problem.description.unicodeScalars.filter { $0 == "\n" }.count

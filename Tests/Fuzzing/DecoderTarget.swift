@@ -7,7 +7,7 @@ extension FuzzTarget {
     /// The first byte selects the mapping, and the second whether CloudEvents headers follow. The rest is the record.
     static let decoder = FuzzTarget(
         "decoder",
-        words: [
+        tokens: [
             "{\"", "\":\"", "\",\"", "\"}", "\":{\"", "null", "true", "\"type\":", "purchase", "refund", "click",
             "order", "status", "counts", "gone", "pending", "updated_at", "returned", "event_id",
             "customer_id", "order_id", "amount", "currency", "occurred_at", "2026-11-23T10:00:00.123Z", "+08:00", "1e3",
@@ -34,8 +34,8 @@ private struct DecoderCheck {
         ])
 
     private static let mappings: [Mapping] = {
-        var own = Mapping(
-            topic: "pos", kindAt: .pointers(["/event"]),
+        var custom = Mapping(
+            topic: "pos", kindSource: .pointers(["/event"]),
             kinds: ["sale": .purchase, "return": .refund, "view": .click, "order": .order],
             fields: [
                 .eventID: .pointers(["/id"]), .customerID: .pointers(["/member/id"]),
@@ -43,9 +43,9 @@ private struct DecoderCheck {
                 .currency: .constant("USD"), .occurredAt: .pointers(["/a~1b/~0ts"]), .status: .constant("counts"),
                 .returned: .pointers(["/order/back"]),
             ], timeUnit: .milliseconds)
-        own.clickDeduplication = 1_000
+        custom.clickDeduplication = 1_000
         return [
-            .native(topic: "t"), .cloudEvents(topic: "t"), .segment(topic: "t"), .debezium(topic: "t"), own,
+            .native(topic: "t"), .cloudEvents(topic: "t"), .segment(topic: "t"), .debezium(topic: "t"), custom,
             inUnit(.seconds), inUnit(.microseconds),
         ]
     }()
@@ -62,7 +62,7 @@ private struct DecoderCheck {
         if choices.byte() & 1 == 1 {
             var headers = CloudEventAttributes()
             for name in ["ce_type", "ce_id", "ce_subject", "ce_time"] {
-                headers.take(name, choices.optional { [UInt8]($0.piece()) })
+                headers.addHeader(name, choices.optional { [UInt8]($0.piece()) })
             }
             self.headers = headers
         } else {
@@ -76,25 +76,26 @@ private struct DecoderCheck {
         let once = try outcome(of: fresh.decode(record, headers: headers), by: fresh)
         // Earlier records, whether longer or shorter, must not affect the result.
         let used = RecordDecoder(mapping, money: DecoderCheck.money)
-        for before in DecoderCheck.before { _ = before.withUnsafeBytes { used.decode($0) } }
+        for earlier in DecoderCheck.earlierRecords { _ = earlier.withUnsafeBytes { used.decode($0) } }
         let again = try outcome(of: used.decode(record, headers: headers), by: used)
         // Stale bytes after the record in the decoder's buffer must not affect the result.
         for filler in [UInt8(0x7D), 0x22, 0xFF] {
             let wide = [UInt8](repeating: filler, count: record.count + 200)
             _ = wide.withUnsafeBytes { used.decode($0) }
-            let behind = try outcome(of: used.decode(record, headers: headers), by: used)
-            try Finding.require(behind == once, "followed by byte \(filler): \(behind), expected \(once)")
+            let withFiller = try outcome(of: used.decode(record, headers: headers), by: used)
+            try Finding.require(withFiller == once, "followed by byte \(filler): \(withFiller), expected \(once)")
         }
         try Finding.require(again == once, "after other records: \(again), expected \(once)")
         // Records that are read ahead together with this one must not affect the result.
-        let run = DecoderCheck.before + [Array(record)] + DecoderCheck.before.reversed() + [Array(record)]
-        let among = try outcomes(of: run, by: used)
-        let apart = try run.map { bytes throws(Finding) in try outcomes(of: [bytes], by: fresh)[0] }
-        try Finding.require(among == apart, "among other records: \(among), separately: \(apart)")
+        let run =
+            DecoderCheck.earlierRecords + [Array(record)] + DecoderCheck.earlierRecords.reversed() + [Array(record)]
+        let together = try outcomes(of: run, by: used)
+        let separately = try run.map { bytes throws(Finding) in try outcomes(of: [bytes], by: fresh)[0] }
+        try Finding.require(together == separately, "among other records: \(together), separately: \(separately)")
         let isJSON = StrictJSON.isObject(record, depth: Limits.jsonDepth)
-        let isRefused = once == RejectionReason.notJSON.name
+        let isRejected = once == RejectionReason.notJSON.name
         try Finding.require(
-            isJSON != isRefused, "\(isJSON ? "valid" : "invalid") JSON, but the decoder returns \(once)")
+            isJSON != isRejected, "\(isJSON ? "valid" : "invalid") JSON, but the decoder returns \(once)")
     }
 
     /// Decodes `run` while letting the decoder read ahead as far as it wants. Returns a description of each result.
@@ -115,7 +116,7 @@ private struct DecoderCheck {
         return outcomes
     }
 
-    private static let before: [[UInt8]] = [
+    private static let earlierRecords: [[UInt8]] = [
         Array(#"{"type":"purchase","event_id":"\#(String(repeating: "e", count: 5_000))""#.utf8),
         Array(#"{"type":"click","event_id":"e","customer_id":"c","occurred_at":"2026-11-23T10:00:00Z"}"#.utf8), [0x7B],
     ]
@@ -140,21 +141,21 @@ private struct DecoderCheck {
             } else {
                 try Finding.require(![.purchase, .order].contains(event.kind), "a \(event.kind) without an amount")
             }
-            let standing = event.kind == .order ? " \(try text(decoder.standing.pointee))" : ""
+            let orderState = event.kind == .order ? " \(try text(decoder.orderState.pointee))" : ""
             return
-                "\(event.kind) \(customer) \(id) \(order) \(event.occurredAt) \(event.amount ?? -1) \(event.isBackfill)\(standing)"
+                "\(event.kind) \(customer) \(id) \(order) \(event.occurredAt) \(event.amount ?? -1) \(event.isBackfill)\(orderState)"
         }
     }
 
-    private func text(_ standing: OrderState) throws(Finding) -> String {
-        if let returned = standing.returned {
+    private func text(_ orderState: OrderState) throws(Finding) -> String {
+        if let returned = orderState.returned {
             try Finding.require((0...Limits.amountMinorUnits).contains(returned), "the refunded amount is \(returned)")
         }
-        if let updated = standing.updatedAt {
+        if let updated = orderState.updatedAt {
             try Finding.require(
                 updated >= Limits.earliestTime && updated < Limits.latestTime, "the time \(updated) is out of range")
         }
-        return "\(standing.isGone) \(standing.updatedAt ?? -1) \(standing.returned ?? -1)"
+        return "\(orderState.isGone) \(orderState.updatedAt ?? -1) \(orderState.returned ?? -1)"
     }
 
     private func text(_ bytes: UnsafeRawBufferPointer, _ lengths: ClosedRange<Int>) throws(Finding) -> String {

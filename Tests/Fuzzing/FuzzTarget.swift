@@ -14,25 +14,25 @@ package struct Finding: Error {
 package struct FuzzTarget: Sendable {
     package let name: String
     /// Tokens that are likely to occur in the input.
-    package let words: [String]
+    package let tokens: [String]
     /// The maximum length of an input, in bytes.
-    package let longest: Int
+    package let maxLength: Int
     package let check: @Sendable (UnsafeRawBufferPointer) throws(Finding) -> Void
 
     init(
-        _ name: String, words: [String] = [], longest: Int = 4_096,
+        _ name: String, tokens: [String] = [], maxLength: Int = 4_096,
         check: @escaping @Sendable (UnsafeRawBufferPointer) throws(Finding) -> Void
     ) {
         self.name = name
-        self.words = words
-        self.longest = longest
+        self.tokens = tokens
+        self.maxLength = maxLength
         self.check = check
     }
 
     /// The tokens in libFuzzer's dictionary format.
     package var dictionary: String {
         func escaped(_ byte: UInt8) -> String { (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16) }
-        return words.map { "\"\($0.utf8.map(escaped).joined())\"\n" }.joined()
+        return tokens.map { "\"\($0.utf8.map(escaped).joined())\"\n" }.joined()
     }
 
     package static let all: [FuzzTarget] = [

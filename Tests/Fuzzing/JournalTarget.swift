@@ -32,7 +32,7 @@ private enum JournalCheck {
 
     static func write(_ choices: inout Choices) throws(Finding) {
         let previous = choices.digest()
-        var record = made(&choices)
+        var record = makeRecord(&choices)
         let bytes = record.seal(after: previous)
         let read = bytes.withUnsafeBytes { JournalRecord($0) }
         try Finding.require(read == record, "written \(record), read \(read.map { "\($0)" } ?? "nothing")")
@@ -41,22 +41,22 @@ private enum JournalCheck {
         try Finding.require(!record.follows(other), "the record chains to a wrong digest")
         // No prefix of the encoding may decode as a record.
         let length = Int(choices.number(UInt16.self)) % bytes.count
-        let beginning = bytes[..<length].withUnsafeBytes { JournalRecord($0) }
-        try Finding.require(beginning == nil, "\(length) of \(bytes.count) bytes decode as a record")
+        let truncated = bytes[..<length].withUnsafeBytes { JournalRecord($0) }
+        try Finding.require(truncated == nil, "\(length) of \(bytes.count) bytes decode as a record")
     }
 
-    private static func made(_ choices: inout Choices) -> JournalRecord {
+    private static func makeRecord(_ choices: inout Choices) -> JournalRecord {
         var genesis = Genesis(
-            id: choices.digest(), group: choices.text(), at: choices.number(), emitFrom: choices.number(),
-            starts: positions(&choices))
-        genesis.rebuiltPositions = positions(&choices)
+            id: choices.digest(), group: choices.text(), createdAt: choices.number(), emitFrom: choices.number(),
+            startOffsets: offsets(&choices))
+        genesis.rebuiltOffsets = offsets(&choices)
         genesis.rebuiltUpTo = choices.number()
         var slices: [Slice] = []
         for _ in 0..<choices.byte() % 5 {
             var slice = Slice(
-                version: choices.digest(), reading: choices.number(), endedAt: choices.optional { $0.number() },
+                version: choices.digest(), wallTime: choices.number(), caughtUpAt: choices.optional { $0.number() },
                 ranges: [])
-            slice.installs = choices.byte() & 1 == 1
+            slice.installsVersion = choices.byte() & 1 == 1
             for _ in 0..<choices.byte() % 4 {
                 let (one, other) = (choices.number(Int64.self), choices.number(Int64.self))
                 slice.ranges.append(min(one, other)..<max(one, other))
@@ -65,13 +65,13 @@ private enum JournalCheck {
         }
         return JournalRecord(
             genesis: genesis, shard: choices.number(), batch: choices.number(), slices: slices,
-            positions: positions(&choices), version: choices.digest(), clock: choices.optional { $0.number() },
+            offsets: offsets(&choices), version: choices.digest(), clock: choices.optional { $0.number() },
             effects: choices.digest())
     }
 
-    private static func positions(_ choices: inout Choices) -> [String: Int64] {
-        var positions: [String: Int64] = [:]
-        for _ in 0..<choices.byte() % 4 { positions[choices.text()] = choices.number() }
-        return positions
+    private static func offsets(_ choices: inout Choices) -> [String: Int64] {
+        var offsets: [String: Int64] = [:]
+        for _ in 0..<choices.byte() % 4 { offsets[choices.text()] = choices.number() }
+        return offsets
     }
 }

@@ -10,7 +10,7 @@ extension FuzzTarget {
     /// The input is the name of a format, an optional key and an optional header. The rest is the record's value.
     static let mapping = FuzzTarget(
         "mapping",
-        words: [
+        tokens: [
             "{\"", "\":\"", "\",\"", "\"}", "\":{\"", "\":[{", "null", "true", "false", "{\"$numberDecimal\":\"1.5\"}",
             "{\"$date\":1}",
             "schema", "payload", "org.apache.kafka.connect.data.Decimal", "io.debezium.time.MicroTimestamp", "fields",
@@ -30,7 +30,7 @@ private struct MappingCheck {
 
     /// Every built-in format, and a custom mapping that uses every feature of the mapping language.
     private static let sources: [SourceMapping] = {
-        let own = """
+        let custom = """
               - topic: own
                 format: mapped
                 each: [/all/*, record]
@@ -53,7 +53,8 @@ private struct MappingCheck {
                   status: { at: /status, counts: [paid], gone: [null], pending: ["*"] }
                   occurred_at: [/created_at, { at: timestamp, unit: ms }]
             """
-        return ([own] + ReadyFormats.names.map { "  - { topic: \($0), format: \($0), intake: true }" }).flatMap(sources)
+        return ([custom] + ReadyFormats.names.map { "  - { topic: \($0), format: \($0), intake: true }" }).flatMap(
+            sources)
     }()
 
     private static func sources(_ input: String) -> [SourceMapping] {
@@ -69,8 +70,8 @@ private struct MappingCheck {
     init(_ bytes: UnsafeRawBufferPointer) {
         var choices = Choices(bytes)
         let name = choices.text()
-        let any = name.utf8.count % MappingCheck.sources.count
-        source = MappingCheck.sources.first { $0.topic == name } ?? MappingCheck.sources[any]
+        let fallbackIndex = name.utf8.count % MappingCheck.sources.count
+        source = MappingCheck.sources.first { $0.topic == name } ?? MappingCheck.sources[fallbackIndex]
         let key = choices.optional { $0.piece() }
         let header = choices.optional { ($0.piece(), $0.piece()) }
         record = SourceRecord(
@@ -80,8 +81,8 @@ private struct MappingCheck {
     }
 
     func run() throws(Finding) {
-        let once = try outcome(RecordMapper(source, owners: Owners()))
-        let used = RecordMapper(source, owners: Owners())
+        let once = try outcome(RecordMapper(source, owners: StubOwners()))
+        let used = RecordMapper(source, owners: StubOwners())
         for before in MappingCheck.before {
             before.withUnsafeBytes { value in
                 var other = record
@@ -130,7 +131,7 @@ private struct MappingCheck {
 }
 
 /// A stub in which order 1 of every source belongs to customer c1.
-private final class Owners: OrderOwners {
+private final class StubOwners: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? {
         order.elementsEqual("1".utf8) ? Array("c1".utf8) : nil
     }

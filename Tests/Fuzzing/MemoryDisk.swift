@@ -9,29 +9,30 @@ final class MemoryDisk: @unchecked Sendable {
     var files: [String: [UInt8]] = [:]
     private var open: [Int32: String] = [:]
     private var nextDescriptor: Int32 = 100
-    private let lanes = WaitingLanes()
+    private let executors = ManualExecutorFactory()
 
-    func vault() -> FileSnapshotStorage {
+    func makeStorage() -> FileSnapshotStorage {
         do throws(SnapshotFailure) {
-            return try FileSnapshotStorage(folder: "/disk", instance: "one", writer: "1", calls: calls, lanes: lanes)
+            return try FileSnapshotStorage(
+                folder: "/disk", instance: "one", writer: "1", calls: calls, executors: executors)
         } catch { preconditionFailure(error.text) }
     }
 
     /// Publishes a snapshot and returns its path, or nil if the storage fails to write it.
-    func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]], in vault: FileSnapshotStorage) -> String? {
+    func publish(_ identity: SnapshotIdentity, _ chunks: [[UInt8]], in storage: FileSnapshotStorage) -> String? {
         let before = Set(files.keys)
         do throws(SnapshotFailure) {
-            let sink = try vault.beginFile(identity)
+            let sink = try storage.beginFile(identity)
             for chunk in chunks {
                 let buffer = ByteBuffer()
                 buffer.append(contentsOf: chunk)
                 sink.write(buffer)
             }
             sink.finish()
-            lanes.work()
+            executors.work()
             guard sink.isDurable else { return nil }
             sink.publish()
-            lanes.work()
+            executors.work()
             return sink.isPublished ? files.keys.first { !before.contains($0) } : nil
         } catch { return nil }
     }
@@ -82,11 +83,11 @@ final class MemoryDisk: @unchecked Sendable {
     }
 }
 
-private final class WaitingLanes: ExecutorFactory, @unchecked Sendable {
+private final class ManualExecutorFactory: ExecutorFactory, @unchecked Sendable {
     private var queue: [@Sendable () -> Void] = []
 
-    func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
-        WaitingLane { [self] in queue.append($0) }
+    func makeExecutor(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
+        ManualExecutor { [self] in queue.append($0) }
     }
 
     func work() { while !queue.isEmpty { queue.removeFirst()() } }
@@ -100,7 +101,7 @@ private final class WaitingLanes: ExecutorFactory, @unchecked Sendable {
     }
 }
 
-private final class WaitingLane: BackgroundExecutor, @unchecked Sendable {
+private final class ManualExecutor: BackgroundExecutor, @unchecked Sendable {
     private let add: (@escaping @Sendable () -> Void) -> Void
 
     init(_ add: @escaping (@escaping @Sendable () -> Void) -> Void) { self.add = add }

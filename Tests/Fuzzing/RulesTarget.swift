@@ -9,7 +9,7 @@ extension FuzzTarget {
     /// The first four bytes seed a customer and the current time. The rest is the rule.
     static let rules = FuzzTarget(
         "rules",
-        words: [
+        tokens: [
             "orders(90d)", "spend(30d)", "average_order(7d)", "orders_total", "spend_total", "recency", "idle",
             "since_order",
             "typical_gap", "activity(7d)", "activity(28d)", "activity_trend", "tier", "lifecycle", "\"lost\"",
@@ -17,7 +17,7 @@ extension FuzzTarget {
             " && ", " || ", "!", "(", ")", " + ", " - ", " * ", " / ", " < ", " <= ", " > ", " >= ", " == ", " != ",
             "true",
             "false", "90d", "36h", "1ms", "52w", "0.5", "100", "999999999999999999", "0.000000000000000001",
-        ], longest: 260, check: { bytes throws(Finding) in try RulesCheck(bytes).run() })
+        ], maxLength: 260, check: { bytes throws(Finding) in try RulesCheck(bytes).run() })
 }
 
 private struct RulesCheck {
@@ -47,7 +47,7 @@ private struct RulesCheck {
                 "a problem at byte \(error.offset) of '\(text)': \(error.message)")
             return
         }
-        guard let rule = RuleReader.read(text) else {
+        guard let rule = ReferenceRuleParser.read(text) else {
             throw Finding("'\(text)' compiles, but the reference parser rejects it")
         }
         var result = (holds: false, until: Int64.max)
@@ -59,12 +59,12 @@ private struct RulesCheck {
         }
         try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), but its outlook says \(result.holds)")
         try Finding.require(result.until > now, "'\(text)' changes at \(result.until), which is not after \(now)")
-        for instant in samples(until: result.until) {
-            let expected = rule.holds(customer, at: instant)
+        for time in samples(until: result.until) {
+            let expected = rule.holds(customer, at: time)
             if expected == .close { continue }
             try Finding.require(
                 (expected == .yes) == result.holds,
-                "'\(text)' is \(result.holds) from \(now) until \(result.until), but the reference gives \(expected) at \(instant)"
+                "'\(text)' is \(result.holds) from \(now) until \(result.until), but the reference gives \(expected) at \(time)"
             )
         }
     }

@@ -8,59 +8,59 @@ extension FuzzTarget {
     /// If the first byte is even, the rest is a file whose checksums are repaired before it is read. Otherwise the rest
     /// supplies the content of a snapshot and one corruption to apply to it.
     static let snapshot = FuzzTarget(
-        "snapshot", words: ["RFMDSNAP", "RFMDSEND", "rfmd", "shop.events"],
+        "snapshot", tokens: ["RFMDSNAP", "RFMDSEND", "rfmd", "shop.events"],
         check: { bytes throws(Finding) in
             var choices = Choices(bytes)
             if choices.byte() & 1 == 0 {
                 try SnapshotCheck().readRepaired([UInt8](choices.remaining))
             } else {
-                try SnapshotCheck().changeOne(&choices)
+                try SnapshotCheck().checkCorruption(&choices)
             }
         })
 }
 
 struct SnapshotCheck {
     private let disk = MemoryDisk()
-    private let vault: FileSnapshotStorage
+    private let storage: FileSnapshotStorage
 
-    init() { vault = disk.vault() }
+    init() { storage = disk.makeStorage() }
 
     private func load(_ identity: SnapshotIdentity) -> Result<[[UInt8]], SnapshotFailure> {
         var chunks: [[UInt8]] = []
         do throws(SnapshotFailure) {
-            try vault.load(identity) { (bytes) throws(SnapshotFailure) in chunks.append([UInt8](bytes)) }
+            try storage.load(identity) { (bytes) throws(SnapshotFailure) in chunks.append([UInt8](bytes)) }
         } catch { return .failure(error) }
         return .success(chunks)
     }
 
     // MARK: Corrupting a valid file
 
-    func changeOne(_ choices: inout Choices) throws(Finding) {
+    func checkCorruption(_ choices: inout Choices) throws(Finding) {
         let identity = SnapshotIdentity(
             group: choices.text(), topics: (0..<choices.byte() % 4).map { _ in choices.text() },
             shard: choices.number() & .max,
             batch: choices.number(), chain: choices.digest(), journalRecord: [UInt8](choices.piece()))
         let chunks = (0..<choices.byte() % 4).map { _ in [UInt8](choices.piece()) }
-        guard let name = disk.publish(identity, chunks, in: vault), let bytes = disk.files[name] else {
+        guard let name = disk.publish(identity, chunks, in: storage), let bytes = disk.files[name] else {
             throw Finding("\(identity) cannot be written")
         }
         let read = load(identity)
         try Finding.require(read == .success(chunks), "the intact snapshot loads as \(read)")
-        let listed = vault.list(group: identity.group, shard: identity.shard)
+        let listed = storage.list(group: identity.group, shard: identity.shard)
         try Finding.require(
             listed.usable == [identity] && listed.damaged.isEmpty, "the snapshot is not listed: \(listed)")
 
         var changed = bytes
-        let place = Int(choices.number(UInt16.self)) % bytes.count
+        let index = Int(choices.number(UInt16.self)) % bytes.count
         switch choices.byte() % 4 {
-        case 0: changed[place] ^= max(1, choices.byte())
-        case 1: changed.removeSubrange(place...)
-        case 2: changed.insert(choices.byte(), at: place)
-        default: changed.remove(at: place)
+        case 0: changed[index] ^= max(1, choices.byte())
+        case 1: changed.removeSubrange(index...)
+        case 2: changed.insert(choices.byte(), at: index)
+        default: changed.remove(at: index)
         }
         disk.files[name] = changed
         switch load(identity) {
-        case .success: throw Finding("a change at byte \(place) of \(bytes.count) was not detected")
+        case .success: throw Finding("a change at byte \(index) of \(bytes.count) was not detected")
         case .failure(.damaged(_, let reason)): try Finding.require(!reason.isEmpty, "damage without a reason")
         // The file could only look like another format version if the corruption also produced a matching 32-bit
         // checksum.
@@ -72,7 +72,7 @@ struct SnapshotCheck {
 
     func readRepaired(_ bytes: [UInt8]) throws(Finding) {
         guard let (file, identity) = SnapshotRepair.repaired(bytes) else { return }
-        guard let name = disk.publish(identity, [], in: vault) else { throw Finding("\(identity) cannot be written") }
+        guard let name = disk.publish(identity, [], in: storage) else { throw Finding("\(identity) cannot be written") }
         disk.files[name] = file
         let chunks: [[UInt8]]
         switch load(identity) {
@@ -82,7 +82,7 @@ struct SnapshotCheck {
         }
         // Content that loaded must survive being written and loaded again.
         disk.files[name] = nil
-        guard disk.publish(identity, chunks, in: vault) == name else {
+        guard disk.publish(identity, chunks, in: storage) == name else {
             throw Finding("the loaded content cannot be written again")
         }
         let again = load(identity)
@@ -92,33 +92,33 @@ struct SnapshotCheck {
 
 /// An independent implementation of docs/development/formats/snapshot.md that rewrites a file with valid checksums.
 enum SnapshotRepair {
-    private static let identityBegins = 20
+    private static let identityOffset = 20
     private static let footerBytes = 64
 
     /// Returns the repaired file and its identity, or nil if the identity cannot be parsed.
     static func repaired(_ bytes: [UInt8]) -> ([UInt8], SnapshotIdentity)? {
         var file = bytes
-        guard file.count >= identityBegins + 16 + footerBytes else { return nil }
+        guard file.count >= identityOffset + 16 + footerBytes else { return nil }
         file.replaceSubrange(0..<8, with: Array("RFMDSNAP".utf8))
         let check = UInt32(truncatingIfNeeded: Digest(of: Array(file[..<12])).low)
         put(check, at: 12, in: &file)
         let length = Int(number(UInt32.self, at: 16, in: file))
-        let chunksBegin = identityBegins + length + 16
-        guard chunksBegin + footerBytes <= file.count,
-            let identity = identity(Array(file[identityBegins..<identityBegins + length]))
+        let chunksOffset = identityOffset + length + 16
+        guard chunksOffset + footerBytes <= file.count,
+            let identity = identity(Array(file[identityOffset..<identityOffset + length]))
         else { return nil }
-        var digest = Digest(of: Array(file[..<(identityBegins + length)]))
-        put(digest, at: identityBegins + length, in: &file)
+        var digest = Digest(of: Array(file[..<(identityOffset + length)]))
+        put(digest, at: identityOffset + length, in: &file)
         let end = file.count - footerBytes
-        var at = chunksBegin
+        var at = chunksOffset
         var index: UInt64 = 0
         var contentBytes: UInt64 = 0
         while end - at >= 24 {
             let stored = Int(number(UInt32.self, at: at + 16, in: file))
             guard stored <= end - at - 24 else { break }
-            let one = Digest(of: Array(file[(at + 16)..<(at + 24 + stored)]), seed: index + 1)
-            put(one, at: at, in: &file)
-            digest = Digest(of: bytesOf(digest) + bytesOf(one))
+            let chunkDigest = Digest(of: Array(file[(at + 16)..<(at + 24 + stored)]), seed: index + 1)
+            put(chunkDigest, at: at, in: &file)
+            digest = Digest(of: bytesOf(digest) + bytesOf(chunkDigest))
             contentBytes += UInt64(number(UInt32.self, at: at + 20, in: file))
             index += 1
             at += 24 + stored
@@ -139,12 +139,12 @@ enum SnapshotRepair {
                 let batch: UInt64 = try reader.read()
                 let chain = try reader.readDigest()
                 let shard: Int32 = try reader.read()
-                let group = try reader.readText()
+                let group = try reader.readString()
                 var topics: [String] = []
-                for _ in 0..<(try reader.read(UInt32.self)) { topics.append(try reader.readText()) }
+                for _ in 0..<(try reader.read(UInt32.self)) { topics.append(try reader.readString()) }
                 return SnapshotIdentity(
                     group: group, topics: topics, shard: shard, batch: batch, chain: chain,
-                    journalRecord: [UInt8](try reader.readCounted()))
+                    journalRecord: [UInt8](try reader.readLengthPrefixed()))
             } catch { return nil }
         }
     }

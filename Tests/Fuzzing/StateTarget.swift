@@ -42,10 +42,10 @@ struct StateCheck {
             try restore(engine, header, customers)
         } catch {
             try Finding.require(!error.reason.isEmpty, "rejected without a reason")
-            try StateCheck.isModest(engine, bytes.count)
+            try StateCheck.checkMemoryUse(engine, bytes.count)
             return
         }
-        try StateCheck.isModest(engine, bytes.count)
+        try StateCheck.checkMemoryUse(engine, bytes.count)
         let written = StateCheck.snapshot(engine)
         try Finding.require(
             // The input header has format 2. The field that format 3 adds is still zero.
@@ -61,7 +61,7 @@ struct StateCheck {
         try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs")
         // Both engines must make the same decisions from here on.
         var rules = (now: StateCheck.rules, before: StateCheck.oldRules)
-        for engine in [engine, again] where StateCheck.goOn(engine) {
+        for engine in [engine, again] where StateCheck.exercise(engine) {
             rules = (StateCheck.oldRules, StateCheck.rules)
         }
         try Finding.require(engine.effects.array == again.effects.array, "the two engines produce different effects")
@@ -87,9 +87,9 @@ struct StateCheck {
 
     /// Checks that memory use is proportionate to the size of the input. The fixed allowance is there because the first
     /// customers' ordinals may be far apart.
-    private static func isModest(_ engine: Engine, _ bytes: Int) throws(Finding) {
-        let most = 64 << 20 + bytes * 4_096
-        try Finding.require(engine.stateBytes <= most, "\(engine.stateBytes) bytes of memory for \(bytes)")
+    private static func checkMemoryUse(_ engine: Engine, _ bytes: Int) throws(Finding) {
+        let maxBytes = 64 << 20 + bytes * 4_096
+        try Finding.require(engine.stateBytes <= maxBytes, "\(engine.stateBytes) bytes of memory for \(bytes)")
     }
 
     static func snapshot(_ engine: Engine) -> (header: ByteBuffer, customers: ByteBuffer) {
@@ -123,26 +123,26 @@ struct StateCheck {
 
     /// Applies events for existing and new customers, advances the clock, and installs another rules version if the
     /// engine has settled. Returns true if it installed that version.
-    private static func goOn(_ engine: Engine) -> Bool {
+    private static func exercise(_ engine: Engine) -> Bool {
         let begin = min(max(engine.clock ?? 0, 0), Limits.latestTime - 5_000 * 86_400_000)
         let ids: [[UInt8]] = [Array("c0".utf8), Array("c1".utf8), Array("somebody new".utf8)]
         for (number, id) in ids.enumerated() {
-            let standing = OrderState(isGone: number == 1, updatedAt: begin, returned: number == 0 ? nil : 10)
+            let orderState = OrderState(isGone: number == 1, updatedAt: begin, returned: number == 0 ? nil : 10)
             for kind in [EngineInput.Kind.purchase, .click, .refund, .order] {
                 id.withUnsafeBytes { id in
-                    withUnsafePointer(to: standing) { standing in
+                    withUnsafePointer(to: orderState) { orderState in
                         let input = EngineInput(
                             kind: kind, customer: id, event: id, order: id, occurredAt: begin, amount: 100,
-                            addsToOrder: number == 0, clickDeduplication: 60_000, standing: standing)
+                            addsToOrder: number == 0, clickDeduplication: 60_000, orderState: orderState)
                         _ = engine.apply(input, at: max(begin, engine.clock ?? begin))
                     }
                 }
             }
         }
         for days in [Int64(0), 1, 40, 100, 1_200] {
-            let instant = begin + days * 86_400_000
+            let time = begin + days * 86_400_000
             for _ in 0..<3 where engine.clock.map({ $0 < Limits.latestTime - 5_000 }) ?? false {
-                engine.finishSlice(advancingTo: instant)
+                engine.finishSlice(advancingTo: time)
             }
         }
         if !engine.isSettled { return false }

@@ -2,44 +2,44 @@
 
 struct StrictJSON {
     private let bytes: UnsafeRawBufferPointer
-    private let mostDepth: Int
-    private var at = 0
+    private let maxDepth: Int
+    private var cursor = 0
 
     /// Returns true if `bytes` is a single JSON object in valid UTF-8, with values nested at most `depth` levels deep.
     static func isObject(_ bytes: UnsafeRawBufferPointer, depth: Int) -> Bool {
         guard String(validating: bytes, as: UTF8.self) != nil else { return false }
         var reader = StrictJSON(bytes, depth)
-        reader.skipBlanks()
+        reader.skipWhitespace()
         guard reader.peek == 0x7B, reader.value(depth: 1) else { return false }
-        reader.skipBlanks()
-        return reader.at == bytes.count
+        reader.skipWhitespace()
+        return reader.cursor == bytes.count
     }
 
-    private init(_ bytes: UnsafeRawBufferPointer, _ mostDepth: Int) {
+    private init(_ bytes: UnsafeRawBufferPointer, _ maxDepth: Int) {
         self.bytes = bytes
-        self.mostDepth = mostDepth
+        self.maxDepth = maxDepth
     }
 
-    private var peek: UInt8? { at < bytes.count ? bytes[at] : nil }
+    private var peek: UInt8? { cursor < bytes.count ? bytes[cursor] : nil }
 
     private mutating func take(_ byte: UInt8) -> Bool {
         guard peek == byte else { return false }
-        at += 1
+        cursor += 1
         return true
     }
 
     private mutating func take(_ word: StaticString) -> Bool {
         let length = word.utf8CodeUnitCount
-        guard bytes.count - at >= length,
-            bytes[at..<at + length].elementsEqual(
+        guard bytes.count - cursor >= length,
+            bytes[cursor..<cursor + length].elementsEqual(
                 UnsafeBufferPointer(start: word.utf8Start, count: length))
         else { return false }
-        at += length
+        cursor += length
         return true
     }
 
-    private mutating func skipBlanks() {
-        while let byte = peek, [0x20, 0x09, 0x0A, 0x0D].contains(byte) { at += 1 }
+    private mutating func skipWhitespace() {
+        while let byte = peek, [0x20, 0x09, 0x0A, 0x0D].contains(byte) { cursor += 1 }
     }
 
     /// Parses one value. `depth` is the value's nesting level, starting at 1.
@@ -47,9 +47,9 @@ struct StrictJSON {
         switch peek {
         case 0x7B:
             return collection(close: 0x7D, depth: depth) { reader in
-                reader.skipBlanks()
+                reader.skipWhitespace()
                 guard reader.string() else { return false }
-                reader.skipBlanks()
+                reader.skipWhitespace()
                 return reader.take(0x3A)
             }
         case 0x5B: return collection(close: 0x5D, depth: depth) { _ in true }
@@ -62,15 +62,15 @@ struct StrictJSON {
     }
 
     private mutating func collection(close: UInt8, depth: Int, before: (inout StrictJSON) -> Bool) -> Bool {
-        at += 1
-        skipBlanks()
+        cursor += 1
+        skipWhitespace()
         if take(close) { return true }
-        if depth >= mostDepth { return false }
+        if depth >= maxDepth { return false }
         while true {
             guard before(&self) else { return false }
-            skipBlanks()
+            skipWhitespace()
             guard value(depth: depth + 1) else { return false }
-            skipBlanks()
+            skipWhitespace()
             if take(close) { return true }
             guard take(0x2C) else { return false }
         }
@@ -79,7 +79,7 @@ struct StrictJSON {
     private mutating func string() -> Bool {
         guard take(0x22) else { return false }
         while let byte = peek {
-            at += 1
+            cursor += 1
             switch byte {
             case 0x22: return true
             case 0..<0x20: return false
@@ -93,7 +93,7 @@ struct StrictJSON {
     /// Parses an escape sequence. It rejects an unpaired surrogate, because a string must be valid Unicode.
     private mutating func escape() -> Bool {
         guard let byte = peek else { return false }
-        at += 1
+        cursor += 1
         guard byte == 0x75 else { return [0x22, 0x5C, 0x2F, 0x62, 0x66, 0x6E, 0x72, 0x74].contains(byte) }
         guard let first = hexadecimal() else { return false }
         switch first {
@@ -106,10 +106,10 @@ struct StrictJSON {
     }
 
     private mutating func hexadecimal() -> Int? {
-        guard bytes.count - at >= 4 else { return nil }
-        defer { at += 4 }
+        guard bytes.count - cursor >= 4 else { return nil }
+        defer { cursor += 4 }
         var value = 0
-        for byte in bytes[at..<at + 4] {
+        for byte in bytes[cursor..<cursor + 4] {
             guard let digit = Character(UnicodeScalar(byte)).hexDigitValue else { return nil }
             value = value * 16 + digit
         }
@@ -117,14 +117,14 @@ struct StrictJSON {
     }
 
     private mutating func digits() -> Int {
-        let start = at
-        while let byte = peek, byte >= 0x30, byte <= 0x39 { at += 1 }
-        return at - start
+        let start = cursor
+        while let byte = peek, byte >= 0x30, byte <= 0x39 { cursor += 1 }
+        return cursor - start
     }
 
     private mutating func number() -> Bool {
         _ = take(0x2D)
-        let start = at
+        let start = cursor
         let whole = digits()
         guard whole > 0, whole == 1 || bytes[start] != 0x30 else { return false }
         if take(0x2E), digits() == 0 { return false }

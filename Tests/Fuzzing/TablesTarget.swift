@@ -10,7 +10,7 @@ extension FuzzTarget {
     /// given explicitly.
     static let tables = FuzzTarget(
         "tables",
-        words: [
+        tokens: [
             "order no", "date", "customer", "total", "amount", "status", "quantity", "unit price", "item", "refund",
             "currency", "email",
             "订单编号", "Bestellnummer", "Betrag", "\"", "\"\"", ",", ";", "\t", "\r\n", "=\"", "'", "-", "1.234",
@@ -18,7 +18,7 @@ extension FuzzTarget {
             "03/04/2025", "2025-09-14 08:12:31", "14.09.25", "2.31E+18", "99999999999999999999", "paid", "cancelled",
             "Total", "€",
             "<c r=\"A1\" t=\"s\"><v>", "</v></c>", "<row r=\"2\">",
-        ], longest: 8_192, check: { bytes throws(Finding) in try TablesCheck.run(bytes) })
+        ], maxLength: 8_192, check: { bytes throws(Finding) in try TablesCheck.run(bytes) })
 }
 
 private enum TablesCheck {
@@ -29,13 +29,13 @@ private enum TablesCheck {
         if bytes.count % 2 == 1 {
             choices.zone = "Europe/Berlin"
             choices.currency = "EUR"
-            choices.dates = .dayFirst
-            choices.decimal = 0x2C
+            choices.dateOrder = .dayFirst
+            choices.decimalSeparator = 0x2C
         }
-        let surroundings = ImportSurroundings(
+        let environment = ImportEnvironment(
             now: now, zones: { name in TestZones.all.first { $0.name == name } }, progress: { _, _ in })
         let importer: Importer
-        do throws(Refusal) { importer = try Importer([Bytes(bytes)], choices, surroundings) } catch {
+        do throws(Refusal) { importer = try Importer([InMemoryFile(bytes)], choices, environment) } catch {
             return try Finding.require(error.message.count > 10, "rejected without a reason")
         }
         try Finding.require(!importer.report.isEmpty, "the import report is empty")
@@ -65,7 +65,7 @@ private enum TablesCheck {
     }
 }
 
-private final class Bytes: ImportFile {
+private final class InMemoryFile: ImportFile {
     let name = "orders"
     private let bytes: UnsafeRawBufferPointer
     var size: Int { bytes.count }

@@ -6,10 +6,10 @@ import Rules
 extension FuzzTarget {
     static let version = FuzzTarget(
         "version",
-        words: ["purchase", "refund", "click", "rfc3339", "ms", "low", "high", "/type", "recency >= 90", "tier"],
+        tokens: ["purchase", "refund", "click", "rfc3339", "ms", "low", "high", "/type", "recency >= 90", "tier"],
         check: { bytes throws(Finding) in
             guard let version = Version(encoded: bytes) else { return }
-            try VersionCheck.works(version)
+            try VersionCheck.checkUsable(version)
             try Finding.require(version.encoded.elementsEqual(bytes), "a non-canonical encoding was accepted")
         })
 }
@@ -17,12 +17,12 @@ extension FuzzTarget {
 enum VersionCheck {
     /// Checks that a rules version, whether decoded or built from a configuration, can be used without a crash. Its
     /// rules may still be rejected.
-    static func works(_ version: Version) throws(Finding) {
+    static func checkUsable(_ version: Version) throws(Finding) {
         let bytes = version.encoded
         let again = bytes.withUnsafeBytes { Version(encoded: $0) }
         try Finding.require(again == version, "the rules version changed in a round trip")
-        for instant in [Limits.earliestTime, 0, 1_761_000_000_000, Limits.latestTime] {
-            _ = version.zone.day(of: instant)
+        for time in [Limits.earliestTime, 0, 1_761_000_000_000, Limits.latestTime] {
+            _ = version.zone.day(of: time)
         }
         for mapping in version.mappings {
             let decoder = RecordDecoder(mapping, money: version.money)

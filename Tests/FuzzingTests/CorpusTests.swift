@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test(arguments: FuzzTarget.all.map(\.name))
-    func everyInputOfTheCorpusHolds(name: String) throws {
+    func everyCorpusInputPasses(name: String) throws {
         let target = try #require(FuzzTarget.all.first { $0.name == name })
         let corpus = try CorpusTests.corpus(target)
         #expect(corpus.count >= 5)
@@ -32,7 +32,7 @@ import Testing
     /// A trap kills the test process. The stack trace and the test's name show where it happened, and `make fuzz` finds
     /// the input.
     @Test(arguments: FuzzTarget.all.map(\.name))
-    func inputsMadeByChanceHold(name: String) throws {
+    func randomlyMutatedInputsPass(name: String) throws {
         let target = try #require(FuzzTarget.all.first { $0.name == name })
         let corpus = try CorpusTests.corpus(target).map(\.bytes)
         for seed in UInt64(1)...4 {

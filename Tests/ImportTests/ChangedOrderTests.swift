@@ -6,12 +6,12 @@ import Testing
 struct ChangedOrderTests {
     private func importer(_ text: String, sales: [String] = []) throws -> Importer {
         var choices = ImportChoices()
-        (choices.currency, choices.sales) = ("EUR", sales)
+        (choices.currency, choices.saleStatuses) = ("EUR", sales)
         return try Importer.read([MemoryFile(text)], choices)
     }
 
     /// The cancellation must be emitted, because an earlier export may have listed the order as paid.
-    @Test func aCanceledOrderIsToldAsGone() throws {
+    @Test func cancelledOrderIsEmittedAsGone() throws {
         let text = """
             order_id,email,created_at,total,status
             1,ann@x.de,2025-09-14T10:00:00Z,50.00,cancelled
@@ -23,32 +23,32 @@ struct ChangedOrderTests {
         #expect(events.first?["updated_at"] == "2025-10-15T10:00:00.000Z" && events.first?["amount"] == "50.00")
     }
 
-    @Test func aPartOfUnknownSizeThatWentBackIsTold() throws {
+    @Test func partialRefundWithoutAnAmountIsReported() throws {
         let text = """
             Order #,Email,Date,Total,Status
             1001,ann@x.de,9/14/2025,50.00,Complete
             1002,bo@x.de,9/15/2025,20.00,Partially refunded
             """
         let importer = try importer(text)
-        #expect(Told.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
+        #expect(Imported.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
         #expect(
             importer.report.contains(
                 "Not sure\n  1 partly refunded by an unknown amount, and counted in full: row 3\n"))
-        let undecided = try #require(importer.undecided)
-        #expect(undecided.contains("row 3") && undecided.hasSuffix("--sales 'Complete,Partially refunded'"))
-        #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).undecided == nil)
+        let pendingDecision = try #require(importer.pendingDecision)
+        #expect(pendingDecision.contains("row 3") && pendingDecision.hasSuffix("--sales 'Complete,Partially refunded'"))
+        #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).pendingDecision == nil)
     }
 
     /// For an order without a refund, Etsy writes 0.00 as the adjusted total. Other systems repeat the full amount.
-    @Test(arguments: ["0.00", "40.00"]) func whatIsLeftOfAnOrderSaysWhatWentBack(untouched: String) throws {
+    @Test(arguments: ["0.00", "40.00"]) func refundIsDerivedFromTheAdjustedTotal(totalWithoutRefund: String) throws {
         let text = """
             Sale Date,Order ID,Buyer User ID,Order Total,Status,Adjusted Order Total
-            09/14/25,1,teapotfan,40.00,,\(untouched)
+            09/14/25,1,teapotfan,40.00,,\(totalWithoutRefund)
             08/30/25,2,oldkettle,37.40,Partially Refunded,27.40
             """
         let importer = try importer(text)
-        #expect(Told.orders(importer.events) == ["oldkettle 37.40 -10.00", "teapotfan 40.00"])
-        #expect(importer.undecided == nil)
+        #expect(Imported.orders(importer.events) == ["oldkettle 37.40 -10.00", "teapotfan 40.00"])
+        #expect(importer.pendingDecision == nil)
     }
 
     @Test(arguments: [
@@ -60,30 +60,30 @@ struct ChangedOrderTests {
         ("discount %", ["0.1", "0", "0.5"], ["u1 38.00", "u2 3.50"]),
         ("discount amount", ["0.10", "0", "0.50"], ["u1 40.90", "u2 6.50"]),
     ])
-    func aDiscountIsTakenOffPricesTimesQuantities(name: String, cells: [String], orders: [String]) throws {
+    func discountIsDeductedFromPriceTimesQuantity(name: String, cells: [String], orders: [String]) throws {
         let text = """
             order_id,user_id,item_price,qty,\(name),created_at
             1,u1,10.00,3,\(cells[0]),2025-09-14T08:12:31Z
             1,u1,5.50,2,\(cells[1]),2025-09-14T08:12:31Z
             2,u2,7.00,1,\(cells[2]),2025-09-15T08:12:31Z
             """
-        #expect(try Told.orders(text) == orders)
+        #expect(try Imported.orders(text) == orders)
     }
 
-    @Test func aDiscountThatMayBeAShareIsRefused() {
+    @Test func discountThatMayBeAFractionIsRefused() {
         let text = "order_id,user_id,price,qty,discount,date\n1,u1,10.00,3,0.15,2025-09-14\n2,u2,7.00,1,0,2025-09-15\n"
-        #expect(Told.refusal(text).contains("'discount' may be money or a share, such as '0.15'"))
+        #expect(Imported.refusal(text).contains("'discount' may be money or a share, such as '0.15'"))
     }
 
     @Test(arguments: [("is_test", "0", "1"), ("Livemode", "true", "false"), ("Test", "no", "yes")])
-    func testsAreNoOrders(name: String, real: String, test: String) throws {
+    func testOrdersAreSkipped(name: String, real: String, test: String) throws {
         let text = """
             order_id,user_id,created_at,total,\(name)
             1,u1,2025-09-14T10:00:00Z,10.00,\(real)
             2,u1,2025-09-15T10:00:00Z,40.00,\(test)
             """
         let importer = try importer(text)
-        #expect(Told.orders(importer.events) == ["u1 10.00"])
+        #expect(Imported.orders(importer.events) == ["u1 10.00"])
         #expect(importer.report.contains("1 a test: row 3\n"))
     }
 }

@@ -5,7 +5,7 @@ import Testing
 @Suite struct ColumnValuesTests {
     typealias Export = OrdinaryExportsTests.Export
 
-    static let proved = [
+    static let exports = [
         Export(
             "a purchase month is not an order number",
             """
@@ -248,7 +248,7 @@ import Testing
             """, orders: ["ann 9.00 -2.00", "bo 8.00 -8.00", "cy 7.00", "cy 6.00", "cy 5.00"]),
     ]
 
-    @Test(arguments: proved) func whatTheValuesProveIsTaken(export: Export) throws {
-        try OrdinaryExportsTests().whoBoughtForHowMuch(export: export)
+    @Test(arguments: exports) func columnsAreIdentifiedByTheirValues(export: Export) throws {
+        try OrdinaryExportsTests().importsTheExpectedOrders(export: export)
     }
 }

@@ -3,23 +3,23 @@ import Import
 import Testing
 
 @Suite struct CustomerNamesTests {
-    @Test func whatIsNamedAlikeFits() {
-        #expect(CustomerNames.difference(["17", "a@x.de"], ["a@x.de", "17", "18"]) == nil)
-        #expect(CustomerNames.difference([], ["a@x.de"]) == nil)
-        #expect(CustomerNames.difference(["17", "18"], ["21"]) == nil)
+    @Test func idsOfTheSameKindMatch() {
+        #expect(CustomerNames.mismatch(["17", "a@x.de"], ["a@x.de", "17", "18"]) == nil)
+        #expect(CustomerNames.mismatch([], ["a@x.de"]) == nil)
+        #expect(CustomerNames.mismatch(["17", "18"], ["21"]) == nil)
         // Guests have no customer number.
-        #expect(CustomerNames.difference(["17", "18"], ["21", "a@x.de"]) == nil)
+        #expect(CustomerNames.mismatch(["17", "18"], ["21", "a@x.de"]) == nil)
     }
 
-    @Test func addressesAreNoNumbers() throws {
-        let told = try #require(CustomerNames.difference(["17", "18", "19"], ["a@x.de", "b@x.de"]))
-        #expect(told.hasPrefix("customers are named by e-mail address in the files, as 'a@x.de', and by number"))
-        #expect(told.contains("--customers FILE") && told.contains("--buyer COLUMN"))
+    @Test func emailAddressesDoNotMatchCustomerNumbers() throws {
+        let message = try #require(CustomerNames.mismatch(["17", "18", "19"], ["a@x.de", "b@x.de"]))
+        #expect(message.hasPrefix("customers are named by e-mail address in the files, as 'a@x.de', and by number"))
+        #expect(message.contains("--customers FILE") && message.contains("--buyer COLUMN"))
     }
 
     /// One guest who appears on both sides proves nothing about the customers who have a number.
-    @Test func oneGuestProvesNothing() {
-        #expect(CustomerNames.difference(["17", "18", "guest@x.de"], ["guest@x.de", "b@x.de", "c@x.de"]) != nil)
+    @Test func oneSharedGuestDoesNotHideAMismatch() {
+        #expect(CustomerNames.mismatch(["17", "18", "guest@x.de"], ["guest@x.de", "b@x.de", "c@x.de"]) != nil)
     }
 
     private static let numbers = Set((0..<40).map { "\(482_211 + 17 * $0)" })
@@ -28,30 +28,33 @@ import Testing
         (0..<40).map { "+49 170 12345\(10 + $0)" }, (0..<40).map { "017012345\(10 + $0)" },
         (0..<40).map { "138001380\(10 + $0)" }, (0..<40).map { "21255512\(10 + $0)" },
     ])
-    func telephonesAreNoCustomerNumbers(telephones: [String]) throws {
-        let told = try #require(CustomerNames.difference(Self.numbers, Set(telephones)))
-        #expect(told.contains("by telephone number in the files, as '\(telephones[0])'"), "\(told)")
-        #expect(told.contains("by number in the live records, as '482211'. None of the 40 customers in the files is"))
-        let turned = try #require(CustomerNames.difference(Set(telephones), Self.numbers))
-        #expect(turned.contains("by number in the files") && turned.contains("by telephone number in the live records"))
+    func phoneNumbersDoNotMatchCustomerNumbers(telephones: [String]) throws {
+        let message = try #require(CustomerNames.mismatch(Self.numbers, Set(telephones)))
+        #expect(message.contains("by telephone number in the files, as '\(telephones[0])'"), "\(message)")
+        #expect(
+            message.contains("by number in the live records, as '482211'. None of the 40 customers in the files is"))
+        let reversedMessage = try #require(CustomerNames.mismatch(Set(telephones), Self.numbers))
+        #expect(
+            reversedMessage.contains("by number in the files")
+                && reversedMessage.contains("by telephone number in the live records"))
     }
 
     /// A shop's customer numbers grow over time, and some have as many digits as a phone number.
-    @Test func numbersOfOtherLengthsAreNumbers() {
-        #expect(CustomerNames.difference(Self.numbers, Set((1...5_000).map(String.init))) == nil)
+    @Test func customerNumbersOfDifferentLengthsMatch() {
+        #expect(CustomerNames.mismatch(Self.numbers, Set((1...5_000).map(String.init))) == nil)
         let long = { (from: Int) in Set((0..<40).map { "\(from + 32_767 * $0)" }) }
-        #expect(CustomerNames.difference(long(7_402_118_864_129), long(4_211_886_412)) == nil)
-        #expect(CustomerNames.difference(long(7_402_118_864), long(7_302_118_864)) == nil)
+        #expect(CustomerNames.mismatch(long(7_402_118_864_129), long(4_211_886_412)) == nil)
+        #expect(CustomerNames.mismatch(long(7_402_118_864), long(7_302_118_864)) == nil)
     }
 
-    @Test func guestsAreNamedByTheirAddressInLiveRecordsAlone() {
+    @Test func guestEmailsOnlyInLiveRecordsAreAccepted() {
         let live = Self.numbers.union((0..<20).map { "guest\($0)@x.de" })
-        #expect(CustomerNames.difference(live, ["17", "18", "19"]) == nil)
+        #expect(CustomerNames.mismatch(live, ["17", "18", "19"]) == nil)
     }
 
     @Test(arguments: [("+491701234567", "0170 1234567"), ("00482211", "482211"), ("Ann_W", "ann_w")])
-    func aNameThatIsWrittenOtherwiseIsNoticed(live: String, imported: String) throws {
-        let told = try #require(CustomerNames.difference([live, "zoe"], [imported, "bo"]))
-        #expect(told.hasPrefix("one customer is '\(imported)' in the files and '\(live)' in the live records"))
+    func differentSpellingOfAnIdIsDetected(live: String, imported: String) throws {
+        let message = try #require(CustomerNames.mismatch([live, "zoe"], [imported, "bo"]))
+        #expect(message.hasPrefix("one customer is '\(imported)' in the files and '\(live)' in the live records"))
     }
 }

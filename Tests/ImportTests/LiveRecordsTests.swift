@@ -46,18 +46,18 @@ struct LiveRecordsTests {
         Live(customer: "7402118864129", order: "5830114402561"), Live(customer: "bo@x.de", order: "5830127739137"),
     ]
 
-    @Test func whoOrderedIsWhoTheLiveRecordsSay() throws {
+    @Test func liveCustomerIdsTakePrecedence() throws {
         let importer = try importer(Self.shop)
-        let told = try records(importer, Self.live).join()
+        let summary = try records(importer, Self.live).join()
         #expect(
             owners(importer) == [
                 "5830114279681 7402118864129", "5830114341121 bo@x.de", "5830114402561 7402118864129",
             ])
-        #expect(told == "1 customers are named as in the live records, such as 'ann@x.de' as '7402118864129'\n")
+        #expect(summary == "1 customers are named as in the live records, such as 'ann@x.de' as '7402118864129'\n")
     }
 
     /// The customer export has a number for everyone, including customers who buy as guests.
-    @Test func aGuestStaysAGuestThoughHeHasANumber() throws {
+    @Test func guestKeepsTheirLiveIdDespiteACustomerNumber() throws {
         let customers = "Customer ID,Email\n7402118864129,ann@x.de\n7402118896897,bo@x.de\n"
         let importer = try importer(Self.shop, customers: customers)
         _ = try records(importer, Self.live).join()
@@ -67,7 +67,7 @@ struct LiveRecordsTests {
             ])
     }
 
-    @Test func guestsBesideCustomersWithANumberAreNoneTwice() throws {
+    @Test func guestsAndNumberedCustomersAreNotDuplicated() throws {
         let rows = (0..<100).map { "\(1_000 + $0),2025-09-14T08:12:31Z,user\($0)@x.de,10.00\n" }
         let live = (0..<100).map { number in
             Live(customer: number % 10 < 6 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
@@ -78,7 +78,7 @@ struct LiveRecordsTests {
     }
 
     /// Customers who ordered only before the live records begin may have a customer number too.
-    @Test func othersOfWhomNoRecordTellsAreRefused() throws {
+    @Test func unmatchedCustomersWhoMayHaveANumberAreRefused() throws {
         let rows = (0..<40).map { "\(1_000 + $0),2025-0\($0 < 20 ? 1 : 9)-14T08:12:31Z,user\($0)@x.de,10.00\n" }
         let live = (20..<40).map { number in
             Live(customer: number % 10 < 8 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
@@ -93,13 +93,13 @@ struct LiveRecordsTests {
         #expect(owners(importer).first == "1000 user0@x.de")
     }
 
-    @Test func numbersThatBeginAnewAreOtherOrders() throws {
+    @Test func reusedOrderNumberDoesNotMatchALiveOrder() throws {
         let importer = try importer("receipt no,date,customer no,total\n17,2024-09-14,K1,30.00\n")
         _ = try records(importer, [Live(customer: "K2", order: "17")]).join()
         #expect(owners(importer) == ["17 K1"])
     }
 
-    @Test func whatWasToldBeforeIsMarked() throws {
+    @Test func alreadyKnownOrdersAreMarked() throws {
         let orders = """
             order no,date,customer no,total,status
             A-1,2024-01-14,K1,30.00,paid
@@ -107,35 +107,35 @@ struct LiveRecordsTests {
             A-3,2025-09-14,K2,30.00,cancelled
             A-4,2025-09-14,K1,30.00,cancelled
             """
-        func told(isCutOff: Bool) throws -> [String: Bool] {
+        func knownOrders(isTruncated: Bool) throws -> [String: Bool] {
             let importer = try importer(orders)
             let live = [Live(customer: "K1", order: "A-2"), Live(customer: "K2", order: "A-3")]
             let records = records(importer, live)
-            records.isCutOff = isCutOff
+            records.isTruncated = isTruncated
             _ = try records.join()
-            var told: [String: Bool] = [:]
+            var knownOrders: [String: Bool] = [:]
             let ids = importer.events.map { $0["order_id"] ?? "" }
-            var place = 0
+            var index = 0
             importer.forEachEvent { event in
-                told[ids[place]] = event.isTold
-                place += 1
+                knownOrders[ids[index]] = event.isAlreadyKnown
+                index += 1
             }
-            return told
+            return knownOrders
         }
         // An order that never counted needs no cancellation event.
-        #expect(try told(isCutOff: false) == ["A-1": false, "A-2": true, "A-3": true])
-        #expect(try told(isCutOff: true) == ["A-1": true, "A-2": true, "A-3": true, "A-4": true])
+        #expect(try knownOrders(isTruncated: false) == ["A-1": false, "A-2": true, "A-3": true])
+        #expect(try knownOrders(isTruncated: true) == ["A-1": true, "A-2": true, "A-3": true, "A-4": true])
     }
 
-    @Test func anEarlierImportKeepsItsNames() throws {
+    @Test func ordersKeepTheCustomerIdsOfAnEarlierImport() throws {
         let importer = try importer("order no,date,customer no,total\nA-1,2025-09-14,17,30.00\n")
-        let told = try records(importer, [Live(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
+        let summary = try records(importer, [Live(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
         #expect(owners(importer) == ["A-1 ann@x.de"])
-        #expect(told == "1 orders were assigned to another customer id by an earlier import, and keep it\n")
+        #expect(summary == "1 orders were assigned to another customer id by an earlier import, and keep it\n")
     }
 
     /// A till restarts its numbering every year. This year's order must not replace last year's order with that number.
-    @Test func anOrderOfAnotherYearGetsANameOfItsOwn() throws {
+    @Test func orderNumberReusedInAnotherYearGetsItsOwnId() throws {
         let file = "order no,date,customer,total\n2,2026-01-20,ann,8.00\n3,2026-01-21,ann,9.00\n"
         for _ in 0..<2 {
             let importer = try importer(file)
@@ -149,7 +149,7 @@ struct LiveRecordsTests {
     }
 
     /// Without an export time, the import cannot know whether the files already include the live refund.
-    @Test func whatWentBackSinceAnUnknownDayIsAskedFor() throws {
+    @Test func laterLiveRefundRequiresTheExportTime() throws {
         let file =
             "order no,date,customer,total,refunded\nA-17,2025-09-14,ann,50.00,10.00\nA-18,2025-09-15,ann,9.00,0\n"
         let importer = try importer(file)

@@ -13,9 +13,9 @@ final class MemoryFile: ImportFile {
 
     convenience init(_ text: String) { self.init("orders.csv", Array(text.utf8)) }
 
-    func read(at offset: Int, into room: UnsafeMutableRawBufferPointer) -> Int {
-        let count = max(0, min(room.count, bytes.count - offset))
-        room.copyBytes(from: bytes[offset..<offset + count])
+    func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) -> Int {
+        let count = max(0, min(buffer.count, bytes.count - offset))
+        buffer.copyBytes(from: bytes[offset..<offset + count])
         return count
     }
 }
@@ -24,12 +24,12 @@ enum SystemZones {
     /// Loads a zone through Foundation, which reads the same zone files as rfmd with an independent implementation.
     static func load(_ name: String) -> ZoneTable? {
         guard let zone = TimeZone(identifier: name) else { return nil }
-        var instant = Date(timeIntervalSince1970: 946_684_800)
-        var (transitions, offsets) = ([Int64](), [Int64(zone.secondsFromGMT(for: instant)) * 1_000])
-        while let next = zone.nextDaylightSavingTimeTransition(after: instant),
+        var date = Date(timeIntervalSince1970: 946_684_800)
+        var (transitions, offsets) = ([Int64](), [Int64(zone.secondsFromGMT(for: date)) * 1_000])
+        while let next = zone.nextDaylightSavingTimeTransition(after: date),
             next.timeIntervalSince1970 < 2_000_000_000
         {
-            instant = next
+            date = next
             transitions.append(Int64(next.timeIntervalSince1970) * 1_000)
             offsets.append(Int64(zone.secondsFromGMT(for: next)) * 1_000)
         }
@@ -43,9 +43,9 @@ extension Importer {
         _ files: [MemoryFile], customers: MemoryFile? = nil, _ choices: ImportChoices = ImportChoices(),
         currency: String? = nil
     ) throws(Refusal) -> Importer {
-        var surroundings = ImportSurroundings(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
-        surroundings.currency = currency
-        return try Importer(files, customers: customers, choices, surroundings)
+        var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
+        environment.currency = currency
+        return try Importer(files, customers: customers, choices, environment)
     }
 
     var events: [[String: String]] {
@@ -58,7 +58,7 @@ extension Importer {
 }
 
 /// Imports a table and returns the result in a form that is easy to compare.
-enum Told {
+enum Imported {
     static func events(
         _ text: String, currency: String? = "EUR", _ change: (inout ImportChoices) -> Void = { _ in }
     ) throws(Refusal) -> [[String: String]] {

@@ -209,11 +209,11 @@ import Testing
             orders: ["a 5.00", "b 6.50"]),
     ]
 
-    @Test(arguments: exports) func whoBoughtForHowMuch(export: Export) throws {
+    @Test(arguments: exports) func importsTheExpectedOrders(export: Export) throws {
         var choices = ImportChoices()
         (choices.currency, choices.zone) = ("EUR", "UTC")
         let files = export.files.enumerated().map { MemoryFile("orders-\($0).csv", Array($1.utf8)) }
-        let found = Told.orders(try Importer.read(files, choices).events)
+        let found = Imported.orders(try Importer.read(files, choices).events)
         #expect(found == export.orders, "\(found)")
     }
 
@@ -221,27 +221,27 @@ import Testing
     @Test func aTableWithoutBuyersIsRefused() {
         let table =
             "Order,Name,Kind,Created At,Status,Amount,Currency\n5001,#1001,sale,2025-09-14 10:00:00 +0200,success,20.00,EUR\n5002,#1002,sale,2025-09-15 10:01:00 +0200,success,26.00,EUR\n"
-        #expect(Told.refusal(table).contains("the customer (use --buyer"))
+        #expect(Imported.refusal(table).contains("the customer (use --buyer"))
     }
 
-    @Test func numbersThatMeanAStatusAreAskedFor() throws {
+    @Test func numericStatusesRequireAnOption() throws {
         let table =
             "orderId;customerId;orderTime;invoiceAmount;status\n57;1;2025-09-14;201.86;2\n58;2;2025-09-15;50.00;-1\n59;2;2025-09-16;51.00;4\n"
-        #expect(Told.refusal(table).contains("--no-sales '-1,2,4'"))
-        #expect(Told.orders(try Told.events(table) { $0.sales = ["2"] }) == ["1 201.86"])
-        #expect(Told.orders(try Told.events(table) { $0.otherStatuses = ["-1", "4"] }) == ["1 201.86"])
+        #expect(Imported.refusal(table).contains("--no-sales '-1,2,4'"))
+        #expect(Imported.orders(try Imported.events(table) { $0.saleStatuses = ["2"] }) == ["1 201.86"])
+        #expect(Imported.orders(try Imported.events(table) { $0.nonSaleStatuses = ["-1", "4"] }) == ["1 201.86"])
     }
 
     /// Excluding an unknown status with `--no-sales` keeps the statuses that are known to be sales.
-    @Test func aWordThatIsNoSaleIsNamedAlone() throws {
+    @Test func excludingAnUnknownStatusKeepsKnownSales() throws {
         let table =
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
         #expect(
-            Told.refusal(table).contains(
+            Imported.refusal(table).contains(
                 "--no-sales 'Xyzzy'. If they count, list them with the others: --sales 'Livré,Paiement accepté,Xyzzy'"
             ))
         #expect(
-            Told.orders(try Told.events(table) { $0.otherStatuses = ["Xyzzy"] }) == [
+            Imported.orders(try Imported.events(table) { $0.nonSaleStatuses = ["Xyzzy"] }) == [
                 "J. DUPONT 50.00", "M. ROUX 20.00",
             ])
     }
@@ -251,25 +251,25 @@ import Testing
         ("Numero ordine;Data;Cliente;Totale", "Nicol\u{f2} Rossi"),
         ("N\u{ba} de pedido;Fecha;Cliente;Importe total", "Jos\u{e9} Mu\u{f1}oz"),
     ])
-    func westernLettersAreRead(header: String, name: String) throws {
+    func windowsEncodingIsDecoded(header: String, name: String) throws {
         let text =
             "\(header)\n1;14/09/2025;\(name);10,00 \u{20ac}\n2;15/09/2025;\(name);20,00 \u{20ac}\n3;16/09/2025;Ann Weber;5,00 \u{20ac}\n"
         let bytes = text.unicodeScalars.map { $0 == "\u{20ac}" ? 0x80 : UInt8($0.value) }
-        let orders = Told.orders(try Importer.read([MemoryFile("orders.csv", bytes)]).events)
+        let orders = Imported.orders(try Importer.read([MemoryFile("orders.csv", bytes)]).events)
         #expect(orders == ["\(name) 10.00", "\(name) 20.00", "Ann Weber 5.00"], "\(orders)")
     }
 
     @Test(arguments: [("CP850", [0x94, 0x81] as [UInt8]), ("a Mac's", [0x9A, 0x9F])])
-    func lettersOfOldMachinesAreRead(name: String, letters: [UInt8]) throws {
+    func dosAndMacEncodingsAreDecoded(name: String, letters: [UInt8]) throws {
         let text = "Nr;Datum;Kunde;Betrag\n1;14.09.2025;J1rn M2ller;10,00\n2;15.09.2025;J1rn M2ller;20,00\n"
         var bytes = Array(text.utf8)
-        for place in bytes.indices.dropLast() where bytes[place + 1] == 0x72 && bytes[place] == 0x31 {
-            bytes[place] = letters[0]
+        for index in bytes.indices.dropLast() where bytes[index + 1] == 0x72 && bytes[index] == 0x31 {
+            bytes[index] = letters[0]
         }
-        for place in bytes.indices.dropLast() where bytes[place + 1] == 0x6C && bytes[place] == 0x32 {
-            bytes[place] = letters[1]
+        for index in bytes.indices.dropLast() where bytes[index + 1] == 0x6C && bytes[index] == 0x32 {
+            bytes[index] = letters[1]
         }
-        let orders = Told.orders(try Importer.read([MemoryFile("orders.csv", bytes)], currency: "EUR").events)
+        let orders = Imported.orders(try Importer.read([MemoryFile("orders.csv", bytes)], currency: "EUR").events)
         #expect(orders == ["J\u{f6}rn M\u{fc}ller 10.00", "J\u{f6}rn M\u{fc}ller 20.00"], "\(orders)")
     }
 
@@ -278,17 +278,17 @@ import Testing
         return MemoryFile(name, Array(try Data(contentsOf: file)))
     }
 
-    @Test func aCellOverSeveralRowsHoldsForAllOfThem() throws {
-        let orders = Told.orders(try Importer.read([try workbook("merged.xlsx")], currency: "EUR").events)
+    @Test func mergedCellAppliesToAllItsRows() throws {
+        let orders = Imported.orders(try Importer.read([try workbook("merged.xlsx")], currency: "EUR").events)
         #expect(orders == ["ann 20.00", "ann 30.00"])
     }
 
     /// The spreadsheet parsed 5 September as 9 May, and left 09/14/2025 in the same column as a string.
-    @Test func datesThatASpreadsheetTurnedRoundAreRefused() throws {
+    @Test func datesWithDayAndMonthSwappedAreRefused() throws {
         let file = try workbook("mangled.xlsx")
         #expect(throws: Refusal.self) { try Importer.read([file], currency: "EUR") }
         var choices = ImportChoices()
-        choices.dates = .monthFirst
+        choices.dateOrder = .monthFirst
         #expect(try Importer.read([file], choices, currency: "EUR").events.count == 2)
     }
 }

@@ -217,9 +217,9 @@ import Testing
             """, orders: ["7 115.00", "7 230.00"]),
     ]
 
-    @Test(arguments: exports) func whoBoughtForHowMuch(export: Export) throws {
-        let events = try Told.events(export.files[0]) { $0.zone = "UTC" }
-        #expect(Told.orders(events) == export.orders)
+    @Test(arguments: exports) func importsTheExpectedOrders(export: Export) throws {
+        let events = try Imported.events(export.files[0]) { $0.zone = "UTC" }
+        #expect(Imported.orders(events) == export.orders)
     }
 
     private static func table(_ column: String, _ words: String...) -> String {
@@ -233,50 +233,50 @@ import Testing
         (table("Type", "Payment", "Withdrawal", "Xa", "Xb", "Xc"), "'Type' says 'Xa', 'Xb', 'Xc'"),
         (table("订单状态", "未付款", "甲", "乙"), "which orders count?"),
         (table("Status", "paid", "paid", "paid", "Xa", "Xb"), "--sales 'paid,Xa,Xb'"),
-    ]) func whatIsNotKnownIsRefused(table: String, reason: String) {
-        #expect(Told.refusal(table).contains(reason), "\(Told.refusal(table))")
+    ]) func missingDataAndUnknownStatusesAreRefused(table: String, reason: String) {
+        #expect(Imported.refusal(table).contains(reason), "\(Imported.refusal(table))")
     }
 
-    @Test func ordersThatArePaidAtTheDoorMayBeNamedAsSales() throws {
+    @Test func cashOnDeliveryOrdersCanBeDeclaredSales() throws {
         let table =
             "Name,Email,Financial Status,Total,Created at,Outstanding Balance\n#1,a@x.com,pending,9.00,2025-01-24,9.00\n"
-        #expect(Told.orders(try Told.events(table) { $0.sales = ["pending"] }) == ["a@x.com 9.00"])
+        #expect(Imported.orders(try Imported.events(table) { $0.saleStatuses = ["pending"] }) == ["a@x.com 9.00"])
     }
 
-    @Test func aPivotTableBesideTheOrdersIsLeftOut() throws {
+    @Test func pivotTableAlongsideOrdersIsSkipped() throws {
         let pivot = MemoryFile("pivot.csv", Array("Region,Sum of Sales,Sum of Sales\nEast,10,20\n".utf8))
         let importer = try Importer.read([pivot, MemoryFile(Self.table("Status", "paid"))], currency: "EUR")
-        #expect(Told.orders(importer.events) == ["c0 5.00"])
+        #expect(Imported.orders(importer.events) == ["c0 5.00"])
     }
 
-    @Test func aSaleIsOfItsDayWheneverItWasEntered() throws {
-        let events = try Told.events(
+    @Test func transactionDateIsPreferredToCreationDate() throws {
+        let events = try Imported.events(
             "id,customer_id,created_at,transaction_date,total\n1,7,2025-03-20,2025-01-14,5.00\n")
         #expect(events.map { $0["occurred_at"]?.prefix(10) } == ["2025-01-14"])
     }
 
     @Test(arguments: ["Returned,Order ID\nYes,2\nNo,1\n", "Order ID,Status\n1,Return rejected\n2,Returned\n"])
-    func returnsMayBeNothingButNumbers(returns: String) throws {
+    func returnsTableMayListOnlyOrderNumbers(returns: String) throws {
         let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
         let importer = try Importer.read(files, currency: "EUR")
-        #expect(Told.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
+        #expect(Imported.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
         #expect(importer.report.contains("1 orders that it lists were returned in full"))
     }
 
-    @Test func ofTwoPricesTheUserNamesOne() throws {
+    @Test func twoPriceColumnsRequireTheAmountOption() throws {
         let table = "Pedido,Cliente,Cantidad,Precio compra,Precio venta,Fecha\n1,ana,2,60.50,100,2025-01-20\n"
-        #expect(Told.refusal(table).contains("--amount 'Precio venta'"))
-        #expect(Told.orders(try Told.events(table) { $0.columns[.amount] = "Precio venta" }) == ["ana 200.00"])
+        #expect(Imported.refusal(table).contains("--amount 'Precio venta'"))
+        #expect(Imported.orders(try Imported.events(table) { $0.columns[.amount] = "Precio venta" }) == ["ana 200.00"])
     }
 
     @Test(arguments: [("checkouts_export_1.csv", "c0 5.00"), ("Credit_Note.csv", "c0 5.00 -2.00")])
-    func theNameOfAFileSaysThatItHasNoSales(name: String, order: String) throws {
+    func fileNameMarksATableWithoutSales(name: String, order: String) throws {
         let other = MemoryFile(name, Array("Date,Customer,Total\n2025-01-20,c0,2.00\n".utf8))
         let importer = try Importer.read([MemoryFile(Self.table("Sales person", "Bob")), other], currency: "EUR")
-        #expect(Told.orders(importer.events) == [order] && importer.currencies == ["EUR"])
+        #expect(Imported.orders(importer.events) == [order] && importer.currencies == ["EUR"])
     }
 
-    @Test func anotherDayAndAnotherCustomerAreTold() throws {
+    @Test func alternativeDateAndCustomerColumnsAreReported() throws {
         let table =
             "Created,Effective date,Customer ID,Customer name,Total\n2025-03-20,2025-01-14,7,Ann Lee,1.00\n2025-03-20,2025-01-15,7,Bo Lind,2.00\n"
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report

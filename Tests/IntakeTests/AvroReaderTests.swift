@@ -35,7 +35,7 @@ import Testing
             (#"{"type":"map","values":"int"}"#, [2, 2, 0x61, 2, 0], #"{"a":1}"#),
             (#"["null","int"]"#, [2, 2], "1"), (#"["null",{"type":"string"}]"#, [0], "null"),
         ] as [(String, [UInt8], String)])
-    func everyTypeHasItsJSON(schema: String, bytes: [UInt8], expected: String) throws {
+    func everyTypeIsConvertedToJSON(schema: String, bytes: [UInt8], expected: String) throws {
         #expect(try json(schema, bytes) == expected)
     }
 
@@ -99,7 +99,7 @@ import Testing
 
     /// Nested types inherit the namespace, and a type may refer to itself or to types in other schemas. Defaults do not
     /// affect the encoding.
-    @Test func namesAreFound() throws {
+    @Test func namedTypesAreResolved() throws {
         let line =
             #"{"type":"record","name":"Line","namespace":"shop.parts","fields":[{"name":"n","type":"int","default":1}]}"#
         let order = #"""
@@ -153,7 +153,7 @@ import Testing
                 String(repeating: "/a", count: 63) + ": it is nested deeper than 64"
             ),
         ] as [(String, [UInt8], String)])
-    func bytesThatAreNoneAreRefused(schema: String, bytes: [UInt8], expected: String) {
+    func invalidDataIsRejected(schema: String, bytes: [UInt8], expected: String) {
         let found = failure(schema, bytes)
         #expect(found == expected)
     }
@@ -167,7 +167,7 @@ import Testing
         (#"{"type":"fixed","name":"f","size":-1}"#, "a fixed type of the schema has no 'size'"),
         (#"{"type":"record","name":"r","fields":[{}]}"#, "a field of the schema lacks 'name' or 'type'"),
     ])
-    func schemasThatAreNoneAreRefused(schema: String, expected: String) {
+    func invalidSchemasAreRejected(schema: String, expected: String) {
         #expect(failure(schema, []) == expected)
     }
 }

@@ -38,9 +38,9 @@ import Worker
         for record in topic.records {
             if case .rejected(let rejection) = mapper.texts(record).outcome { found.append(rejection.reason.name) }
             for event in mapper.events {
-                var context = RecordContext(input: 0, key: nil, timestamp: nil, reading: record.timestamp)
+                var context = RecordContext(input: 0, key: nil, timestamp: nil, wallTime: record.timestamp)
                 context.addsToOrder = event.addsToOrder
-                if case .rejected(let rejection) = applier.applyAlone(event.json, context, isKeyed: false) {
+                if case .rejected(let rejection) = applier.applyStandalone(event.json, context, isKeyed: false) {
                     Issue.record("\(rejection.message): \(String(decoding: event.json, as: UTF8.self))")
                 }
             }
@@ -55,7 +55,7 @@ import Worker
     }
 
     @Test(arguments: try TopicCase.names)
-    func customersAreWhatTheyBought(name: String) throws {
+    func customerTotalsMatchTheFixture(name: String) throws {
         let topic = try TopicCase(name)
         let found = try EngineTopicTests.customers(topic).filter { $0.contains(": ") }
         // The engine may also know customers who never paid.

@@ -28,7 +28,7 @@ import Testing
         RecordMapper(try TestMapping.read(input, money: "currency: EUR"), owners: owners)
     }
 
-    private func kinds(_ mapper: RecordMapper, _ json: String) throws -> String {
+    private func describeOutcome(_ mapper: RecordMapper, _ json: String) throws -> String {
         let (events, outcome) = mapper.texts(json)
         switch outcome {
         case .events:
@@ -58,41 +58,43 @@ import Testing
         ("{}", "unnamed"), ("[]", "unnamed"), ("no JSON", "the value is not a single JSON object in valid UTF-8"),
         (#"{"no":1"#, "the value is not a single JSON object in valid UTF-8"),
     ])
-    func theFirstRuleThatHoldsSaysWhatARecordIs(json: String, expected: String) throws {
-        #expect(try kinds(try mapper(), json) == expected, "\(json)")
+    func firstMatchingRuleClassifiesTheRecord(json: String, expected: String) throws {
+        #expect(try describeOutcome(try mapper(), json) == expected, "\(json)")
     }
 
-    @Test func aStatusThatNobodyNamedIsTold() throws {
+    @Test func unlistedStatusIsRejectedWithItsValue() throws {
         let input = EventTests.orders.replacing(", pending: [\"*\", null]", with: "")
-        let told = try kinds(try mapper(input), #"{"no":1,"user":7,"sum":5,"state":"packed"}"#)
-        #expect(told.hasPrefix("status: expected") && told.contains("'packed'") && told.contains("/state"))
+        let message = try describeOutcome(try mapper(input), #"{"no":1,"user":7,"sum":5,"state":"packed"}"#)
+        #expect(message.hasPrefix("status: expected") && message.contains("'packed'") && message.contains("/state"))
     }
 
     @Test func aRefundFindsTheCustomerByItsOrder() throws {
         let owners = TestOwners()
         let mapper = try mapper(EventTests.orders, owners)
-        #expect(try kinds(mapper, #"{"kind":"refund","no":1,"id":5}"#).contains("of the order '1'"))
-        #expect(try kinds(mapper, #"{"no":1,"mail":"Ann@x.org","sum":5,"state":20}"#) == "order counts ann@x.org")
-        #expect(try kinds(mapper, #"{"kind":"refund","no":1,"id":5}"#) == "refund ann@x.org")
+        #expect(try describeOutcome(mapper, #"{"kind":"refund","no":1,"id":5}"#).contains("of the order '1'"))
+        #expect(
+            try describeOutcome(mapper, #"{"no":1,"mail":"Ann@x.org","sum":5,"state":20}"#) == "order counts ann@x.org")
+        #expect(try describeOutcome(mapper, #"{"kind":"refund","no":1,"id":5}"#) == "refund ann@x.org")
         // The guest registers, but the order keeps its original customer so that it counts only once.
         #expect(
-            try kinds(mapper, #"{"no":1,"user":7,"mail":"Ann@x.org","sum":5,"state":20}"#) == "order counts ann@x.org")
+            try describeOutcome(mapper, #"{"no":1,"user":7,"mail":"Ann@x.org","sum":5,"state":20}"#)
+                == "order counts ann@x.org")
         #expect(owners.owners.count == 1)
     }
 
     /// Anonymous sales at a till and their refunds are skipped until a record gives the order a customer.
-    @Test func whatNobodyOrderedIsLeftOutAsFarAsTheMappingSaysSo() throws {
+    @Test func anonymousOrdersAreSkippedIfTheMappingAllowsIt() throws {
         let sale = #"{"no":1,"sum":5,"state":20}"#
         let refund = #"{"kind":"refund","no":1,"id":5}"#
-        #expect(try kinds(try mapper(), sale).hasPrefix("customer_id: expected a value"))
+        #expect(try describeOutcome(try mapper(), sale).hasPrefix("customer_id: expected a value"))
         let input = EventTests.orders.replacing("case: lower }]", with: "case: lower }, { of: nobody }]")
         let owners = TestOwners()
         let mapper = try mapper(input, owners)
-        #expect(try kinds(mapper, refund).contains("of the order '1'"), "the order may still arrive later")
-        #expect(try kinds(mapper, sale) == "nobody")
-        #expect(try kinds(mapper, refund) == "nobody")
-        #expect(try kinds(mapper, #"{"no":1,"user":7,"sum":5,"state":20}"#) == "order counts 7")
-        #expect(try kinds(mapper, refund) == "refund 7")
+        #expect(try describeOutcome(mapper, refund).contains("of the order '1'"), "the order may still arrive later")
+        #expect(try describeOutcome(mapper, sale) == "nobody")
+        #expect(try describeOutcome(mapper, refund) == "nobody")
+        #expect(try describeOutcome(mapper, #"{"no":1,"user":7,"sum":5,"state":20}"#) == "order counts 7")
+        #expect(try describeOutcome(mapper, refund) == "refund 7")
     }
 
     @Test func aRejectedRecordLeavesNothingBehind() throws {
@@ -100,16 +102,17 @@ import Testing
         let input = "each: /all/*\n" + EventTests.orders
         let mapper = try mapper(input, owners)
         let good = #"{"no":1,"user":7,"sum":5,"state":20}"#
-        let told = try kinds(mapper, "{\"all\":[\(good),{\"no\":2,\"user\":8,\"sum\":\"x\",\"state\":20}]}")
-        #expect(told.hasPrefix("event 2 of the record: amount"))
+        let message = try describeOutcome(
+            mapper, "{\"all\":[\(good),{\"no\":2,\"user\":8,\"sum\":\"x\",\"state\":20}]}")
+        #expect(message.hasPrefix("event 2 of the record: amount"))
         #expect(owners.owners.isEmpty && mapper.events.isEmpty)
         #expect(
-            try kinds(mapper, "{\"all\":[\(good),{\"kind\":\"refund\",\"no\":1,\"id\":5}]}")
+            try describeOutcome(mapper, "{\"all\":[\(good),{\"kind\":\"refund\",\"no\":1,\"id\":5}]}")
                 == "order counts 7, refund 7")
-        #expect(try kinds(mapper, "{\"all\":[]}") == "unnamed")
+        #expect(try describeOutcome(mapper, "{\"all\":[]}") == "unnamed")
     }
 
-    @Test func historyCallsNobody() throws {
+    @Test func backfillRecordsAreMarked() throws {
         let mapper = try mapper()
         let order = #""no":1,"user":7,"sum":5,"state":20}"#
         for (json, headers, expected) in [
@@ -124,7 +127,7 @@ import Testing
 
     /// Shards must be able to decode every event that the intake writes, with the same customer and time.
     @Test(arguments: try TopicCase.names)
-    func whatIsWrittenIsRead(name: String) throws {
+    func shardsCanDecodeEveryMappedEvent(name: String) throws {
         let topic = try TopicCase(name)
         let mapper = RecordMapper(topic.mapping, owners: TestOwners(), schemas: topic.schemas)
         let decoder = RecordDecoder(.native(topic: "rfm.events"), money: topic.mapping.money)
@@ -146,7 +149,7 @@ import Testing
         #expect(count > 0)
     }
 
-    @Test func aRegistrysPrefixBeforeJSONIsPassedOver() throws {
+    @Test func schemaIdPrefixBeforeJSONIsSkipped() throws {
         let mapper = try mapper()
         let json = #"{"no":1,"user":7,"sum":5,"state":20}"#
         let (events, _) = mapper.texts(

@@ -73,7 +73,7 @@ import Testing
             """, "awake: 0 orders, 0"),
     ]
 
-    @Test(arguments: shops) func whatIsLeft(shop: Shop) throws {
+    @Test(arguments: shops) func totalsReflectOrderChanges(shop: Shop) throws {
         #expect(try EngineTopicTests.customers(TopicCase(input: shop.input, shop.records)) == shop.customers)
     }
 }

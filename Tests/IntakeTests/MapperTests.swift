@@ -22,7 +22,7 @@ import Testing
     /// no event, returns the reason.
     private func field(
         _ name: String, _ source: String, _ json: String, key: String? = nil, headers: [(String, String)] = [],
-        more: String = ""
+        extraSettings: String = ""
     ) throws -> String {
         var fields = [
             "customer_id": "{ value: c1 }", "order_id": "{ value: o1 }", "amount": "{ value: 1 }",
@@ -31,10 +31,11 @@ import Testing
         ]
         fields[name] = source
         let lines = fields.sorted { $0.key < $1.key }.map { "      \($0.key): \($0.value)" }.joined(separator: "\n")
-        let made = try events(
-            "format: mapped\nintake: true\n\(more)\nevents:\n  - type: purchase\n    fields:\n\(lines)", json, key: key,
+        let mapped = try events(
+            "format: mapped\nintake: true\n\(extraSettings)\nevents:\n  - type: purchase\n    fields:\n\(lines)", json,
+            key: key,
             headers: headers)
-        guard let event = made.first, event.hasPrefix("{") else { return made.first ?? "" }
+        guard let event = mapped.first, event.hasPrefix("{") else { return mapped.first ?? "" }
         return try TopicCase.object(event)[name] as? String ?? "none"
     }
 
@@ -51,13 +52,13 @@ import Testing
         (#"{"id":{"$oid":"68c6786f9a1c4e0000000001"}}"#, "68c6786f9a1c4e0000000001"),
         (#"{"id":false,"mail":"b@x.org"}"#, "b@x.org"),
     ])
-    func aCustomerIsWhoeverIsNamedFirst(json: String, expected: String) throws {
+    func firstUsableCustomerIdWins(json: String, expected: String) throws {
         #expect(try field("customer_id", "[/id, { at: /mail, case: lower }]", json) == expected)
     }
 
-    @Test func whoNamesNobodyIsToldWhereItWasLookedFor() throws {
-        let told = try field("customer_id", "[/id, /mail]", #"{"id":0}"#)
-        #expect(told == "missing_field: customer_id: expected a value (at /id or /mail)")
+    @Test func missingCustomerErrorListsThePaths() throws {
+        let message = try field("customer_id", "[/id, /mail]", #"{"id":0}"#)
+        #expect(message == "missing_field: customer_id: expected a value (at /id or /mail)")
         #expect(try field("customer_id", "/id", #"{"id":1.5}"#).hasPrefix("wrong_field: customer_id"))
     }
 
@@ -65,17 +66,17 @@ import Testing
         (#"{"id":"gid://shopify/Order/17"}"#, "17"), (#"{"id":"orders/17"}"#, "17"), (#"{"id":17}"#, "17"),
         (#"{"id":"gid://shopify/Order/"}"#, "o1"),
     ])
-    func anIdMayStandBehindASign(json: String, expected: String) throws {
+    func idCanBeTakenAfterASeparator(json: String, expected: String) throws {
         #expect(try field("event_id", "{ at: /id, after: / }", json) == expected)
     }
 
-    @Test func shopsKeepTheirCustomersApart() throws {
+    @Test func prefixSeparatesCustomersOfDifferentShops() throws {
         let source = "[{ at: /id, prefix: de- }, { join: [/shop, /id] }, /mail]"
         #expect(try field("customer_id", source, #"{"id":7,"mail":"a@x.de"}"#) == "de-7")
         #expect(try field("customer_id", source, #"{"id":0,"shop":"de","mail":"a@x.de"}"#) == "a@x.de")
     }
 
-    @Test func anIdIsMadeOfSeveral() throws {
+    @Test func idCanBeJoinedFromSeveralFields() throws {
         #expect(try field("event_id", "{ join: [/shop, /no] }", #"{"shop":"de","no":7}"#) == "de-7")
         #expect(
             try field("event_id", "{ join: [/shop, /no] }", #"{"no":7}"#) == "o1", "an incomplete join yields no id")
@@ -83,10 +84,10 @@ import Testing
 
     // MARK: Paths
 
-    @Test func placesLeadEverywhere() throws {
+    @Test func pathsReachEveryPartOfARecord() throws {
         let json = #"{"a":[{"k":"x","v":1},{"k":"Y","v":2}],"o":{"p":{"v":3}},"a/b":{"c~d":4}}"#
-        func at(_ place: String) throws -> String {
-            try field("event_id", "\"\(place)\"", json, key: #"{"id":5}"#, headers: [("X-Id", "6")])
+        func at(_ path: String) throws -> String {
+            try field("event_id", "\"\(path)\"", json, key: #"{"id":5}"#, headers: [("X-Id", "6")])
         }
         #expect(try at("/a/1/v") == "2")
         #expect(try at("/a/[k=y]/v") == "2")
@@ -101,7 +102,7 @@ import Testing
         #expect(try at("record/o/p/v") == "3")
     }
 
-    @Test func aKeyIsATextOrJSON() throws {
+    @Test func keyIsReadAsAStringOrJSON() throws {
         for (key, expected) in [
             ("811", "811"), ("\"c7\"", "c7"), (#"{"schema":{"type":"string"},"payload":"c8"}"#, "c8"), ("c 9", "c 9"),
         ] {
@@ -116,13 +117,13 @@ import Testing
         #"{"m":"\"{\\\"id\\\":\\\"x 1+1\\\"}\""}"#,
         "m=%7B%22id%22%3A%22x+1%2B1%22%7D",
     ])
-    func aTextThatHoldsADocumentIsWalkedThrough(json: String) throws {
+    func pathDescendsIntoAnEmbeddedDocument(json: String) throws {
         #expect(try field("event_id", "/m/id", json) == "x 1+1")
     }
 
-    @Test func looseNamesAreFoundInTables() throws {
+    @Test func looseNamesIgnoreCaseAndSeparators() throws {
         for name in ["ORDER_ID", "orderId", "order-id", "Order Id", "order_id"] {
-            #expect(try field("order_id", "/order_id", "{\"\(name)\":7}", more: "names: loose") == "7")
+            #expect(try field("order_id", "/order_id", "{\"\(name)\":7}", extraSettings: "names: loose") == "7")
         }
         #expect(try field("order_id", "/order_id", #"{"ORDER_ID":7}"#).hasPrefix("{") == false)
     }
@@ -150,7 +151,7 @@ import Testing
         #expect(found.hasPrefix(expected), "\(json), \(source): \(found)")
     }
 
-    @Test func theCurrencySaysWhatTheSmallestUnitIs() throws {
+    @Test func currencyDeterminesTheMinorUnit() throws {
         let input = """
             format: mapped
             events: [{ type: purchase }]
@@ -195,20 +196,20 @@ import Testing
         (#"{"t":"0000-00-00 00:00:00"}"#, "/t", "zone: UTC", "missing_field: "),
         (#"{"t":"soon"}"#, "/t", "", "wrong_field: "),
     ])
-    func aTimeIsAnInstantOrRejected(json: String, source: String, more: String, expected: String) throws {
-        let found = try field("occurred_at", source, json, more: more)
+    func timeIsParsedOrRejected(json: String, source: String, extraSettings: String, expected: String) throws {
+        let found = try field("occurred_at", source, json, extraSettings: extraSettings)
         #expect(found.hasPrefix(expected), "\(json), \(source): \(found)")
     }
 
     // MARK: Kafka Connect
 
-    @Test func theSchemaSaysWhatANumberIs() throws {
+    @Test func connectSchemaDeterminesHowNumbersAreRead() throws {
         func record(_ type: String, _ value: String) -> String {
             let field = "{\"field\":\"x\",\"type\":\"bytes\",\"name\":\"\(type)\",\"parameters\":{\"scale\":\"2\"}}"
             return "{\"schema\":{\"type\":\"struct\",\"fields\":[\(field)]},\"payload\":{\"x\":\(value)}}"
         }
-        for place in ["/x", "/payload/x", "record/payload/x"] {
-            #expect(try field("amount", place, record("org.apache.kafka.connect.data.Decimal", "\"F2Y=\"")) == "59.90")
+        for path in ["/x", "/payload/x", "record/payload/x"] {
+            #expect(try field("amount", path, record("org.apache.kafka.connect.data.Decimal", "\"F2Y=\"")) == "59.90")
         }
         #expect(
             try field("amount", "/x", #"{"x":"F2Y="}"#).contains("scale: 2"), "without a schema the scale is unknown")
@@ -227,8 +228,10 @@ import Testing
             ("io.debezium.time.Date", "20345", "zone: Asia/Shanghai", "2025-09-13T16:00:00.000Z"),
             ("io.debezium.time.ZonedTimestamp", "\"2025-09-14T08:12:31Z\"", "", "2025-09-14T08:12:31.000Z"),
         ]
-        for (type, value, more, expected) in times {
-            #expect(try field("occurred_at", "/x", record(type, value), more: more) == expected, "\(type)")
+        for (type, value, extraSettings, expected) in times {
+            #expect(
+                try field("occurred_at", "/x", record(type, value), extraSettings: extraSettings) == expected, "\(type)"
+            )
         }
     }
 }

@@ -12,7 +12,7 @@ import Testing
         }
     }
 
-    @Test func theExampleBecomesWhatThePageSays() throws {
+    @Test func exampleProducesTheDocumentedEvent() throws {
         let input = try #require(blocks("yaml").last { $0.hasPrefix("topic: ") })
         let json = try blocks("json")
         try #require(json.count == 2)
@@ -21,7 +21,7 @@ import Testing
         #expect(mapper.texts(json[0]).events == [json[1]])
     }
 
-    @Test func theFormatsSayWhatTheyRead() {
+    @Test func everyFormatHasADescription() {
         #expect(ReadyFormats.names.count >= 11)
         for name in ReadyFormats.names {
             #expect(ReadyFormats.summary(name).count > 20 && ReadyFormats.file(name)?.first == 0x23, "\(name)")
@@ -29,19 +29,19 @@ import Testing
     }
 
     /// Every key that a mapping may contain must appear on the page.
-    @Test func everyWordIsTold() throws {
+    @Test func everyMappingKeyIsDocumented() throws {
         let text = try Repository.text("docs/mapping.md")
         let reader = try Repository.text("Sources/App/Settings/Loader/MappingReader.swift")
-        let words = Set(
+        let keys = Set(
             reader.matches(
                 of:
                     /(?:section|kind|inner)\.(?:node|text|nonEmpty|checked|integer|choice|section|items|required)\("(\w+)"/
             ).map {
                 String($0.1)
             })
-        #expect(words.count > 15)
-        for word in words {
-            #expect(text.contains(try Regex("[`{ ]\(word)[`:]")), "docs/mapping.md does not mention '\(word)'")
+        #expect(keys.count > 15)
+        for key in keys {
+            #expect(text.contains(try Regex("[`{ ]\(key)[`:]")), "docs/mapping.md does not mention '\(key)'")
         }
     }
 }

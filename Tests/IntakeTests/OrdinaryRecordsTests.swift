@@ -13,13 +13,13 @@ import Testing
         }
     }
 
-    private static let table = "format: debezium\nintake: true"
-    private static let sums =
+    private static let debeziumInput = "format: debezium\nintake: true"
+    private static let purchaseInput =
         "format: mapped\nintake: true\nevents: [{ type: purchase }]\nfields: { order_id: /no, customer_id: /who, amount: /sum, currency: { value: EUR }, occurred_at: /at }"
 
     static let shops = [
         Shop(
-            "a point before three digits is ambiguous next to a currency", sums,
+            "a point before three digits is ambiguous next to a currency", purchaseInput,
             """
             {"no":1,"who":"ann","sum":"1.234,50 €","at":"2025-09-14T10:00:00Z"}
             {"no":2,"who":"bo","sum":"1.500 €","at":"2025-09-14T10:00:00Z"}
@@ -45,14 +45,14 @@ import Testing
             {"no":3,"who":"ann","sum":"4","at":"2025-09-14T10:00:00Z","paid":"0001-01-01T00:00:00Z"}
             """, "ann: 3 orders, 700"),
         Shop(
-            "1 marks a test in a database without booleans", sums + "\ntest: { /is_test: true }",
+            "1 marks a test in a database without booleans", purchaseInput + "\ntest: { /is_test: true }",
             """
             {"no":1,"who":"ann","sum":"10","is_test":1,"at":"2025-09-14T10:00:00Z"}
             {"no":2,"who":"bo","sum":"20","is_test":0,"at":"2025-09-14T10:00:00Z"}
             """, "bo: 1 orders, 2000"),
         Shop(
             "an input adds one status to those that its format knows",
-            table + "\nfields: { status: { at: /status, counts: [confirmed] } }",
+            debeziumInput + "\nfields: { status: { at: /status, counts: [confirmed] } }",
             """
             {"op":"c","after":{"id":1,"customer_id":1,"status":"confirmed","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             {"op":"c","after":{"id":2,"customer_id":2,"status":"paid","total":"20.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
@@ -60,25 +60,25 @@ import Testing
             {"op":"u","after":{"id":1,"customer_id":1,"status":"cancelled","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             """, "wrong_field", "1: 0 orders, 0", "2: 1 orders, 2000"),
         Shop(
-            "a refund that is dated by day has its time in another column", table,
+            "a refund that is dated by day has its time in another column", debeziumInput,
             """
             {"op":"c","after":{"id":1,"type":"order","customer_id":1,"status":"paid","total":"50.00","refund_amount":"0.00","currency":"EUR","order_date":"2025-09-14","created_at":"2025-09-14T08:00:00Z","updated_at":"2025-09-14T09:00:00Z"}}
             {"op":"c","after":{"id":2,"type":"refund","customer_id":1,"status":"done","orig_order_id":1,"refund_amount":"20.00","currency":"EUR","order_date":"2025-09-14","created_at":"2025-09-14T17:00:00Z"}}
             """, "1: 1 orders, 3000"),
         Shop(
-            "a newly inserted row has no update time", table,
+            "a newly inserted row has no update time", debeziumInput,
             """
             {"op":"c","after":{"id":1,"customer_id":1,"status":"paid","total":"50.00","currency":"EUR","created_at":"2025-09-14T08:00:00Z","updated_at":null},"source":{"connector":"mysql","ts_ms":1757836800000}}
             {"op":"u","after":{"id":1,"customer_id":1,"status":"cancelled","total":"50.00","currency":"EUR","created_at":"2025-09-14T08:00:00Z","updated_at":"2025-09-14T08:00:02Z"},"source":{"connector":"mysql","ts_ms":1757836802000}}
             """, "1: 0 orders, 0"),
         Shop(
-            "order item rows are not orders", table,
+            "order item rows are not orders", debeziumInput,
             """
             {"op":"c","after":{"id":1,"customer_id":1,"total":"50.00","currency":"EUR","created_at":"2025-09-14T08:00:00Z"},"source":{"connector":"mysql","table":"orders","ts_ms":1757836800000}}
             {"op":"c","after":{"id":9,"order_id":1,"customer_id":1,"amount":"20.00","currency":"EUR","created_at":"2025-09-14T08:00:00Z"},"source":{"connector":"mysql","table":"order_items","ts_ms":1757836801000}}
             """, "1: 1 orders, 5000"),
         Shop(
-            "a purchase has a status too", table,
+            "a purchase has a status too", debeziumInput,
             """
             {"op":"c","after":{"id":1,"type":"purchase","customer_id":1,"status":"pending","amount":"50.00","currency":"EUR","created_at":"2025-09-14T08:00:00Z","updated_at":"2025-09-14T08:00:00Z"}}
             {"op":"c","after":{"id":2,"type":"purchase","customer_id":2,"status":"completed","amount":"20.00","currency":"EUR","created_at":"2025-09-14T08:00:00Z","updated_at":"2025-09-14T08:00:00Z"}}
@@ -143,7 +143,7 @@ import Testing
             {"type":"youzan_trade_RefundSuccess","msg":{"tid":"E1","refund_id":"R1","refunded_fee":"40.00","update_time":"2025-09-15 10:00:00"}}
             """, "u7: 1 orders, 6000"),
         Shop(
-            "an order may be delivered and refunded, or still be a cart", table,
+            "an order may be delivered and refunded, or still be a cart", debeziumInput,
             """
             {"op":"c","after":{"id":1,"customer_id":1,"status":"delivered","payment_status":"refunded","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             {"op":"c","after":{"id":2,"customer_id":2,"status":"pending","payment_status":"paid","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
@@ -176,13 +176,13 @@ import Testing
             {"no":2,"who":"ann","net":"10.00","tax":null,"at":"2025-09-14T10:00:00Z"}
             """, "ann: 2 orders, 2190"),
         Shop(
-            "numeric timestamps without a zone are local times", table + "\nzone: Asia/Shanghai",
+            "numeric timestamps without a zone are local times", debeziumInput + "\nzone: Asia/Shanghai",
             """
             {"op":"c","after":{"id":1,"customer_id":1,"status":"paid","total":"50.00","refund_amount":"0.00","currency":"EUR","created_at":1757837551000,"updated_at":1757837551000}}
             {"op":"c","after":{"id":2,"type":"refund","orig_order_id":1,"customer_id":1,"status":"done","refund_amount":"20.00","currency":"EUR","created_at":"2025-09-14T05:00:00Z"}}
             """, "1: 1 orders, 3000"),
         Shop(
-            "other columns show that an order is cancelled or unpaid", table,
+            "other columns show that an order is cancelled or unpaid", debeziumInput,
             """
             {"op":"c","after":{"id":1,"customer_id":1,"state":"canceled","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             {"op":"c","after":{"id":2,"customer_id":2,"payment_status":"unpaid","total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
@@ -190,7 +190,7 @@ import Testing
             {"op":"c","after":{"id":4,"customer_id":4,"state":"CA","cancelled_at":null,"total":"10.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             """, "1: 0 orders, 0", "3: 0 orders, 0", "4: 1 orders, 1000"),
         Shop(
-            "an updated refund row counts once, and a credit note is a refund too", table,
+            "an updated refund row counts once, and a credit note is a refund too", debeziumInput,
             """
             {"op":"c","after":{"id":1,"type":"order","customer_id":5,"total":"100.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}
             {"op":"c","after":{"id":2,"type":"refund","order_id":1,"customer_id":5,"total":"30.00","currency":"EUR","created_at":"2025-09-15T08:12:31Z"}}
@@ -198,7 +198,7 @@ import Testing
             {"op":"c","after":{"id":3,"type":"credit_note","order_id":1,"customer_id":5,"total":"10.00","currency":"EUR","created_at":"2025-09-16T08:12:31Z"}}
             """, "5: 1 orders, 6000"),
         Shop(
-            "the total takes precedence over a net amount", table,
+            "the total takes precedence over a net amount", debeziumInput,
             #"{"op":"c","after":{"id":1,"customer_id":5,"amount":"84.03","tax":"15.97","total":"100.00","currency":"EUR","created_at":"2025-09-14T08:12:31Z"}}"#,
             "5: 1 orders, 10000"),
         Shop(
@@ -253,7 +253,7 @@ import Testing
             """, "c1: 1 orders, 3000", "c2: 0 orders, 0"),
     ]
 
-    @Test(arguments: shops) func whoBoughtWhat(shop: Shop) throws {
+    @Test(arguments: shops) func recordsProduceTheExpectedCustomers(shop: Shop) throws {
         let found = try EngineTopicTests.customers(TopicCase(input: shop.input, shop.records))
         #expect(found == shop.customers, "\(found)")
     }

@@ -10,22 +10,22 @@ struct ReferenceOrderModel {
         var lines: [String: Decimal] = [:]
         var currency: String
         var isGone = false
-        var placed: String
+        var placedAt: String
         var updated: String?
         /// The refunded amount according to the latest order update, or nil if that update has none.
         var returned: Decimal?
         var refunds: [String: (amount: Decimal?, time: String)] = [:]
 
-        var isLeft: Bool { !isGone && left > 0 }
+        var stillCounts: Bool { !isGone && remaining > 0 }
 
-        var left: Decimal {
-            var left = amount + lines.values.reduce(0, +) - (returned ?? 0)
+        var remaining: Decimal {
+            var remaining = amount + lines.values.reduce(0, +) - (returned ?? 0)
             for refund in refunds.values {
                 if returned != nil, let updated, refund.time <= updated { continue }
                 guard let part = refund.amount else { return 0 }
-                left -= part
+                remaining -= part
             }
-            return max(left, 0)
+            return max(remaining, 0)
         }
     }
 
@@ -51,7 +51,7 @@ struct ReferenceOrderModel {
                 return
             }
             customers[customer, default: [:]][id] = Order(
-                amount: number("amount") ?? 0, currency: text("currency") ?? "EUR", placed: time)
+                amount: number("amount") ?? 0, currency: text("currency") ?? "EUR", placedAt: time)
         case "refund":
             customers[customer]?[id]?.refunds[text("event_id") ?? ""] = (number("amount"), time)
         case "order":
@@ -60,7 +60,8 @@ struct ReferenceOrderModel {
             if known == nil && text("status") == "gone" { return }
             customers[customer, default: [:]][id] = Order(
                 amount: number("amount") ?? 0, currency: text("currency") ?? "EUR", isGone: text("status") == "gone",
-                placed: time, updated: text("updated_at"), returned: number("returned"), refunds: known?.refunds ?? [:])
+                placedAt: time, updated: text("updated_at"), returned: number("returned"),
+                refunds: known?.refunds ?? [:])
         default: break
         }
     }
@@ -68,9 +69,9 @@ struct ReferenceOrderModel {
     /// A sorted list with a line of the form `customer: orders, sum currency, clicks` for each customer.
     var summary: [String] {
         Set(customers.keys).union(clicks.keys).compactMap { customer -> String? in
-            let left = (customers[customer] ?? [:]).values.filter(\.isLeft)
-            let sums = Dictionary(left.map { ($0.currency, $0.left) }, uniquingKeysWith: +)
-            return ReferenceOrderModel.line(customer, left.count, sums, clicks[customer] ?? 0)
+            let counted = (customers[customer] ?? [:]).values.filter(\.stillCounts)
+            let sums = Dictionary(counted.map { ($0.currency, $0.remaining) }, uniquingKeysWith: +)
+            return ReferenceOrderModel.line(customer, counted.count, sums, clicks[customer] ?? 0)
         }.sorted()
     }
 

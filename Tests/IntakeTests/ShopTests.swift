@@ -36,7 +36,7 @@ import Testing
 
     @Test func aRefundFindsItsCustomerByAnOrderOfAnotherTopic() throws {
         let configuration = try Configuration.load(text: Array(ShopTests.text.utf8), file: "test", isForKafka: false)
-        #expect(configuration.sources.map(\.asksForOwners) == [true, true, false])
+        #expect(configuration.sources.map(\.tracksOwners) == [true, true, false])
         let owners = TestOwners()
         let mappers = configuration.sources.map { RecordMapper($0, owners: owners) }
         let at = "\"at\":\"2025-09-14T08:00:00Z\""

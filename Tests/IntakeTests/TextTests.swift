@@ -8,7 +8,7 @@ import Testing
     private func amount(_ text: String, _ sign: Character? = nil) -> String {
         Array(text.utf8).withUnsafeBytes { bytes in
             do throws(AmountText.Problem) {
-                let amount = try AmountText(bytes, decimalSign: sign?.asciiValue)
+                let amount = try AmountText(bytes, decimalSeparator: sign?.asciiValue)
                 let buffer = ByteBuffer()
                 guard let units = try? amount.number.minorUnits(exponent: 4) else { return "digits" }
                 buffer.appendDecimal(units, places: 4)
@@ -34,7 +34,7 @@ import Testing
     ])
     func readsAmountsAsPeopleWriteThem(text: String, expected: String) { #expect(amount(text) == expected, "\(text)") }
 
-    @Test func whatIsAmbiguousIsReadAsSomebodySays() {
+    @Test func explicitDecimalSeparatorResolvesAmbiguity() {
         #expect(amount("1,234", ",") == "1.234")
         #expect(amount("1,234", ".") == "1234")
         #expect(amount("1.234", ",") == "1234")
@@ -42,13 +42,13 @@ import Testing
     }
 
     private func time(_ text: String) -> String {
-        written(Array(text.utf8).withUnsafeBytes { TimeText($0) })
+        describe(Array(text.utf8).withUnsafeBytes { TimeText($0) })
     }
 
-    private func written(_ time: TimeText?) -> String {
+    private func describe(_ time: TimeText?) -> String {
         switch time {
         case nil: "none"
-        case .instant(let instant)?: CivilTime.text(instant)
+        case .timestamp(let instant)?: CivilTime.text(instant)
         case .local(let local)?: "local \(CivilTime.text(local))"
         case .date(let day)?: "date \(CivilTime.text(day).prefix(10))"
         }
@@ -75,8 +75,8 @@ import Testing
         ("14.09.2025 10:12:31 +02:00", "2025-09-14T08:12:31.000Z"), ("09.14.2025", "none"), ("14.09.25", "none"),
         ("14/09/2025", "none"), ("12.50", "none"),
     ])
-    func withPointsTheDayStandsFirst(text: String, expected: String) {
-        #expect(written(Array(text.utf8).withUnsafeBytes { TimeText(dotted: $0) }) == expected, "\(text)")
+    func dottedDatesAreDayFirst(text: String, expected: String) {
+        #expect(describe(Array(text.utf8).withUnsafeBytes { TimeText(dotted: $0) }) == expected, "\(text)")
     }
 
     @Test(arguments: [
@@ -87,7 +87,7 @@ import Testing
         ("/a/[k=v", 3),
         ("/a/[k=v]b", 8),
     ])
-    func aPlaceIsReadOrItsMistakeIsShown(text: String, offset: Int?) {
+    func pathIsParsedOrItsErrorIsLocated(text: String, offset: Int?) {
         do throws(RecordPath.Problem) {
             _ = try RecordPath(text)
             #expect(offset == nil, "\(text)")
@@ -101,8 +101,8 @@ import Testing
         ("20", "20", true),
         ("Заказ", "ЗАКАЗ", true), ("a*a", "a", false), ("", "", true), ("", "x", false),
     ])
-    func aPatternLooksAtLettersAlone(pattern: String, text: String, holds: Bool) {
+    func patternIgnoresCaseAndSurroundingSpaces(pattern: String, text: String, shouldMatch: Bool) {
         let matches = Array(text.utf8).withUnsafeBytes { TextPattern(pattern).matches($0) }
-        #expect(matches == holds, "\(pattern) and \(text)")
+        #expect(matches == shouldMatch, "\(pattern) and \(text)")
     }
 }

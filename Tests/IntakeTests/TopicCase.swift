@@ -25,7 +25,7 @@ struct TopicCase {
 
     static var names: [String] {
         get throws {
-            try Repository.files("Tests/IntakeTests/Topics", endings: ["expect.json"]).map {
+            try Repository.files("Tests/IntakeTests/Topics", suffixes: ["expect.json"]).map {
                 String($0.split(separator: "/").dropLast().last ?? "")
             }
         }
@@ -45,13 +45,13 @@ struct TopicCase {
     /// Creates a fixture with one record per line. A line is either a value, or a header and a value separated by a
     /// tab.
     init(input: String, _ lines: String) throws {
-        records = lines.split(separator: "\n").enumerated().map { place, line in
+        records = lines.split(separator: "\n").enumerated().map { index, line in
             let parts = line.split(separator: "\t")
             let header = parts.count > 1 ? parts[0].split(separator: ":") : []
             return Record(
                 key: nil, value: Array((parts.last ?? "").utf8),
                 headers: header.isEmpty ? [] : [(Array(header[0].utf8), Array(header[1].utf8))],
-                timestamp: 1_760_000_000_000 + Int64(place))
+                timestamp: 1_760_000_000_000 + Int64(index))
         }
         (self.lines, customers) = ([], [:])
         mapping = try TestMapping.read(input.replacing("REPOSITORY/", with: Repository.root.path()))
@@ -67,7 +67,7 @@ struct TopicCase {
     private static func record(_ line: Substring) throws -> Record {
         let object = try object(line)
         var value = (object["value_text"] as? String).map { Array($0.utf8) }
-        if let packed = object["value_base64"] as? String { value = Data(base64Encoded: packed).map { Array($0) } }
+        if let base64 = object["value_base64"] as? String { value = Data(base64Encoded: base64).map { Array($0) } }
         if let start = line.range(of: ",\"value\":"), !(object["value"] is NSNull), value == nil {
             value = Array(line[start.upperBound...].dropLast().utf8)
         }
@@ -104,9 +104,10 @@ final class TestSchemas: SchemaSource {
 
     init(folder: URL) { self.folder = folder }
 
-    func schema(_ id: UInt32) -> SchemaAnswer {
-        guard let answer = try? Data(contentsOf: folder.appending(path: "\(id)")) else { return .unknown }
-        return answer.withUnsafeBytes { RegistryPage($0) }.map { .schema($0.schema) } ?? .unreachable("no response")
+    func schema(_ id: UInt32) -> SchemaLookup {
+        guard let response = try? Data(contentsOf: folder.appending(path: "\(id)")) else { return .unknown }
+        return response.withUnsafeBytes { RegistryResponse($0) }.map { .schema($0.schema) }
+            ?? .unreachable("no response")
     }
 }
 
@@ -128,15 +129,15 @@ final class TestOwners: OrderOwners {
 extension RecordMapper {
     /// Maps a record. Returns its events as JSON, and the outcome, which gives the reason if there are none.
     func texts(_ record: TopicCase.Record, offset: Int64 = 0) -> (events: [String], outcome: Outcome) {
-        func borrowed(_ bytes: [UInt8]?) -> UnsafeMutableRawBufferPointer? {
+        func allocateCopy(_ bytes: [UInt8]?) -> UnsafeMutableRawBufferPointer? {
             bytes.map { bytes in
                 let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: max(bytes.count, 1), alignment: 1)
                 copy.copyBytes(from: bytes)
                 return UnsafeMutableRawBufferPointer(rebasing: copy[..<bytes.count])
             }
         }
-        let (key, value) = (borrowed(record.key), borrowed(record.value))
-        let headers = record.headers.map { (borrowed($0.name), borrowed($0.value)) }
+        let (key, value) = (allocateCopy(record.key), allocateCopy(record.value))
+        let headers = record.headers.map { (allocateCopy($0.name), allocateCopy($0.value)) }
         defer {
             for bytes in [key, value] + headers.flatMap({ [$0.0, $0.1] }) { bytes?.baseAddress?.deallocate() }
         }

@@ -23,45 +23,45 @@ import Testing
     }
 
     @Test(arguments: try TopicCase.names)
-    func everyRecordBecomesWhatItIs(name: String) throws {
+    func everyRecordMapsToItsExpectedEvents(name: String) throws {
         let topic = try TopicCase(name)
         #expect(!topic.records.isEmpty && topic.lines.count == topic.records.count)
         let mapper = RecordMapper(topic.mapping, owners: TestOwners(), schemas: topic.schemas)
-        var (made, expected) = (ReferenceOrderModel(), ReferenceOrderModel())
+        var (actual, expected) = (ReferenceOrderModel(), ReferenceOrderModel())
         for (index, record) in topic.records.enumerated() {
             let line = topic.lines[index]
             let (events, outcome) = mapper.texts(record, offset: Int64(index))
-            let told = "\(name), line \(index + 1): \(outcome) \(events)"
-            for event in events { made.apply(try TopicCase.object(event)) }
+            let context = "\(name), line \(index + 1): \(outcome) \(events)"
+            for event in events { actual.apply(try TopicCase.object(event)) }
             for event in line["events"] as? [[String: Any]] ?? [] {
                 expected.apply(native(event, line: index + 1, known: expected))
-                try checkTimes(event, events, told)
+                try checkTimes(event, events, context)
             }
             if line["rejected"] != nil {
                 guard case .rejected = outcome else {
-                    Issue.record("expected a rejection: \(told)")
+                    Issue.record("expected a rejection: \(context)")
                     continue
                 }
             } else if case .rejected = outcome {
-                Issue.record("\(told)")
+                Issue.record("\(context)")
             }
-            #expect(made.summary == expected.summary, "\(told)")
+            #expect(actual.summary == expected.summary, "\(context)")
         }
-        #expect(made.summary == self.expected(topic), "\(name)")
+        #expect(actual.summary == self.expected(topic), "\(name)")
     }
 
     /// Checks that an event has the time at which the order was placed, whichever record reports the order.
-    private func checkTimes(_ expected: [String: Any], _ events: [String], _ told: String) throws {
+    private func checkTimes(_ expected: [String: Any], _ events: [String], _ context: String) throws {
         guard expected["kind"] as? String != "refund" else { return }
         let times = [expected["occurred_at"], (expected["or"] as? [String: Any])?["occurred_at"]]
-            .compactMap { ($0 as? String).flatMap(instant) }
+            .compactMap { ($0 as? String).flatMap(timestamp) }
         let found = try events.map { try TopicCase.object($0) }.filter {
             $0["customer_id"] as? String == expected["customer_id"] as? String
-        }.compactMap { ($0["occurred_at"] as? String).flatMap(instant) }
-        #expect(found.contains { times.contains($0) }, "\(told)")
+        }.compactMap { ($0["occurred_at"] as? String).flatMap(timestamp) }
+        #expect(found.contains { times.contains($0) }, "\(context)")
     }
 
-    private func instant(_ text: String) -> Double? {
+    private func timestamp(_ text: String) -> Double? {
         let date = try? Date(text, strategy: Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains(".")))
         return date?.timeIntervalSince1970
     }

@@ -33,7 +33,7 @@ import Worker
             "transaction.timeout.ms (1800000) is higher than the brokers allow. Lower it in kafka.properties"
         ),
         (RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "transactional ids that begin with 'shop/'"),
-    ]) func whatNoWaitingMendsIsToldWithTheWayOut(error: rd_kafka_resp_err_t, way: String) throws {
+    ]) func permanentErrorsIncludeARemedy(error: rd_kafka_resp_err_t, remedy: String) throws {
         let broker = try Broker(error)
         let options = ClientOptions(
             bootstrap: broker.bootstrap, group: "shop", instance: "a",
@@ -48,37 +48,37 @@ import Worker
                 Issue.record("\(error)")
                 return
             }
-            #expect(text.contains(way), "\(text)")
+            #expect(text.contains(remedy), "\(text)")
         }
     }
 
     /// The producer reinitialises after an oversized dead letter. If its owner has cancelled it by then, doing so would
     /// fence the next producer with the same transactional id.
-    @Test func whoWasGivenUpDoesNotBeginAnew() throws {
+    @Test func cancelledProducerDoesNotReinitialise() throws {
         let broker = try Broker(nil)
         let producer = try TransactionalProducer(
             ClientOptions(bootstrap: broker.bootstrap, group: "shop", instance: "a"), worker: 0, messageBytes: 1_000)
         defer { producer.close() }
-        var isGivenUp = false
-        try producer.initialize { isGivenUp }
-        let letter = [UInt8](repeating: 1, count: 2_000)
+        var isCancelled = false
+        try producer.initialize { isCancelled }
+        let deadLetter = [UInt8](repeating: 1, count: 2_000)
         let produce = { () throws(TransportFailure) in
-            let message = OutputMessage(topic: 0, partition: 0, key: nil, value: 0..<letter.count, headers: 0)
+            let message = OutputMessage(topic: 0, partition: 0, key: nil, value: 0..<deadLetter.count, headers: 0)
             // The producer reads the bytes only during the call.
-            let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: letter.count, alignment: 1)
+            let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: deadLetter.count, alignment: 1)
             defer { bytes.deallocate() }
-            bytes.copyBytes(from: letter)
+            bytes.copyBytes(from: deadLetter)
             try producer.produce(
                 MessageRun(topics: ["t"], bytes: UnsafeRawBufferPointer(bytes), messages: [message], headers: [[]]))
         }
         try produce()
-        #expect(try producer.commit(.none) == .again)
-        isGivenUp = true
+        #expect(try producer.commit(.none) == .retry)
+        isCancelled = true
         #expect(throws: TransportFailure.abort("cancelled")) { try produce() }
     }
 
     /// Kafka allows a heartbeat interval of up to a third of session.timeout.ms.
-    @Test func heartbeatsAreThoseOfTheConfiguration() {
+    @Test func heartbeatIntervalFollowsTheConfiguration() {
         let options = { ClientOptions(bootstrap: "", group: "g", instance: "i", properties: $0) }
         #expect(options([]).heartbeatMilliseconds == 3_000)
         #expect(options([("heartbeat.interval.ms", "15000")]).heartbeatMilliseconds == 15_000)

@@ -13,7 +13,7 @@ import Worker
 
     /// A worker's reader is idle once the shards are recovered. During an outage, librdkafka adds events every 30 s and
     /// queues them until the client is polled.
-    @Test func whatTheClientsTellIsTakenWhileNothingIsRead() throws {
+    @Test func idleReaderDrainsClientEvents() throws {
         let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
         let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
         defer {
@@ -31,7 +31,7 @@ import Worker
             name: "a-reader")
         defer { reader.close() }
         try wait(for: "the failed connections of both clients", seconds: 20) {
-            reader.serve()
+            reader.serveCallbacks()
             return failures.count.load(ordering: .relaxed) >= 2
         }
     }

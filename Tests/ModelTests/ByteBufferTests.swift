@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test(arguments: numbers) func writesThePoint(number: Int64) {
+    @Test(arguments: numbers) func writesTheDecimalPoint(number: Int64) {
         #expect(ByteBufferTests.text { $0.appendDecimal(number, places: 0) } == "\(number)")
         for places in 1...8 {
             var digits = "\(number.magnitude)"
@@ -55,14 +55,14 @@ import Testing
         }
     }
 
-    @Test func repeatsItsOwnBytesAlsoWhereItHasToGrow() {
+    @Test func appendsItsOwnBytesEvenWhenItMustGrow() {
         let buffer = ByteBuffer(capacity: 16)
         buffer.append(text: "0123456789")
-        for _ in 0..<6 { buffer.appendAgain(0..<buffer.count) }
+        for _ in 0..<6 { buffer.appendCopy(0..<buffer.count) }
         #expect(String(decoding: buffer.bytes, as: UTF8.self) == String(repeating: "0123456789", count: 64))
-        buffer.cut(to: 4)
-        buffer.appendAgain(1..<1)
-        buffer.appendAgain(1..<3)
+        buffer.truncate(to: 4)
+        buffer.appendCopy(1..<1)
+        buffer.appendCopy(1..<3)
         #expect(String(decoding: buffer.bytes, as: UTF8.self) == "012312")
     }
 }

@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(arguments: [EffectKind.rungChanged, .warningResolved])
-    func whatIsCutShortIsDamaged(kind: EffectKind) {
+    func truncatedEffectIsRejected(kind: EffectKind) {
         let buffer = ByteBuffer()
         EffectTests.write(kind, to: buffer)
         for length in 0..<buffer.count {

@@ -9,10 +9,10 @@ import Testing
             bytes.withUnsafeBytes { one in
                 [UInt8](bytes).withUnsafeBytes { #expect(one.isSame(as: $0)) }
                 (bytes + [0]).withUnsafeBytes { #expect(!one.isSame(as: $0)) }
-                for place in 0..<length {
+                for index in 0..<length {
                     var other = bytes
-                    other[place] ^= 0x80
-                    other.withUnsafeBytes { #expect(!one.isSame(as: $0), "\(length) bytes, byte \(place)") }
+                    other[index] ^= 0x80
+                    other.withUnsafeBytes { #expect(!one.isSame(as: $0), "\(length) bytes, byte \(index)") }
                 }
             }
         }

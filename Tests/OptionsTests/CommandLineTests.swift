@@ -25,7 +25,7 @@ private func usageError(_ arguments: String...) -> String {
             try parse("run", "--config", "a=b"), try parse("run", "--config=a=b"),
             try parse("run", "--config", "x", "--config=a=b"),
         ] {
-            #expect(invocation.verb == "run")
+            #expect(invocation.command == "run")
             #expect(invocation.value("config") == "a=b")
             #expect(invocation.flags.isEmpty)
         }
@@ -54,7 +54,7 @@ private func usageError(_ arguments: String...) -> String {
 
     @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {
         let spellings: [[String]] = [["-c", "a.yaml"], ["-ca.yaml"], ["--config", "a.yaml"], ["--config=a.yaml"]]
-        for command in OptionTable.verbs {
+        for command in OptionTable.commands {
             guard CommandLineTests.configuredCommands.contains(command.name) else {
                 #expect(usageError(command.name, "-c", "a.yaml") == "rfmd \(command.name): '-c' is not understood")
                 #expect(usageError(command.name, "--config", "a.yaml").contains("there is no option '--config'"))
@@ -70,7 +70,7 @@ private func usageError(_ arguments: String...) -> String {
     }
 
     @Test func dashCIsShortForConfigAndNothingElse() {
-        for command in OptionTable.verbs {
+        for command in OptionTable.commands {
             let names = command.options.filter { $0.letter == "c" }.map(\.name)
             let expected: [String] = CommandLineTests.configuredCommands.contains(command.name) ? ["config"] : []
             #expect(names == expected, "\(command.name)")
@@ -81,7 +81,7 @@ private func usageError(_ arguments: String...) -> String {
         let sections = Help.manual(version: "1.2.3", date: "2026-11-30").components(separatedBy: ".SS ")
         let zsh = try #require(Completions.text("zsh")).components(separatedBy: "\n")
         let fish = try #require(Completions.text("fish"))
-        for command in OptionTable.verbs where CommandLineTests.configuredCommands.contains(command.name) {
+        for command in OptionTable.commands where CommandLineTests.configuredCommands.contains(command.name) {
             let name = command.name
             let section = sections.first { $0.hasPrefix("\(name)\n") } ?? ""
             let zshCase = zsh.first { $0.contains(" \(name)) _arguments ") } ?? ""
@@ -147,7 +147,7 @@ private func usageError(_ arguments: String...) -> String {
     }
 
     @Test func helpOptionWorksInAnyPosition() {
-        for command in OptionTable.verbs {
+        for command in OptionTable.commands {
             for arguments in [[command.name, "--help"], [command.name, "-h"], [command.name, "operand", "--help"]] {
                 guard case .help(let text) = CommandLineParser.parse(arguments) else {
                     Issue.record("\(arguments)")
@@ -163,14 +163,14 @@ private func usageError(_ arguments: String...) -> String {
             Issue.record("--help and --version must work without a command")
             return
         }
-        #expect(version.verb == "version")
+        #expect(version.command == "version")
     }
 
     @Test func helpManPageAndCompletionsCoverEveryCommandAndOption() throws {
         let completions = try ["bash", "zsh", "fish"].map { try #require(Completions.text($0)) }
         #expect(Completions.text("tcsh") == nil)
         let manual = Help.manual(version: "1.2.3", date: "2026-11-30")
-        for command in OptionTable.verbs {
+        for command in OptionTable.commands {
             #expect(Help.overview.contains("  \(command.name) "))
             #expect(manual.contains(".SS \(command.name)\n"))
             for text in completions { #expect(text.contains(command.name)) }
@@ -181,7 +181,7 @@ private func usageError(_ arguments: String...) -> String {
                 #expect(completions[2].contains("-l \(option.name)"))
             }
         }
-        #expect(Set(OptionTable.verbs.map(\.name)).count == OptionTable.verbs.count)
+        #expect(Set(OptionTable.commands.map(\.name)).count == OptionTable.commands.count)
     }
 
     /// roff starts a new output line at a leading space, so no line may have one.

@@ -10,14 +10,14 @@ private func words(of text: String) -> [String] {
 }
 
 private func helpText(for name: String) throws -> String {
-    let command = OptionTable.verbs.first { $0.name == name }
+    let command = OptionTable.commands.first { $0.name == name }
     return Help.text(try #require(command))
 }
 
 @Suite struct HelpLayoutTests {
     @Test(arguments: CommandGroup.allCases)
     func commandsAreListedUnderTheHeadingOfTheirGroup(group: CommandGroup) throws {
-        let expected = OptionTable.verbs.filter { $0.group == group }.map(\.name)
+        let expected = OptionTable.commands.filter { $0.group == group }.map(\.name)
         #expect(!expected.isEmpty)
 
         let paragraph = Help.overview.components(separatedBy: "\n\n").first { $0.hasPrefix("\(group.heading):\n") }
@@ -33,7 +33,7 @@ private func helpText(for name: String) throws -> String {
     }
 
     @Test func helpFitsInOneHundredColumns() {
-        let texts = [Help.overview] + OptionTable.verbs.map { Help.text($0) }
+        let texts = [Help.overview] + OptionTable.commands.map { Help.text($0) }
         for line in texts.flatMap({ lines(of: $0) }) {
             #expect(line.count <= 100, "\(line)")
             #expect(!line.hasSuffix(" "), "\(line)")
@@ -41,7 +41,7 @@ private func helpText(for name: String) throws -> String {
     }
 
     @Test func wrappingLosesNoWords() {
-        for command in OptionTable.verbs {
+        for command in OptionTable.commands {
             let help = words(of: Help.text(command)).joined(separator: " ")
             let parts = [command.details, command.operands] + command.options.map(\.help)
             for part in parts where !part.isEmpty {

@@ -19,7 +19,7 @@ struct OracleTests {
     @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)])
     func randomWorkloads(firstSeeds: (Int, Int)) async throws {
         let seeds = TestForm.choose(short: "3", long: "10")
-        try await agrees(
+        try await expectAgreement(
             ["--seed", "\(firstSeeds.0)", "--seeds", seeds], ["--seed", "\(firstSeeds.1)", "--seeds", seeds])
     }
 
@@ -28,11 +28,11 @@ struct OracleTests {
         .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
     func realData() async throws {
         let share = ["--of", TestForm.choose(short: "6", long: "1")]
-        try await agrees(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
+        try await expectAgreement(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
     }
 
     /// Runs two comparisons in parallel, because each is a single CPU-bound process.
-    private func agrees(_ one: [String], _ other: [String]) async throws {
+    private func expectAgreement(_ one: [String], _ other: [String]) async throws {
         async let first = compare(one)
         async let second = compare(other)
         for run in try await [first, second] { #expect(run.status == 0, "\(run.errorText)") }
@@ -40,7 +40,7 @@ struct OracleTests {
 
     /// A comparison that cannot fail proves nothing, so this test gives the oracle different rules from rfmd.
     @Test("a difference is detected and reported with a command to reproduce it")
-    func differenceIsSeen() throws {
+    func differenceIsDetected() throws {
         let run = try compare(["--seed", "7", "--mutate"])
         #expect(run.status == 1, "\(run.outputText) \(run.errorText)")
         #expect(run.errorText.contains("to see it again: python3 Tests/Oracle/compare.py --seed 7 --mutate"))

@@ -2,7 +2,7 @@
 import Worker
 
 /// An error thrown when a clause is violated.
-package struct Broken: Error, CustomStringConvertible {
+package struct ContractViolation: Error, CustomStringConvertible {
     package var description: String
 
     package init(_ description: String) { self.description = description }
@@ -10,12 +10,12 @@ package struct Broken: Error, CustomStringConvertible {
 
 /// One guarantee of a port, together with the code that tests it.
 package struct Clause<Bench>: Sendable, CustomStringConvertible {
-    package var promise: String
-    package var description: String { promise }
+    package var guarantee: String
+    package var description: String { guarantee }
     package var run: @Sendable (Bench) throws -> Void
 
-    init(_ promise: String, _ run: @escaping @Sendable (Bench) throws -> Void) {
-        self.promise = promise
+    init(_ guarantee: String, _ run: @escaping @Sendable (Bench) throws -> Void) {
+        self.guarantee = guarantee
         self.run = run
     }
 }
@@ -39,7 +39,7 @@ package struct ContractRecord: Equatable, Sendable {
 }
 
 /// The outcome of an upstream producer's transaction.
-package enum ContractFate: Sendable { case committed, aborted }
+package enum ContractOutcome: Sendable { case committed, aborted }
 
 /// A test environment that gives one clause an empty Kafka cluster.
 package protocol BrokerBench: AnyObject {
@@ -47,7 +47,7 @@ package protocol BrokerBench: AnyObject {
     /// bytes as too large.
     var input: String { get }
     var output: String { get }
-    var narrow: String { get }
+    var sizeLimited: String { get }
     /// The current time in ms, on the clock that the record sources use.
     var clock: Int64 { get }
 
@@ -59,7 +59,8 @@ package protocol BrokerBench: AnyObject {
     func send(_ records: [ContractRecord], to partition: TopicPartition) throws
     /// Produces records in a transaction, and returns once the broker has them. The transaction stays open until the
     /// returned closure is called.
-    func sendOpen(_ records: [ContractRecord], to partition: TopicPartition) throws -> (ContractFate) throws -> Void
+    func sendInOpenTransaction(_ records: [ContractRecord], to partition: TopicPartition) throws -> (ContractOutcome)
+        throws -> Void
     func deleteRecords(before offset: Int64, of partition: TopicPartition) throws
     /// Sleeps briefly.
     func pause()
@@ -71,16 +72,16 @@ extension BrokerBench {
 
     /// Polls until `condition` is true, for at most 30 seconds.
     func waitFor(_ what: String, _ condition: () throws -> Bool) throws {
-        let limit = HalfAMinute(self)
+        let timeout = BenchTimeout(self)
         while !(try condition()) {
-            if limit.isOver { throw Broken("timed out waiting for \(what)") }
+            if timeout.hasExpired { throw ContractViolation("timed out waiting for \(what)") }
             pause()
         }
     }
 }
 
 /// A 30-second timeout on the bench's clock.
-struct HalfAMinute {
+struct BenchTimeout {
     private let bench: any BrokerBench
     private let end: Int64
 
@@ -89,18 +90,18 @@ struct HalfAMinute {
         end = bench.clock + 30_000
     }
 
-    var isOver: Bool { bench.clock > end }
+    var hasExpired: Bool { bench.clock > end }
 }
 
-func require(_ condition: Bool, _ otherwise: @autoclosure () throws -> String) throws {
-    if !condition { throw Broken(try otherwise()) }
+func require(_ condition: Bool, _ message: @autoclosure () throws -> String) throws {
+    if !condition { throw ContractViolation(try message()) }
 }
 
 /// Runs `body` and requires that it throws a failure that `isExpected` accepts.
-func mustFail(_ what: String, _ isMeant: (TransportFailure) -> Bool, _ body: () throws -> Void) throws {
+func mustFail(_ what: String, _ isExpected: (TransportFailure) -> Bool, _ body: () throws -> Void) throws {
     do { try body() } catch let failure as TransportFailure {
-        if isMeant(failure) { return }
-        throw Broken("\(what): failed with an unexpected error: \(failure)")
+        if isExpected(failure) { return }
+        throw ContractViolation("\(what): failed with an unexpected error: \(failure)")
     }
-    throw Broken("\(what): did not fail")
+    throw ContractViolation("\(what): did not fail")
 }

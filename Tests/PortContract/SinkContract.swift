@@ -6,17 +6,17 @@ import Worker
 /// A transaction that a clause produces.
 struct ContractTransaction {
     var messages: [(partition: TopicPartition, record: ContractRecord)]
-    var positions: [(TopicPartition, Int64)] = []
+    var offsets: [(TopicPartition, Int64)] = []
     var tracked: [Int] = []
 
     func commit(to sink: any TransactionSink, as membership: any Membership) throws(TransportFailure) -> CommitOutcome {
         try produce(to: sink)
-        return try sink.commit(InputPositions(positions: positions, membership: membership))
+        return try sink.commit(InputOffsets(offsets: offsets, membership: membership))
     }
 
     func abort(on sink: any TransactionSink, as membership: any Membership) throws(TransportFailure) {
         try produce(to: sink)
-        try sink.abort(InputPositions(positions: positions, membership: membership))
+        try sink.abort(InputOffsets(offsets: offsets, membership: membership))
     }
 
     /// Produces each message in its own run and then overwrites the buffer, so that a sink that keeps a pointer to it
@@ -48,8 +48,8 @@ struct ContractTransaction {
 
 extension BrokerBench {
     /// Returns a group member that is assigned both partitions, and an initialised producer.
-    func pair(_ instance: String) throws -> (member: Member, sink: any TransactionSink) {
-        let member = try Member(self, instance, assigns: true)
+    func memberAndSink(_ instance: String) throws -> (member: Member, sink: any TransactionSink) {
+        let member = try Member(self, instance, acceptsAssignments: true)
         try member.awaitAssignment(of: 2)
         let sink = try sink(instance)
         try sink.initialize { false }
@@ -57,7 +57,9 @@ extension BrokerBench {
     }
 
     func membership(_ member: Member) throws -> any Membership {
-        guard let membership = member.membership else { throw Broken("the consumer is not a member of the group") }
+        guard let membership = member.membership else {
+            throw ContractViolation("the consumer is not a member of the group")
+        }
         return membership
     }
 
@@ -75,24 +77,25 @@ private func incompressible(_ count: Int) -> [UInt8] {
 
 package let sinkContract: [Clause<any BrokerBench>] = [
     Clause("a committed transaction is visible in full and in order, at the reported offsets") { bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         let header = RecordHeader(name: "h", value: nil)
-        let wide = TopicPartition(topic: bench.narrow, partition: 1)
+        let limitedPartition = TopicPartition(topic: bench.sizeLimited, partition: 1)
         let transaction = ContractTransaction(
             messages: [
                 (bench.outputs[0], ContractRecord(key: [1], value: [2], headers: [header])),
-                (wide, ContractRecord(key: nil, value: [3])),
+                (limitedPartition, ContractRecord(key: nil, value: [3])),
                 (bench.outputs[0], ContractRecord(key: [4], value: nil, timestamp: 1_700_000_000_000)),
                 (bench.outputs[1], ContractRecord(key: [], value: [])),
             ], tracked: [1, 2])
-        for round in 0...1 {
+        for iteration in 0...1 {
             // The previous iteration left a transaction marker after its messages in each partition.
-            let before = Int64(round * 3)
+            let before = Int64(iteration * 3)
             let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
             try require(
-                outcome == .committed(offsets: [Int64(round * 2), before + 1]), "transaction \(round): \(outcome)")
+                outcome == .committed(offsets: [Int64(iteration * 2), before + 1]),
+                "transaction \(iteration): \(outcome)")
         }
         let seen = try bench.read(bench.outputs[0])
         try require(seen.map(\.offset) == [0, 1, 3, 4], "offsets \(seen.map(\.offset))")
@@ -101,22 +104,23 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         let empty = try bench.read(bench.outputs[1])
         try require(
             empty.map(\.key) == [[], []] && empty.map(\.value) == [[], []], "an empty key or value was not preserved")
-        try require(try bench.read(wide).map(\.key) == [nil, nil], "a null key was not preserved")
+        try require(try bench.read(limitedPartition).map(\.key) == [nil, nil], "a null key was not preserved")
     },
     Clause("offsets are committed with their transaction") { bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         try require(
-            try member.source.committed([bench.first, bench.second]).isEmpty, "the group already has committed offsets")
+            try member.source.committedOffsets([bench.first, bench.second]).isEmpty,
+            "the group already has committed offsets")
         let transaction = ContractTransaction(
-            messages: [(bench.outputs[0], ContractRecord("a"))], positions: [(bench.first, 7)])
+            messages: [(bench.outputs[0], ContractRecord("a"))], offsets: [(bench.first, 7)])
         _ = try transaction.commit(to: sink, as: try bench.membership(member))
-        let committed = try member.source.committed([bench.first, bench.second])
+        let committed = try member.source.committedOffsets([bench.first, bench.second])
         try require(committed == [bench.first: 7], "committed \(committed)")
     },
     Clause("an aborted transaction reaches the broker but is invisible, and the producer stays usable") { bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         let reader = try bench.reader()
@@ -125,7 +129,7 @@ package let sinkContract: [Clause<any BrokerBench>] = [
             messages: [
                 (bench.outputs[0], ContractRecord("no")), (bench.outputs[1], ContractRecord(key: [1], value: nil)),
             ],
-            positions: [(bench.first, 7)], tracked: [0])
+            offsets: [(bench.first, 7)], tracked: [0])
         try transaction.abort(on: sink, as: try bench.membership(member))
         let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
         // Offsets 0 and 1 hold the aborted message and its marker.
@@ -134,23 +138,23 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         try transaction.abort(on: sink, as: try bench.membership(member))
         try bench.waitFor("the abort marker") { try reader.openTransactions(in: bench.outputs).isEmpty }
         try require(try bench.read(bench.outputs[1]).count == 1, "an aborted message is visible")
-        let committed = try member.source.committed([bench.first])
+        let committed = try member.source.committedOffsets([bench.first])
         try require(committed == [bench.first: 7], "committed \(committed)")
     },
     Clause("offsets from an earlier generation are rejected, which fails their transaction") { bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         let old = try bench.membership(member)
-        let other = try Member(bench, "b", assigns: true)
+        let other = try Member(bench, "b", acceptsAssignments: true)
         defer { other.source.close() }
         try bench.waitFor("the next generation") {
-            try member.serve()
-            try other.serve()
+            try member.poll()
+            try other.poll()
             return member.assigned.count == 1 && other.assigned.count == 1
         }
         let transaction = ContractTransaction(
-            messages: [(bench.outputs[0], ContractRecord("no"))], positions: [(bench.first, 7)])
+            messages: [(bench.outputs[0], ContractRecord("no"))], offsets: [(bench.first, 7)])
         try mustFail("a commit of an earlier generation", { if case .abort = $0 { true } else { false } }) {
             _ = try transaction.commit(to: sink, as: old)
         }
@@ -160,20 +164,21 @@ package let sinkContract: [Clause<any BrokerBench>] = [
         defer { next.close() }
         try next.initialize { false }
         try require(try bench.read(bench.outputs[0]).isEmpty, "the rejected transaction is visible")
-        try require(try member.source.committed([bench.first, bench.second]).isEmpty, "its offsets were committed")
+        try require(
+            try member.source.committedOffsets([bench.first, bench.second]).isEmpty, "its offsets were committed")
         _ = try transaction.commit(to: next, as: try bench.membership(member))
         try require(
             try bench.read(bench.outputs[0]).map(\.text) == ["no"], "the current generation's commit is missing")
     },
     Clause("a second producer with the same transactional id fences the first") { bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         let second = try bench.sink("a")
         defer { second.close() }
         try second.initialize { false }
         let transaction = ContractTransaction(
-            messages: [(bench.outputs[0], ContractRecord("x"))], positions: [(bench.first, 1)])
+            messages: [(bench.outputs[0], ContractRecord("x"))], offsets: [(bench.first, 1)])
         try mustFail("a commit by the first producer", { if case .fenced = $0 { true } else { false } }) {
             _ = try transaction.commit(to: sink, as: try bench.membership(member))
         }
@@ -182,51 +187,51 @@ package let sinkContract: [Clause<any BrokerBench>] = [
             try bench.read(bench.outputs[0]).map(\.text) == ["x"], "expected only the second producer's message")
     },
     Clause("an oversized message is reported, nothing is committed, and the producer stays usable") { bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let narrow = TopicPartition(topic: bench.narrow, partition: 0)
+        let limitedPartition = TopicPartition(topic: bench.sizeLimited, partition: 0)
         var transaction = ContractTransaction(
             messages: [
                 (bench.outputs[0], ContractRecord("small")),
-                (narrow, ContractRecord(key: [1], value: incompressible(3_000))),
-            ], positions: [(bench.first, 3)], tracked: [0])
+                (limitedPartition, ContractRecord(key: [1], value: incompressible(3_000))),
+            ], offsets: [(bench.first, 3)], tracked: [0])
         guard case .refused(let large) = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("the oversized message was not rejected")
+            throw ContractViolation("the oversized message was not rejected")
         }
         try require(large.contains(1), "\(large)")
         try require(try bench.read(bench.outputs[0]).isEmpty, "the small message is visible")
-        try require(try member.source.committed([bench.first]).isEmpty, "the offsets were committed")
+        try require(try member.source.committedOffsets([bench.first]).isEmpty, "the offsets were committed")
         transaction.messages[1].record.value = [120]
         guard case .committed = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("the retry was not committed")
+            throw ContractViolation("the retry was not committed")
         }
-        try require(try bench.read(narrow).map(\.value) == [[120]], "expected only the shortened message")
+        try require(try bench.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
         try require(try bench.read(bench.outputs[0]).map(\.text) == ["small"], "expected the small message once")
     },
     Clause("an oversized message is reported even if many messages follow it, and those stay invisible") {
         bench in
-        let (member, sink) = try bench.pair("a")
+        let (member, sink) = try bench.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let narrow = TopicPartition(topic: bench.narrow, partition: 0)
+        let limitedPartition = TopicPartition(topic: bench.sizeLimited, partition: 0)
         // Send more than the client can buffer, so that the broker rejects the first message long before the last is
         // produced.
-        let more = ContractRecord(key: nil, value: incompressible(1_000))
+        let filler = ContractRecord(key: nil, value: incompressible(1_000))
         var transaction = ContractTransaction(
-            messages: [(narrow, ContractRecord(key: [1], value: incompressible(3_000)))]
-                + (0..<40_000).map { _ in (bench.outputs[0], more) }, positions: [(bench.first, 3)])
+            messages: [(limitedPartition, ContractRecord(key: [1], value: incompressible(3_000)))]
+                + (0..<40_000).map { _ in (bench.outputs[0], filler) }, offsets: [(bench.first, 3)])
         guard case .refused(let large) = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("the oversized message was not rejected")
+            throw ContractViolation("the oversized message was not rejected")
         }
         try require(large == [0], "\(large)")
         transaction.messages.removeLast(39_999)
         transaction.messages[0].record.value = [120]
         guard case .committed = try transaction.commit(to: sink, as: try bench.membership(member)) else {
-            throw Broken("the retry was not committed")
+            throw ContractViolation("the retry was not committed")
         }
-        try require(try bench.read(narrow).map(\.value) == [[120]], "expected only the shortened message")
+        try require(try bench.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
         try require(
-            try bench.read(bench.outputs[0]).map(\.value) == [more.value], "expected only the message from the retry")
+            try bench.read(bench.outputs[0]).map(\.value) == [filler.value], "expected only the message from the retry")
     },
 ]

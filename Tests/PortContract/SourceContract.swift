@@ -25,26 +25,26 @@ final class Member {
     let source: any RecordSource
     private let bench: any BrokerBench
     /// Whether to accept each assignment immediately. A rebalance only completes once the member has accepted it.
-    private let assigns: Bool
+    private let acceptsAssignments: Bool
     private(set) var membership: (any Membership)?
     private(set) var assigned: [TopicPartition] = []
     private(set) var failure: TransportFailure?
     private(set) var revocations = 0
     private(set) var records: [TopicPartition: [ReadRecord]] = [:]
-    private(set) var ends: [TopicPartition: Int64] = [:]
+    private(set) var endOffsets: [TopicPartition: Int64] = [:]
 
-    init(_ bench: any BrokerBench, _ instance: String, assigns: Bool = false) throws {
+    init(_ bench: any BrokerBench, _ instance: String, acceptsAssignments: Bool = false) throws {
         self.bench = bench
-        self.assigns = assigns
+        self.acceptsAssignments = acceptsAssignments
         source = try bench.source(instance)
     }
 
     /// Polls the group once, and unassigns any revoked partitions.
-    func serve(timeout: Int32 = 50) throws {
+    func poll(timeout: Int32 = 50) throws {
         switch source.poll(timeout: timeout) {
         case .assigned(let partitions, let membership):
             (assigned, self.membership) = (partitions, membership)
-            if assigns { try source.assign(Dictionary(uniqueKeysWithValues: partitions.map { ($0, 0) })) }
+            if acceptsAssignments { try source.assign(Dictionary(uniqueKeysWithValues: partitions.map { ($0, 0) })) }
         case .revoked:
             revocations += 1
             (assigned, membership) = ([], nil)
@@ -56,7 +56,7 @@ final class Member {
 
     func awaitAssignment(of count: Int) throws {
         try bench.waitFor("an assignment of \(count) partitions") {
-            try serve()
+            try poll()
             if let failure { throw failure }
             return membership != nil && assigned.count == count
         }
@@ -67,16 +67,16 @@ final class Member {
         let end = try source.take(partition, limit: 100, into: &raw)
         records[partition, default: []] += raw.map { ReadRecord($0, headers: source.headers(of: $0)) }
         source.release(raw[...])
-        if let end { ends[partition] = end }
+        if let end { endOffsets[partition] = end }
     }
 
     /// Reads until the source reports `end` as the partition's end offset.
     func read(_ partition: TopicPartition, to end: Int64) throws -> [ReadRecord] {
-        try bench.waitFor("the end of \(partition) at \(end) (last reported: \(ends[partition] ?? -1))") {
-            try serve(timeout: 0)
+        try bench.waitFor("the end of \(partition) at \(end) (last reported: \(endOffsets[partition] ?? -1))") {
+            try poll(timeout: 0)
             source.wait(timeout: 50)
             try take(partition)
-            return ends[partition] == end
+            return endOffsets[partition] == end
         }
         return records[partition] ?? []
     }
@@ -117,11 +117,11 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         try bench.send([ContractRecord("a")], to: bench.first)
         try bench.send([ContractRecord("a")], to: bench.second)
         try require(try reader.openTransactions(in: partitions).isEmpty, "open without a transaction")
-        for fate in [ContractFate.committed, .aborted] {
-            let end = try bench.sendOpen([ContractRecord("b")], to: bench.second)
+        for outcome in [ContractOutcome.committed, .aborted] {
+            let end = try bench.sendInOpenTransaction([ContractRecord("b")], to: bench.second)
             let open = try reader.openTransactions(in: partitions)
             try require(open == [bench.second], "open: \(open)")
-            try end(fate)
+            try end(outcome)
             try bench.waitFor("the end of the transaction") { try reader.openTransactions(in: partitions).isEmpty }
         }
     },
@@ -159,8 +159,8 @@ package let sourceContract: [Clause<any BrokerBench>] = [
     },
     Clause("aborted records are invisible, and the end offset counts control records") { bench in
         try bench.send([ContractRecord("plain")], to: bench.first)
-        try bench.sendOpen([ContractRecord("no")], to: bench.first)(.aborted)
-        try bench.sendOpen([ContractRecord("yes")], to: bench.first)(.committed)
+        try bench.sendInOpenTransaction([ContractRecord("no")], to: bench.first)(.aborted)
+        try bench.sendInOpenTransaction([ContractRecord("yes")], to: bench.first)(.committed)
         let member = try Member(bench, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
@@ -172,7 +172,7 @@ package let sourceContract: [Clause<any BrokerBench>] = [
     },
     Clause("an open transaction holds back the end offset, but not the high watermark") { bench in
         try bench.send([ContractRecord("a")], to: bench.first)
-        let end = try bench.sendOpen([ContractRecord("b")], to: bench.first)
+        let end = try bench.sendInOpenTransaction([ContractRecord("b")], to: bench.first)
         try bench.send([ContractRecord("c")], to: bench.first)
         try require(try bench.range(of: bench.first) == (0, 3), "the high watermark is not 3")
         let member = try Member(bench, "a")
@@ -181,14 +181,14 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         try member.source.assign([bench.first: 0, bench.second: 0])
         try require(try member.read(bench.first, to: 1).map(\.text) == ["a"], "read past the last stable offset")
         try bench.waitFor("an end offset of 1") {
-            try member.serve()
-            return member.source.end(of: bench.first)?.offset == 1
+            try member.poll()
+            return member.source.endOffset(of: bench.first)?.offset == 1
         }
         try end(.committed)
         try require(try member.read(bench.first, to: 4).map(\.text) == ["a", "b", "c"], "expected a, b and c")
         try bench.waitFor("an end offset of 4") {
-            try member.serve()
-            return member.source.end(of: bench.first)?.offset == 4
+            try member.poll()
+            return member.source.endOffset(of: bench.first)?.offset == 4
         }
     },
     Clause("the end offset is requested twice a second, and carries the time of its request") { bench in
@@ -197,25 +197,33 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         try member.awaitAssignment(of: 2)
         let before = bench.clock
         try member.source.assign([bench.first: 0, bench.second: 0])
-        try require(member.source.end(of: bench.first) == nil, "an end offset from an earlier assignment is visible")
+        try require(
+            member.source.endOffset(of: bench.first) == nil, "an end offset from an earlier assignment is visible")
         try bench.waitFor("an end offset") {
-            try member.serve()
-            return member.source.end(of: bench.first) != nil
+            try member.poll()
+            return member.source.endOffset(of: bench.first) != nil
         }
         try bench.send([ContractRecord("a")], to: bench.first)
         let acknowledged = bench.clock
         for _ in 0..<5 {
-            guard let last = member.source.end(of: bench.first) else { throw Broken("the end offset has disappeared") }
-            try require(last.askedAt >= before && last.askedAt <= bench.clock, "requested at \(last.askedAt)")
-            try bench.waitFor("a newer end offset") {
-                try member.serve()
-                return (member.source.end(of: bench.first)?.askedAt ?? 0) > last.askedAt
+            guard let last = member.source.endOffset(of: bench.first) else {
+                throw ContractViolation("the end offset has disappeared")
             }
-            guard let next = member.source.end(of: bench.first) else { throw Broken("the end offset has disappeared") }
-            // Requests are sent twice a second, but allow for a busy machine.
-            try require(next.askedAt - last.askedAt < 3_000, "\(next.askedAt - last.askedAt) ms between two requests")
             try require(
-                next.askedAt <= acknowledged || next.offset == 1,
+                last.requestedAt >= before && last.requestedAt <= bench.clock, "requested at \(last.requestedAt)")
+            try bench.waitFor("a newer end offset") {
+                try member.poll()
+                return (member.source.endOffset(of: bench.first)?.requestedAt ?? 0) > last.requestedAt
+            }
+            guard let next = member.source.endOffset(of: bench.first) else {
+                throw ContractViolation("the end offset has disappeared")
+            }
+            // Requests are sent twice a second, but allow for a busy machine.
+            try require(
+                next.requestedAt - last.requestedAt < 3_000,
+                "\(next.requestedAt - last.requestedAt) ms between two requests")
+            try require(
+                next.requestedAt <= acknowledged || next.offset == 1,
                 "a request after the record was acknowledged missed it: \(next)")
         }
     },
@@ -237,7 +245,7 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         try member.source.assign([bench.first: 0, bench.second: 0])
         // Wait until the source is idle, so that only `wake` can end the next wait early.
         try bench.waitFor("the source to be idle") {
-            try member.serve(timeout: 0)
+            try member.poll(timeout: 0)
             let before = bench.clock
             member.source.wait(timeout: 500)
             return bench.clock - before >= 400
@@ -248,14 +256,14 @@ package let sourceContract: [Clause<any BrokerBench>] = [
         try require(bench.clock - before < 10_000, "waited \(bench.clock - before) ms")
     },
     Clause("members share the partitions, and each is notified of revocations") { bench in
-        let one = try Member(bench, "a", assigns: true)
+        let one = try Member(bench, "a", acceptsAssignments: true)
         defer { one.source.close() }
         try one.awaitAssignment(of: 2)
-        let other = try Member(bench, "b", assigns: true)
+        let other = try Member(bench, "b", acceptsAssignments: true)
         defer { other.source.close() }
         try bench.waitFor("each member to get a partition") {
-            try one.serve()
-            try other.serve()
+            try one.poll()
+            try other.poll()
             return one.assigned.count == 1 && other.assigned.count == 1
         }
         try require(one.revocations == 1, "\(one.revocations) revocations")
@@ -263,14 +271,14 @@ package let sourceContract: [Clause<any BrokerBench>] = [
             Set(one.assigned + other.assigned) == [bench.first, bench.second], "both members have the same partition")
     },
     Clause("an instance is fenced when another one replaces it") { bench in
-        let old = try Member(bench, "a", assigns: true)
+        let old = try Member(bench, "a", acceptsAssignments: true)
         defer { old.source.close() }
         try old.awaitAssignment(of: 2)
-        let new = try Member(bench, "a", assigns: true)
+        let new = try Member(bench, "a", acceptsAssignments: true)
         defer { new.source.close() }
         try bench.waitFor("the old instance to be fenced, and the new one to get its partitions") {
-            try old.serve()
-            try new.serve()
+            try old.poll()
+            try new.poll()
             if case .fenced? = old.failure { return new.assigned.count == 2 }
             return false
         }
@@ -281,14 +289,14 @@ package let sourceContract: [Clause<any BrokerBench>] = [
 package let readerContract: [Clause<any BrokerBench>] = [
     Clause("a reader sees committed records only, up to the given end offset") { bench in
         try bench.send([ContractRecord("a")], to: bench.first)
-        try bench.sendOpen([ContractRecord("no")], to: bench.first)(.aborted)
-        try bench.sendOpen([ContractRecord("b")], to: bench.first)(.committed)
+        try bench.sendInOpenTransaction([ContractRecord("no")], to: bench.first)(.aborted)
+        try bench.sendInOpenTransaction([ContractRecord("b")], to: bench.first)(.committed)
         try require(try bench.read(bench.first).map(\.text) == ["a", "b"], "expected a and b")
         try require(try bench.read(bench.first, from: 1).map(\.text) == ["b"], "expected only b")
         try require(try bench.read(bench.second).isEmpty, "an empty partition holds a record")
     },
     Clause("a reader waits for open transactions below its end offset") { bench in
-        let end = try bench.sendOpen([ContractRecord("late")], to: bench.first)
+        let end = try bench.sendInOpenTransaction([ContractRecord("late")], to: bench.first)
         var isOpen = true
         let read = try bench.read(bench.first) {
             if isOpen { try end(.committed) }

@@ -3,14 +3,14 @@ import Model
 import Worker
 
 /// A test environment that gives one clause an empty snapshot folder.
-package protocol VaultBench: AnyObject {
+package protocol StorageBench: AnyObject {
     /// Opens the folder as the process `name`.
-    func vault(_ name: String) throws -> any SnapshotStorage
+    func storage(_ name: String) throws -> any SnapshotStorage
     /// Sleeps briefly.
     func pause()
 }
 
-extension VaultBench {
+extension StorageBench {
     func identity(_ batch: UInt64, shard: Int32 = 0, group: String = "g") -> SnapshotIdentity {
         SnapshotIdentity(
             group: group, topics: ["a", "b"], shard: shard, batch: batch,
@@ -22,7 +22,7 @@ extension VaultBench {
             if try condition() { return }
             pause()
         }
-        throw Broken("timed out waiting for \(what)")
+        throw ContractViolation("timed out waiting for \(what)")
     }
 
     /// Returns the content of a batch's snapshot, in chunks of different sizes.
@@ -30,8 +30,8 @@ extension VaultBench {
         [1, 70_000, 13].map { count in (0..<count).map { UInt8(truncatingIfNeeded: $0 &* Int(batch &+ 7)) } }
     }
 
-    func write(_ identity: SnapshotIdentity, to vault: any SnapshotStorage) throws -> any SnapshotSink {
-        let sink = try vault.begin(identity)
+    func write(_ identity: SnapshotIdentity, to storage: any SnapshotStorage) throws -> any SnapshotSink {
+        let sink = try storage.begin(identity)
         for chunk in chunks(identity.batch) {
             let buffer = ByteBuffer()
             buffer.append(contentsOf: chunk)
@@ -45,8 +45,8 @@ extension VaultBench {
         return sink
     }
 
-    func publish(_ identity: SnapshotIdentity, to vault: any SnapshotStorage) throws {
-        let sink = try write(identity, to: vault)
+    func publish(_ identity: SnapshotIdentity, to storage: any SnapshotStorage) throws {
+        let sink = try write(identity, to: storage)
         sink.publish()
         try waitFor("the snapshot to be published") {
             if let failure = sink.failure { throw failure }
@@ -54,66 +54,66 @@ extension VaultBench {
         }
     }
 
-    func batches(_ vault: any SnapshotStorage, shard: Int32 = 0, group: String = "g") throws -> [UInt64] {
-        let (usable, damaged) = vault.list(group: group, shard: shard)
+    func batches(_ storage: any SnapshotStorage, shard: Int32 = 0, group: String = "g") throws -> [UInt64] {
+        let (usable, damaged) = storage.list(group: group, shard: shard)
         if let first = damaged.first { throw first }
         return usable.map(\.batch)
     }
 }
 
-package let vaultContract: [Clause<any VaultBench>] = [
+package let storageContract: [Clause<any StorageBench>] = [
     Clause("every process can list and load a published snapshot") { bench in
-        let vault = try bench.vault("a")
+        let storage = try bench.storage("a")
         let identity = bench.identity(5)
-        try bench.publish(identity, to: vault)
-        for vault in [vault, try bench.vault("b")] {
-            let (usable, damaged) = vault.list(group: "g", shard: 0)
+        try bench.publish(identity, to: storage)
+        for storage in [storage, try bench.storage("b")] {
+            let (usable, damaged) = storage.list(group: "g", shard: 0)
             try require(usable == [identity] && damaged.isEmpty, "\(usable), \(damaged)")
             var bytes: [[UInt8]] = []
-            try vault.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
+            try storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 bytes.append([UInt8](chunk))
             }
             try require(bytes == bench.chunks(5), "the loaded chunks differ from the written ones")
         }
     },
     Clause("unpublished and dropped snapshots are not listed") { bench in
-        let vault = try bench.vault("a")
-        let sink = try bench.write(bench.identity(5), to: vault)
+        let storage = try bench.storage("a")
+        let sink = try bench.write(bench.identity(5), to: storage)
         try require(!sink.isPublished && sink.pending == 0, "published too early, or bytes are still pending")
-        try require(try bench.batches(vault).isEmpty, "listed before it was published")
+        try require(try bench.batches(storage).isEmpty, "listed before it was published")
         sink.drop()
-        try bench.publish(bench.identity(6), to: vault)
-        try require(try bench.batches(vault) == [6], "expected only the published snapshot")
+        try bench.publish(bench.identity(6), to: storage)
+        try require(try bench.batches(storage) == [6], "expected only the published snapshot")
     },
     Clause("snapshots are listed newest first, separately for each shard and group") { bench in
-        let vault = try bench.vault("a")
-        for batch in [5, 9, 7] { try bench.publish(bench.identity(UInt64(batch)), to: vault) }
-        try bench.publish(bench.identity(6, shard: 1), to: vault)
-        try bench.publish(bench.identity(8, group: "h"), to: vault)
-        try require(try bench.batches(vault) == [9, 7, 5], "\(try bench.batches(vault))")
-        try require(try bench.batches(vault, shard: 1) == [6], "wrong snapshots for the other shard")
-        try require(try bench.batches(vault, group: "h") == [8], "wrong snapshots for the other group")
+        let storage = try bench.storage("a")
+        for batch in [5, 9, 7] { try bench.publish(bench.identity(UInt64(batch)), to: storage) }
+        try bench.publish(bench.identity(6, shard: 1), to: storage)
+        try bench.publish(bench.identity(8, group: "h"), to: storage)
+        try require(try bench.batches(storage) == [9, 7, 5], "\(try bench.batches(storage))")
+        try require(try bench.batches(storage, shard: 1) == [6], "wrong snapshots for the other shard")
+        try require(try bench.batches(storage, group: "h") == [8], "wrong snapshots for the other group")
     },
     Clause("pruning keeps the newest, and removes nothing while there are fewer") { bench in
-        let vault = try bench.vault("a")
-        try bench.publish(bench.identity(5), to: vault)
-        try require(vault.prune(group: "g", shard: 0, keep: 2) { _ in true } == nil, "pruned with too few snapshots")
-        for batch in [7, 9] { try bench.publish(bench.identity(UInt64(batch)), to: vault) }
-        try bench.publish(bench.identity(6, shard: 1), to: vault)
-        try require(vault.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "expected the oldest kept batch")
-        try require(try bench.batches(vault) == [9, 7], "\(try bench.batches(vault))")
-        try require(try bench.batches(vault, shard: 1) == [6], "another shard's snapshot was pruned")
+        let storage = try bench.storage("a")
+        try bench.publish(bench.identity(5), to: storage)
+        try require(storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == nil, "pruned with too few snapshots")
+        for batch in [7, 9] { try bench.publish(bench.identity(UInt64(batch)), to: storage) }
+        try bench.publish(bench.identity(6, shard: 1), to: storage)
+        try require(storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "expected the oldest kept batch")
+        try require(try bench.batches(storage) == [9, 7], "\(try bench.batches(storage))")
+        try require(try bench.batches(storage, shard: 1) == [6], "another shard's snapshot was pruned")
     },
     Clause("snapshots of another journal do not displace those of the current one") { bench in
-        let vault = try bench.vault("a")
-        for batch in [3, 4, 90, 95] { try bench.publish(bench.identity(UInt64(batch)), to: vault) }
-        try require(vault.prune(group: "g", shard: 0, keep: 2) { $0.batch < 90 } == 3, "expected batch 3")
-        try require(try bench.batches(vault).suffix(2) == [4, 3], "\(try bench.batches(vault))")
+        let storage = try bench.storage("a")
+        for batch in [3, 4, 90, 95] { try bench.publish(bench.identity(UInt64(batch)), to: storage) }
+        try require(storage.prune(group: "g", shard: 0, keep: 2) { $0.batch < 90 } == 3, "expected batch 3")
+        try require(try bench.batches(storage).suffix(2) == [4, 3], "\(try bench.batches(storage))")
     },
     Clause("diagnostics are saved, and are not listed as a snapshot") { bench in
-        let vault = try bench.vault("a")
-        let path = try vault.keepEvidence(group: "g", shard: 0, batch: 5, bytes: [1, 2, 3])
+        let storage = try bench.storage("a")
+        let path = try storage.saveDiagnostics(group: "g", shard: 0, batch: 5, bytes: [1, 2, 3])
         try require(!path.isEmpty, "no path")
-        try require(try bench.batches(vault).isEmpty, "listed as a snapshot")
+        try require(try bench.batches(storage).isEmpty, "listed as a snapshot")
     },
 ]

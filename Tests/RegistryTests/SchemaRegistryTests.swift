@@ -18,63 +18,65 @@ import Testing
 
     private func registry(_ options: RegistryOptions) -> SchemaRegistry { SchemaRegistry(options, clock: clock.now) }
 
-    @Test func anAnswerIsKept() throws {
-        let played = try PlayedRegistry([
-            "schemas/ids/7": try PlayedRegistry.page("\"int\""),
-            "schemas/ids/8": try PlayedRegistry.page("{}", ["schemaType": "JSON"]),
+    @Test func responsesAreCached() throws {
+        let server = try MockSchemaRegistry([
+            "schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\""),
+            "schemas/ids/8": try MockSchemaRegistry.schemaResponse("{}", ["schemaType": "JSON"]),
         ])
-        let registry = registry(RegistryOptions(url: played.url() + "/"))
+        let registry = registry(RegistryOptions(url: server.url() + "/"))
         for _ in 0..<3 {
             #expect(registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")))
             #expect(registry.schema(8) == .schema(RegisteredSchema(type: "JSON", text: "{}")))
             #expect(registry.schema(99) == .unknown)
         }
-        #expect(try played.questions() == ["/schemas/ids/7", "/schemas/ids/8", "/schemas/ids/99"])
+        #expect(try server.requestedPaths() == ["/schemas/ids/7", "/schemas/ids/8", "/schemas/ids/99"])
         // An unknown schema is requested again later, because it may have been registered in the meantime.
         clock.ahead += 61_000
         #expect(registry.schema(99) == .unknown)
-        #expect(try played.questions().count == 4)
+        #expect(try server.requestedPaths().count == 4)
     }
 
-    @Test func referencesComeWithTheirOwnBeforeThem() throws {
+    @Test func referencesAreReturnedInDependencyOrder() throws {
         func reference(_ subject: String, _ version: Int) -> [String: Any] {
             ["name": "any", "subject": subject, "version": version]
         }
-        let played = try PlayedRegistry([
-            "schemas/ids/7": try PlayedRegistry.page(
+        let server = try MockSchemaRegistry([
+            "schemas/ids/7": try MockSchemaRegistry.schemaResponse(
                 "order", ["references": [reference("shop/line ü", 3), reference("money", 1), reference("gone", 1)]]),
-            "subjects/shop%2Fline%20%C3%BC/versions/3": try PlayedRegistry.page(
+            "subjects/shop%2Fline%20%C3%BC/versions/3": try MockSchemaRegistry.schemaResponse(
                 "line", ["references": [reference("money", 1)]]),
-            "subjects/money/versions/1": try PlayedRegistry.page("money"),
+            "subjects/money/versions/1": try MockSchemaRegistry.schemaResponse("money"),
         ])
-        let schema = registry(RegistryOptions(url: played.url())).schema(7)
+        let schema = registry(RegistryOptions(url: server.url())).schema(7)
         #expect(schema == .schema(RegisteredSchema(text: "order", references: ["money", "line"])))
     }
 
-    @Test func whatDoesNotAnswerIsAskedAgain() throws {
-        let played = try PlayedRegistry(["schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--failures", "1"])
-        let registry = registry(RegistryOptions(url: played.url()))
-        let failed = SchemaAnswer.unreachable("schema registry \(played.url()): unexpected HTTP status 503")
+    @Test func failedRequestIsRetriedAfterADelay() throws {
+        let server = try MockSchemaRegistry(
+            ["schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--failures", "1"])
+        let registry = registry(RegistryOptions(url: server.url()))
+        let failed = SchemaLookup.unreachable("schema registry \(server.url()): unexpected HTTP status 503")
         #expect(registry.schema(7) == failed)
         // The retry is delayed, to avoid adding load to a registry that is already failing.
         #expect(registry.schema(7) == failed)
-        #expect(try played.questions().count == 1)
+        #expect(try server.requestedPaths().count == 1)
         clock.ahead += 1_000
         #expect(registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")))
     }
 
-    @Test func aSlowAnswerStopsNobody() throws {
-        let played = try PlayedRegistry(["schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--delay", "1.2"])
-        let registry = registry(RegistryOptions(url: played.url()))
-        let began = clock.now()
-        #expect(registry.schema(7) == .unreachable("schema registry \(played.url()): no response yet"))
-        #expect(clock.now() - began < 1_000)
+    @Test func slowResponseDoesNotBlockTheCaller() throws {
+        let server = try MockSchemaRegistry(
+            ["schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--delay", "1.2"])
+        let registry = registry(RegistryOptions(url: server.url()))
+        let startedAt = clock.now()
+        #expect(registry.schema(7) == .unreachable("schema registry \(server.url()): no response yet"))
+        #expect(clock.now() - startedAt < 1_000)
         try wait(for: "the response") { registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")) }
-        #expect(try played.questions().count == 1)
+        #expect(try server.requestedPaths().count == 1)
     }
 
     /// Connects to a port that this test has bound but does not listen on.
-    @Test func nobodyThere() throws {
+    @Test func refusedConnectionIsReportedAsUnreachable() throws {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
         var address = sockaddr_in()
@@ -87,54 +89,56 @@ import Testing
             }
         }
         try #require(isBound)
-        let answer = registry(RegistryOptions(url: "http://127.0.0.1:\(address.sin_port.bigEndian)")).schema(7)
-        guard case .unreachable(let message) = answer else { return #expect(Bool(false), "\(answer)") }
+        let response = registry(RegistryOptions(url: "http://127.0.0.1:\(address.sin_port.bigEndian)")).schema(7)
+        guard case .unreachable(let message) = response else { return #expect(Bool(false), "\(response)") }
         #expect(message.contains("Failed to connect"), "\(message)")
     }
 
     /// A file server may stand in for a registry. A wrong URL must not cause every record to be rejected.
-    @Test func aWrongAddressIsToldFromAnUnknownSchema() throws {
-        let played = try PlayedRegistry(["registry/schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--plain"])
-        #expect(registry(RegistryOptions(url: played.url() + "/registry")).schema(99) == .unknown)
-        let wrong = registry(RegistryOptions(url: played.url())).schema(7)
+    @Test func wrongURLIsDistinguishedFromAnUnknownSchema() throws {
+        let server = try MockSchemaRegistry(
+            ["registry/schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--plain"])
+        #expect(registry(RegistryOptions(url: server.url() + "/registry")).schema(99) == .unknown)
+        let wrong = registry(RegistryOptions(url: server.url())).schema(7)
         guard case .unreachable(let message) = wrong else { return #expect(Bool(false), "\(wrong)") }
         #expect(message.hasSuffix("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)"))
     }
 
-    @Test func anAnswerWithoutAnEndIsCutOff() throws {
-        let played = try PlayedRegistry(["schemas/ids/7": String(repeating: "x", count: 5 << 20)])
-        let answer = registry(RegistryOptions(url: played.url())).schema(7)
-        #expect(answer == .unreachable("schema registry \(played.url()): the response is longer than 4194304 bytes"))
+    @Test func oversizedResponseIsRejected() throws {
+        let server = try MockSchemaRegistry(["schemas/ids/7": String(repeating: "x", count: 5 << 20)])
+        let response = registry(RegistryOptions(url: server.url())).schema(7)
+        #expect(response == .unreachable("schema registry \(server.url()): the response is longer than 4194304 bytes"))
     }
 
     @Test func passwordsAndCertificatesAreUsed() throws {
         let keys = try TemporaryFolder()
-        let made = try Command.run(
+        let openssl = try Command.run(
             "openssl",
             ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=localhost"]
                 + ["-addext", "subjectAltName=DNS:localhost", "-keyout", keys.url("key").path]
                 + ["-out", keys.url("certificate").path])
-        try #require(made.status == 0, "\(made.errorText)")
+        try #require(openssl.status == 0, "\(openssl.errorText)")
         let both = try keys.write(
             String(contentsOf: keys.url("key"), encoding: .utf8)
                 + String(contentsOf: keys.url("certificate"), encoding: .utf8), to: "both")
-        let played = try PlayedRegistry(
-            ["schemas/ids/7": try PlayedRegistry.page("\"int\"")], ["--user", "shop:päss:wörd", "--certificate", both])
-        func answer(_ password: String?, _ certificates: String?) -> SchemaAnswer {
+        let server = try MockSchemaRegistry(
+            ["schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")],
+            ["--user", "shop:päss:wörd", "--certificate", both])
+        func response(_ password: String?, _ certificates: String?) -> SchemaLookup {
             registry(
                 RegistryOptions(
-                    url: played.url("https"), username: "shop", password: password, certificates: certificates)
+                    url: server.url("https"), username: "shop", password: password, certificates: certificates)
             ).schema(7)
         }
-        let own = keys.url("certificate").path
-        #expect(answer("päss:wörd", own) == .schema(RegisteredSchema(text: "\"int\"")))
+        let certificatePath = keys.url("certificate").path
+        #expect(response("päss:wörd", certificatePath) == .schema(RegisteredSchema(text: "\"int\"")))
         #expect(
-            answer("wrong", own)
+            response("wrong", certificatePath)
                 == .unreachable(
-                    "schema registry \(played.url("https")): the username and password were rejected (HTTP status 401)")
+                    "schema registry \(server.url("https")): the username and password were rejected (HTTP status 401)")
         )
-        let unsigned = answer("päss:wörd", nil)
-        guard case .unreachable(let message) = unsigned else { return #expect(Bool(false), "\(unsigned)") }
+        let untrusted = response("päss:wörd", nil)
+        guard case .unreachable(let message) = untrusted else { return #expect(Bool(false), "\(untrusted)") }
         #expect(message.contains("certificate"), "\(message)")
     }
 
@@ -149,14 +153,14 @@ import Testing
             ),
             ("https://registry.example?a=b", "must end with its path: no '?' and no '#'"),
         ] as [(String, String?)])
-    func addressesAreChecked(url: String, problem: String?) { #expect(RegistryOptions.problem(url) == problem) }
+    func urlsAreValidated(url: String, problem: String?) { #expect(RegistryOptions.problem(url) == problem) }
 
     @Test(arguments: [
         ("http://registry.example", true), ("HTTPS://registry.example", false), ("http://127.0.0.1:8081", false),
         ("http://[::1]", false), ("http://localhost/api", false),
     ])
-    func aPasswordIsOpenOnTheWayToAnotherMachine(url: String, isOpen: Bool) {
-        #expect(RegistryOptions(url: url, username: "a", password: "b").isOpen == isOpen)
-        #expect(!RegistryOptions(url: url).isOpen)
+    func passwordIsExposedOverHTTPToARemoteHost(url: String, isExposed: Bool) {
+        #expect(RegistryOptions(url: url, username: "a", password: "b").exposesPassword == isExposed)
+        #expect(!RegistryOptions(url: url).exposesPassword)
     }
 }

@@ -4,7 +4,7 @@ import Rules
 import Testing
 
 @Suite struct CheckerTests {
-    @Test func refusesWhatDoesNotFit() {
+    @Test func refusesMismatchedTypes() {
         expectProblem("§recency", "the rule is a number, not a condition: compare it with something")
         expectProblem("§idle", "the rule is a duration, not a condition: compare it with something")
         expectProblem("§tier", "the rule is a string, not a condition: compare it with something")
@@ -53,7 +53,7 @@ import Testing
         )
     }
 
-    @Test func refusesWindowsThatAreNone() {
+    @Test func refusesInvalidWindows() {
         let window = "a window must be a whole number of days, from 1d to \(Limits.windowDays)d"
         expectProblem("§orders(36h) > 1", window)
         expectProblem("§orders(0d) > 1", window)
@@ -67,7 +67,7 @@ import Testing
         #expect(problem(windows + " && spend(48h) > 0") == nil, "48h is the window of 2d")
     }
 
-    @Test func refusesWhatCannotBePredicted() {
+    @Test func refusesRulesWithUnpredictableChanges() {
         let start = "cannot compute when this condition changes: "
         expectProblem(
             "recency < §recency + 1",
@@ -99,7 +99,7 @@ import Testing
         "30 > recency - orders(90d)",
         "average_order(90d) > average_order(30d) * 1.5",
     ])
-    func accepts(rule: String) {
+    func acceptsWellTypedRules(rule: String) {
         #expect(problem(rule) == nil)
     }
 }

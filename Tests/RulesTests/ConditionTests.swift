@@ -15,7 +15,7 @@ import Testing
         ("tier == '客' || 'lost'\n!=\ttier", ["tier == '客'", "'lost'\n!=\ttier"]),
         ("(1 < 2)", ["1 < 2"]), ("1 < (2)", ["1 < (2)"]),
     ])
-    func textsAreAsWritten(rule: String, texts: [String]) throws {
+    func conditionTextsAreAsWritten(rule: String, texts: [String]) throws {
         var scope = scope()
         scope.ladders = [("tier", ["客", "lost"])]
         let compiled = try CompiledRule(rule, scope: &scope)
@@ -39,7 +39,7 @@ import Testing
             ("activity_trend < 0.5", .number, nil, 500_000), ("activity(7d) < 0.5", .number, 0, 500_000),
             ("tier == \"lost\"", .text, 0, 1), ("'lost' != tier", .text, 0, 1), ("'lost' != 'x'", .text, 1, 2),
         ] as [(String, ValueType, Int64?, Int64?)])
-    func sides(rule: String, unit: ValueType, value: Int64?, threshold: Int64?) throws {
+    func reportsBothSidesOfAComparison(rule: String, unit: ValueType, value: Int64?, threshold: Int64?) throws {
         let day: Int64 = 86_400_000
         var customer = Customer(zone: .utc)
         customer.orders = [.init(time: 10 * day, amount: 10001), .init(time: 14 * day, amount: 5000)]
@@ -49,9 +49,9 @@ import Testing
         let compiled = try CompiledRule(rule, scope: &scope)
         #expect(compiled.conditions.map(\.unit) == [unit])
         customer.withFeatures(at: 15 * day, scope: scope) { features, constants in
-            let told = compiled.conditions[0].measure(compiled.code, features, constants)
-            #expect(told.value == value && told.threshold == threshold, "\(told)")
-            #expect(told.holds == compiled.holds(features, constants))
+            let measured = compiled.conditions[0].measure(compiled.code, features, constants)
+            #expect(measured.value == value && measured.threshold == threshold, "\(measured)")
+            #expect(measured.holds == compiled.holds(features, constants))
         }
     }
 
@@ -69,53 +69,56 @@ import Testing
         }
     }
 
-    private func check(_ rule: Rule, _ customer: Customer, at now: Int64, _ place: String) throws {
+    private func check(_ rule: Rule, _ customer: Customer, at now: Int64, _ context: String) throws {
         var scope = scope()
         let compiled = try CompiledRule(rule.text, scope: &scope)
         let expected = rule.comparisons
-        #expect(compiled.conditionTexts == expected.map(\.text), "\(place)")
-        try #require(compiled.conditions.count == expected.count, "\(place)")
-        var told: [EffectCondition] = []
+        #expect(compiled.conditionTexts == expected.map(\.text), "\(context)")
+        try #require(compiled.conditions.count == expected.count, "\(context)")
+        var measured: [EffectCondition] = []
         customer.withFeatures(at: now, scope: scope) { features, constants in
-            told = compiled.conditions.map { $0.measure(compiled.code, features, constants) }
+            measured = compiled.conditions.map { $0.measure(compiled.code, features, constants) }
         }
-        for (comparison, told) in zip(expected, told) {
+        for (comparison, measured) in zip(expected, measured) {
             let truth = comparison.holds(customer, at: now)
-            #expect(truth == .close || (truth == .yes) == told.holds, "\(place)")
+            #expect(truth == .close || (truth == .yes) == measured.holds, "\(context)")
             guard case .compare(_, let left, let right) = comparison else { continue }
-            let isTurned = left.isFixed && !right.isFixed
-            try check(told.value, isTurned ? right : left, customer, at: now, place)
-            try check(told.threshold, isTurned ? left : right, customer, at: now, place)
+            let isSwapped = left.isConstant && !right.isConstant
+            try check(measured.value, isSwapped ? right : left, customer, at: now, context)
+            try check(measured.threshold, isSwapped ? left : right, customer, at: now, context)
         }
     }
 
-    private func check(_ told: Int64?, _ side: Rule, _ customer: Customer, at now: Int64, _ place: String) throws {
+    private func check(_ measured: Int64?, _ side: Rule, _ customer: Customer, at now: Int64, _ context: String) throws
+    {
         let scale: Int128 = side.kind == .number ? 1_000_000 : 1
         if side.decays {
             // Both implementations compute this as a Double, so the results can differ slightly.
             guard let expected = try side.inexact(customer, at: now, as: LongRational.self), abs(expected) < 9e12 else {
                 return
             }
-            let found = Double(try #require(told, "\(place): \(side.text)"))
+            let found = Double(try #require(measured, "\(context): \(side.text)"))
             let difference = abs(found - expected * Double(scale))
-            #expect(difference <= 1 + 1e-9 * abs(found), "\(place): \(side.text) is \(found)")
+            #expect(difference <= 1 + 1e-9 * abs(found), "\(context): \(side.text) is \(found)")
             return
         }
         let exact: LongRational? = try side.exact(customer, at: now)
         guard let exact else {
-            #expect(told == nil, "\(place): \(side.text)")
+            #expect(measured == nil, "\(context): \(side.text)")
             return
         }
         let twice = LongRational.multiply(exact, LongRational(2 * scale))
-        guard let told else {
-            let isBeyond = [twice, twice.negated].contains { LongRational.compare($0, LongRational(1 << 64 - 1)) >= 0 }
-            #expect(isBeyond, "\(place): \(side.text)")
+        guard let measured else {
+            let isOutOfRange = [twice, twice.negated].contains {
+                LongRational.compare($0, LongRational(1 << 64 - 1)) >= 0
+            }
+            #expect(isOutOfRange, "\(context): \(side.text)")
             return
         }
-        let above = LongRational.compare(twice, LongRational(2 * Int128(told) - 1))
-        let below = LongRational.compare(twice, LongRational(2 * Int128(told) + 1))
-        let isEven = told % 2 == 0
-        #expect(isEven ? above >= 0 && below <= 0 : above > 0 && below < 0, "\(place): \(side.text) is \(told)")
+        let above = LongRational.compare(twice, LongRational(2 * Int128(measured) - 1))
+        let below = LongRational.compare(twice, LongRational(2 * Int128(measured) + 1))
+        let isEven = measured % 2 == 0
+        #expect(isEven ? above >= 0 && below <= 0 : above > 0 && below < 0, "\(context): \(side.text) is \(measured)")
     }
 
     // MARK: Rounding
@@ -128,7 +131,7 @@ import Testing
             (Int128(Int64.max) * 2 + 1, 2, nil), (Int128(Int64.max) + 1, 1, nil), (1 << 126, 1, nil),
             (1 << 126, (1 << 126) - 1, 1), (1, (1 << 126) - 1, 0),
         ] as [(Int128, Int128, Int64?)])
-    func halvesGoToTheEven(numerator: Int128, denominator: Int128, expected: Int64?) {
+    func halvesRoundToEven(numerator: Int128, denominator: Int128, expected: Int64?) {
         for (sign, expected) in [(Int128(1), expected), (-1, expected.map { -$0 })] {
             let exact = Exact(numerator: sign * numerator, denominator: denominator)
             #expect(exact.rounded(scale: 1) == expected)
@@ -156,7 +159,7 @@ import Testing
         #expect(Exact.absent.rounded(scale: 1) == nil)
     }
 
-    @Test func doublesAreTheRationalsThatTheyAre() {
+    @Test func doublesConvertToExactRationals() {
         for (value, expected) in [
             (0.5, 500_000), (0.0078125, 7_812), (-0.0234375, -23_438), (0.1, 100_000), (3, 3_000_000),
             (-1.0 / 3, -333_333),

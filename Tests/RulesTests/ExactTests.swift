@@ -19,10 +19,10 @@ import Testing
         "orders(90d) / 999999999999999999 / 999999999999999999 > 0.5",
         "typical_gap + typical_gap - typical_gap < 3 * since_order",
     ])
-    func nothingOverflows(rule: String) throws { try ExactTests.answersForTheLargestCustomer(rule) }
+    func nothingOverflows(rule: String) throws { try ExactTests.evaluateForLargestCustomer(rule) }
 
     /// Evaluates the rule for the largest possible customer. An overflow traps.
-    static func answersForTheLargestCustomer(_ rule: String) throws {
+    static func evaluateForLargestCustomer(_ rule: String) throws {
         var scope = scope()
         let compiled = try CompiledRule(rule, scope: &scope)
         let windows = UnsafeMutablePointer<WindowValues>.allocate(capacity: Limits.windows)
@@ -39,7 +39,7 @@ import Testing
             windows[window].oldestDay = 20_000
         }
         var features = Features(
-            instant: Limits.latestTime, day: 84_005, dayEnds: Limits.latestTime + 86_400_000, dayGoesBack: false,
+            time: Limits.latestTime, day: 84_005, dayEndsAt: Limits.latestTime + 86_400_000, dayGoesBack: false,
             windows: windows,
             ladderTexts: texts)
         features.ordersTotal = 1 << 32
@@ -54,8 +54,8 @@ import Testing
         let change = compiled.outlook(features, constants)
         #expect(change.holds == compiled.holds(features, constants))
         // Every one of these rules is a single comparison.
-        let told = compiled.conditions.map { $0.measure(compiled.code, features, constants).holds }
-        #expect(told == [change.holds])
+        let measured = compiled.conditions.map { $0.measure(compiled.code, features, constants).holds }
+        #expect(measured == [change.holds])
     }
 
     @Test func literalsKeepTheirDigits() throws {

@@ -61,7 +61,7 @@ import Testing
     private func outlook(of text: String, _ customer: Customer, at time: Int64) throws -> Outlook {
         var scope = scope()
         let rule = try CompiledRule(text, scope: &scope)
-        var result = Outlook(holds: false, until: .max, heedsClicks: false)
+        var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
         customer.withFeatures(at: time, scope: scope) { result = rule.outlook($0, $1) }
         return result
     }

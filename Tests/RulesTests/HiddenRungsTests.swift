@@ -15,7 +15,7 @@ import Testing
         (["recency < 30", "recency < 7 || orders_total == 0"], []), (["recency != 3", "recency == 4"], []),
         (["recency < 60", "orders(90d) > 1", "recency < 30", "orders(90d) > 2"], [2, 3]),
     ])
-    func findsThem(rules: [String], hidden: [Int]) throws {
+    func findsUnreachableRungs(rules: [String], hidden: [Int]) throws {
         let rungs = rules.enumerated().map { LadderSource.Rung(name: "r\($0)", rule: $1) }
         let ladder = LadderSource(name: "a", rungs: rungs + [.init(name: "rest", rule: nil)])
         let ruleset = try Ruleset(

@@ -32,19 +32,19 @@ import Testing
         let compiled = try CompiledRule(rule.text, scope: &scope)
         var now = start
         for _ in 0..<6 {
-            var result = Outlook(holds: false, until: .max, heedsClicks: false)
+            var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
             customer.withFeatures(at: now, scope: scope) { features, constants in
                 result = compiled.outlook(features, constants)
                 #expect(result.holds == compiled.holds(features, constants), "seed \(seed): \(rule.text)")
             }
-            let ends = result.until == .max ? now + 800 * NextChangeTests.day : result.until
-            #expect(ends > now, "seed \(seed): \(rule.text)")
-            for instant in NextChangeTests.samples(from: now, to: ends, customer, &random) {
-                let expected = rule.holds(customer, at: instant)
+            let end = result.until == .max ? now + 800 * NextChangeTests.day : result.until
+            #expect(end > now, "seed \(seed): \(rule.text)")
+            for sampleTime in NextChangeTests.samples(from: now, to: end, customer, &random) {
+                let expected = rule.holds(customer, at: sampleTime)
                 if expected == .close { continue }
                 if (expected == .yes) != result.holds {
                     Issue.record(
-                        "seed \(seed), zone \(customer.zone.name): '\(rule.text)' is \(result.holds) at \(CivilTime.text(now)) until \(result.until == .max ? "the end of time" : CivilTime.text(result.until)), and \(expected) at \(CivilTime.text(instant))"
+                        "seed \(seed), zone \(customer.zone.name): '\(rule.text)' is \(result.holds) at \(CivilTime.text(now)) until \(result.until == .max ? "the end of time" : CivilTime.text(result.until)), and \(expected) at \(CivilTime.text(sampleTime))"
                     )
                     return
                 }
@@ -56,15 +56,15 @@ import Testing
 
     /// Returns a random start time, often within a day or two of a clock change in the zone.
     private static func start(_ zone: ZoneTable, _ random: inout RandomSource) -> Int64 {
-        let some = random.int64(1_740_000_000_000...1_790_000_000_000)
-        guard !zone.transitions.isEmpty, random.one(in: 2) else { return some }
+        let anyTime = random.int64(1_740_000_000_000...1_790_000_000_000)
+        guard !zone.transitions.isEmpty, random.one(in: 2) else { return anyTime }
         return random.pick(zone.transitions) + random.int64(-2 * day...day)
     }
 
     /// If a rule reports that it does not depend on clicks, no click changes its result before the predicted time.
     @Test(arguments: 0..<20)
-    func clicksThatAreNotHeededChangeNothing(block: Int) throws {
-        var unheeded = 0
+    func clicksDoNotAffectRulesThatIgnoreThem(block: Int) throws {
+        var independentRules = 0
         for seed in block * 50..<(block + 1) * 50 {
             var generator = RuleGenerator(seed: UInt64(1_000_000 + seed))
             let zone = generator.random.pick(TestZones.all)
@@ -73,26 +73,26 @@ import Testing
             let rule = generator.condition()
             var scope = scope()
             guard let compiled = try? CompiledRule(rule.text, scope: &scope) else { continue }
-            var outlook = Outlook(holds: false, until: .max, heedsClicks: true)
+            var outlook = Outlook(holds: false, until: .max, dependsOnClicks: true)
             customer.withFeatures(at: now, scope: scope) { outlook = compiled.outlook($0, $1) }
-            if outlook.heedsClicks { continue }
-            unheeded += 1
-            let ends = min(outlook.until, now + 400 * NextChangeTests.day)
+            if outlook.dependsOnClicks { continue }
+            independentRules += 1
+            let end = min(outlook.until, now + 400 * NextChangeTests.day)
             var at = now
             for _ in 0..<12 {
-                at = generator.random.int64(at...max(at, ends - 1))
+                at = generator.random.int64(at...max(at, end - 1))
                 customer.clicks.append(at)
                 customer.lastEvent = max(customer.lastEvent, at)
-                for instant in [at, ends - 1] where instant >= at && instant < ends {
-                    customer.withFeatures(at: instant, scope: scope) { features, constants in
+                for sampleTime in [at, end - 1] where sampleTime >= at && sampleTime < end {
+                    customer.withFeatures(at: sampleTime, scope: scope) { features, constants in
                         #expect(
                             compiled.holds(features, constants) == outlook.holds,
-                            "seed \(seed), zone \(zone.name): '\(rule.text)' at \(CivilTime.text(instant))")
+                            "seed \(seed), zone \(zone.name): '\(rule.text)' at \(CivilTime.text(sampleTime))")
                     }
                 }
             }
         }
-        #expect(unheeded > 5)
+        #expect(independentRules > 5)
     }
 
     /// Returns times to check in `from..<to`: both ends, the day boundaries, times derived from the customer's own
@@ -108,8 +108,8 @@ import Testing
             number += 1
         }
         for transition in customer.zone.transitions { samples += [transition - 1, transition, transition + 60_000] }
-        let own = customer.orders.map(\.time) + [customer.lastEvent]
-        for time in own {
+        let eventTimes = customer.orders.map(\.time) + [customer.lastEvent]
+        for time in eventTimes {
             for days in [1, 2, 3, 7, 14, 30, 90] {
                 samples += [time + Int64(days) * day, time + Int64(days) * day + 1]
             }
@@ -131,7 +131,7 @@ import Testing
         "activity(7d) + 1000000000 < 1000000000.5", "activity(28d) - 1000000000000 > -999999999999.5",
         "activity(7d) < 0.000000001",
     ])
-    func changesExactlyThen(rule: String) throws {
+    func changesExactlyAtThePredictedTime(rule: String) throws {
         for zone in TestZones.all {
             var customer = Customer(zone: zone)
             let now: Int64 = 1_761_000_000_123
@@ -142,15 +142,15 @@ import Testing
             customer.lastEvent = now - 5
             var scope = scope()
             let compiled = try CompiledRule(rule, scope: &scope)
-            var outlook = Outlook(holds: false, until: .max, heedsClicks: false)
+            var outlook = Outlook(holds: false, until: .max, dependsOnClicks: false)
             customer.withFeatures(at: now, scope: scope) { outlook = compiled.outlook($0, $1) }
             let change = outlook.until
             try #require(change != .max, "\(rule)")
-            for (instant, expected) in [(change - 1, outlook.holds), (change, !outlook.holds)] {
-                customer.withFeatures(at: instant, scope: scope) { features, constants in
+            for (sampleTime, expected) in [(change - 1, outlook.holds), (change, !outlook.holds)] {
+                customer.withFeatures(at: sampleTime, scope: scope) { features, constants in
                     #expect(
                         compiled.holds(features, constants) == expected,
-                        "\(rule) at \(instant - change) ms, \(zone.name)")
+                        "\(rule) at \(sampleTime - change) ms, \(zone.name)")
                 }
             }
         }
@@ -165,7 +165,7 @@ import Testing
         ("activity_trend < 3.9", false), ("activity(28d) >= 2", false), ("activity(7d) * 2 > 0.5", false),
         ("idle >= 1d", false), ("idle == 40d", false), ("-idle < -90d", false), ("activity(7d) > 0 - 1", false),
     ])
-    func clicksPutOff(rule: String, areIgnored: Bool) throws {
+    func clicksThatOnlyPostponeAChangeAreIgnored(rule: String, areIgnored: Bool) throws {
         var customer = Customer(zone: TestZones.berlin)
         let now: Int64 = 1_761_000_000_123
         customer.clicks = [now - 2 * NextChangeTests.day]
@@ -173,7 +173,7 @@ import Testing
         var scope = scope()
         let compiled = try CompiledRule(rule, scope: &scope)
         customer.withFeatures(at: now, scope: scope) { features, constants in
-            #expect(compiled.outlook(features, constants).heedsClicks == !areIgnored, "\(rule)")
+            #expect(compiled.outlook(features, constants).dependsOnClicks == !areIgnored, "\(rule)")
         }
     }
 
@@ -185,7 +185,7 @@ import Testing
         "idle < 0s",
         "since_order < 0ms - 5d",
     ])
-    func neverChanges(rule: String) throws {
+    func unreachableThresholdsSetNoTimer(rule: String) throws {
         var customer = Customer(zone: TestZones.berlin)
         customer.orders = [.init(time: 1_761_000_000_000, amount: 100)]
         customer.clicks = [1_761_000_000_000]
@@ -197,13 +197,13 @@ import Testing
         }
     }
 
-    @Test func whatIsAbsentIsFalseEitherWay() throws {
-        let nobody = Customer(zone: .utc)
+    @Test func comparisonsWithAbsentValuesAreFalse() throws {
+        let emptyCustomer = Customer(zone: .utc)
         for feature in ["recency", "since_order / 1d", "typical_gap / 1d", "activity_trend"] {
             for symbol in ["<", "<=", ">", ">="] {
                 var scope = scope()
                 let compiled = try CompiledRule("\(feature) \(symbol) 3", scope: &scope)
-                nobody.withFeatures(at: 1_761_000_000_000, scope: scope) {
+                emptyCustomer.withFeatures(at: 1_761_000_000_000, scope: scope) {
                     #expect(!compiled.holds($0, $1), "\(feature) \(symbol)")
                 }
             }
@@ -212,6 +212,6 @@ import Testing
         let present = try CompiledRule(
             "orders(90d) == 0 && spend(90d) == 0 && average_order(90d) == 0 && orders_total == 0 && spend_total == 0 && idle >= 0s && activity(7d) < 1",
             scope: &scope)
-        nobody.withFeatures(at: 1_761_000_000_000, scope: scope) { #expect(present.holds($0, $1)) }
+        emptyCustomer.withFeatures(at: 1_761_000_000_000, scope: scope) { #expect(present.holds($0, $1)) }
     }
 }

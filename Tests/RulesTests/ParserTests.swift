@@ -33,7 +33,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
         ("1 != 1 || 2 >= 2", true),
         ("\t1\n<\r2 ", true),
     ])
-    func groups(rule: String, expected: Bool) throws {
+    func groupsOperatorsByPrecedence(rule: String, expected: Bool) throws {
         if rule.contains("== false") {
             #expect(problem(rule)?.message.contains("cannot be chained") == true)
             return
@@ -47,7 +47,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
         }
     }
 
-    @Test func tellsWhereAndWhatWasExpected() {
+    @Test func syntaxErrorsReportPositionAndExpectation() {
         expectProblem("§", "the rule is empty: write a condition or 'true'")
         expectProblem("recency <§", "expected a feature, a number, a string or '(', found the end of the rule")
         expectProblem("(recency < 3§", "expected ')', found the end of the rule")
@@ -91,7 +91,7 @@ func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLo
         expectProblem("§" + String(repeating: " ", count: 2_049), "the rule is longer than 2048 bytes")
     }
 
-    @Test func placesCountBytes() {
+    @Test func errorOffsetsCountBytes() {
         #expect(problem("tier == '€€€'")?.offset == 8)
         #expect(problem("recency < 3 || 'é' == 3")?.offset == 20)
     }

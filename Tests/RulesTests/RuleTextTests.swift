@@ -3,7 +3,7 @@ import Rules
 import Testing
 
 @Suite struct RuleTextTests {
-    @Test func partsGiveTheRuleAgain() {
+    @Test func partsJoinToTheOriginalRule() {
         let rule = "orders(90d) >= 5 && average_order(90d) >= 100.50 || warned(\"7d\")"
         let parts = RuleText(rule).parts
         let text = parts.map { part in
@@ -22,5 +22,7 @@ import Testing
         ("orders(30d) >= 2 || recency < 3", nil), ("!(orders(30d) >= 2)", nil), ("orders(30d) >= 1", nil),
         ("orders(30d) >= 2 * 3", nil), ("spend(30d) >= 100", nil), ("orders(30d) > 4", nil),
     ])
-    func oneOrderShort(rule: String, expected: String?) { #expect(RuleText(rule).oneOrderShort == expected) }
+    func derivesTheOneOrderShortQuery(rule: String, expected: String?) {
+        #expect(RuleText(rule).oneOrderShort == expected)
+    }
 }

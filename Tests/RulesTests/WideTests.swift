@@ -19,7 +19,7 @@ import Testing
         "recency * 0.000001 * 0.000001 * 0.000001 * 0.000001 * 0.000001 * 0.00000000001 < 1",
         "activity(7d) * (typical_gap / 45s) * (typical_gap / 45s) < spend_total / average_order(7d)",
     ])
-    func accepts(rule: String) { #expect(problem(rule) == nil) }
+    func acceptsRulesThatNeedWideNumbers(rule: String) { #expect(problem(rule) == nil) }
 
     /// Each case is identified by its seed.
     @Test(arguments: 0..<20)
@@ -41,15 +41,15 @@ import Testing
         let compiled = try CompiledRule(rule.text, scope: &scope)
         let comparison = compiled.code.nodes[compiled.code.root]
         for _ in 0..<4 {
-            var result = Outlook(holds: false, until: .max, heedsClicks: false)
+            var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
             customer.withFeatures(at: now, scope: scope) { result = compiled.outlook($0, $1) }
             let end = result.until == .max ? now + 800 * WideTests.day : result.until
             let neighbours = [now, now + 1, now + 2, end - 3, end - 2, end - 1].filter { $0 >= now && $0 < end }
             let between = (0..<40).map { _ in generator.random.int64(now...end - 1) }
-            for instant in neighbours + between {
-                let expected = rule.holds(customer, at: instant)
-                let place = "seed \(seed), \(zone.name): '\(rule.text)' from \(now) to \(end), at \(instant)"
-                #expect(expected == .close || (expected == .yes) == result.holds, "\(place)")
+            for sampleTime in neighbours + between {
+                let expected = rule.holds(customer, at: sampleTime)
+                let context = "seed \(seed), \(zone.name): '\(rule.text)' from \(now) to \(end), at \(sampleTime)"
+                #expect(expected == .close || (expected == .yes) == result.holds, "\(context)")
             }
             if result.until == .max { break }
             // An order leaving a window may change nothing, but a time-varying feature that crosses its threshold
@@ -70,7 +70,7 @@ import Testing
     private static let recency = Rule.feature("recency", window: nil)
 
     /// Each case is a term to repeat, the operator that joins the repetitions, and the other side of the comparison.
-    private static let longest: [(part: Rule, joint: Character, other: Rule)] = [
+    private static let longest: [(part: Rule, symbol: Character, other: Rule)] = [
         (gap, "+", .feature("since_order", window: nil)),
         (.arithmetic("/", .duration("9w", 5_443_200_000), .duration("8w", 4_838_400_000)), "*", recency),
         (.arithmetic("/", gap, .duration("5w", 3_024_000_000)), "/", .feature("activity", window: 7)),
@@ -81,17 +81,17 @@ import Testing
 
     /// The longest possible rules with wide numbers are evaluated at 2048 bytes and rejected at 2049.
     @Test(arguments: 0..<longest.count)
-    func computesWhatFillsARule(number: Int) throws {
-        let (part, joint, other) = WideTests.longest[number]
+    func evaluatesRulesOfMaximumLength(number: Int) throws {
+        let (part, symbol, other) = WideTests.longest[number]
         func rule(_ count: Int) -> Rule {
-            let all = (1..<count).reduce(part) { sum, _ in .arithmetic(joint, sum, part) }
+            let all = (1..<count).reduce(part) { sum, _ in .arithmetic(symbol, sum, part) }
             return .compare(">", all, other)
         }
         let (one, two) = (rule(1).text.utf8.count, rule(2).text.utf8.count)
         let filled = rule(1 + (Limits.expressionBytes - one) / (two - one))
         let text = filled.text + String(repeating: " ", count: Limits.expressionBytes - filled.text.utf8.count)
         #expect(problem(text + " ") == RuleProblem(offset: 0, message: "the rule is longer than 2048 bytes"))
-        try ExactTests.answersForTheLargestCustomer(text)
+        try ExactTests.evaluateForLargestCustomer(text)
 
         let now: Int64 = 1_761_000_000_123
         var customer = Customer(zone: .utc)
@@ -100,7 +100,7 @@ import Testing
         customer.lastEvent = now - 7
         var scope = scope()
         let compiled = try CompiledRule(text, scope: &scope)
-        var result = Outlook(holds: false, until: .max, heedsClicks: false)
+        var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
         customer.withFeatures(at: now, scope: scope) { result = compiled.outlook($0, $1) }
         #expect((filled.holds(customer, at: now) == .yes) == result.holds)
         if result.until < .max, compiled.code.nodes[compiled.code.root].windows == 0, !other.decays {
@@ -111,7 +111,7 @@ import Testing
 
     // MARK: Wide arithmetic
 
-    @Test func integersAreThoseOnPaper() {
+    @Test func wideIntegersMatchSchoolbookArithmetic() {
         var random = RandomSource(seed: 3)
         withArena { arena in
             for _ in 0..<2_000 {
@@ -121,7 +121,7 @@ import Testing
                 #expect(WideTests.digits(.sum(a, b, &arena)) == x + y)
                 #expect(WideTests.digits(.sum(a, -b, &arena)) == x + -y)
                 #expect(WideTests.digits(.product(a, b, &arena)) == x * y)
-                let order = LongRational.compare(LongRational(x, Digits(1)), LongRational(y, Digits(1)))
+                let order = LongRational.compare(LongRational(x, BigInteger(1)), LongRational(y, BigInteger(1)))
                 #expect(WideInteger.compare(a, b) == order)
             }
         }
@@ -134,12 +134,12 @@ import Testing
             for _ in 0..<500 {
                 let whole = Int128(random.int64(-(1 << 47)...1 << 47))
                 let denominator = Int128(random.int64(1...(.max)))
-                for beyond in [-1, 0, 1] as [Int128] {
+                for remainder in [-1, 0, 1] as [Int128] {
                     let exact = WideExact(
-                        Exact(numerator: whole * denominator + beyond, denominator: denominator), &arena)
+                        Exact(numerator: whole * denominator + remainder, denominator: denominator), &arena)
                     let (floor, ceiling) = exact.floorAndCeiling(arena)
-                    let isWhole = beyond == 0 || denominator == 1
-                    let expected = denominator == 1 ? whole + beyond : beyond < 0 ? whole - 1 : whole
+                    let isWhole = remainder == 0 || denominator == 1
+                    let expected = denominator == 1 ? whole + remainder : remainder < 0 ? whole - 1 : whole
                     #expect(floor == expected && ceiling == expected + (isWhole ? 0 : 1))
                 }
             }
@@ -150,13 +150,14 @@ import Testing
         }
     }
 
-    @Test func doublesAreNear() {
+    @Test func conversionToDoubleIsAccurate() {
         var random = RandomSource(seed: 5)
         withArena { arena in
             for _ in 0..<500 {
                 let numerator = WideTests.integer(&random, &arena)
-                let some = WideTests.integer(&random, &arena)
-                let denominator = some.isZero ? WideInteger(1, &arena) : some.isNegative ? -some : some
+                let candidate = WideTests.integer(&random, &arena)
+                let denominator =
+                    candidate.isZero ? WideInteger(1, &arena) : candidate.isNegative ? -candidate : candidate
                 let expected = LongRational(WideTests.digits(numerator), WideTests.digits(denominator)).double
                 let found = WideExact(numerator, denominator).double
                 #expect(abs(found - expected) <= abs(expected) * 1e-13, "found \(found), expected \(expected)")
@@ -189,8 +190,10 @@ import Testing
         return random.one(in: 2) ? -value : value
     }
 
-    private static func digits(_ value: WideInteger) -> Digits {
-        let magnitude = value.limbs.reversed().reduce(Digits(0)) { $0 * Digits(1 << 64) + Digits(Int128($1)) }
+    private static func digits(_ value: WideInteger) -> BigInteger {
+        let magnitude = value.limbs.reversed().reduce(BigInteger(0)) {
+            $0 * BigInteger(1 << 64) + BigInteger(Int128($1))
+        }
         return value.isNegative ? -magnitude : magnitude
     }
 }

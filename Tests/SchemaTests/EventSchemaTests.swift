@@ -75,7 +75,7 @@ import Testing
         #expect(causes == ["event", "deadline"])
     }
 
-    @Test func theTextsOfAnEventComeBackWhole() throws {
+    @Test func eventStringsSurviveARoundTrip() throws {
         for line in try EventSchemaTests.replay() {
             let event = try EventSchemaTests.object(line)
             #expect(event.at("data", "customer_id") as? String == "c\"1\\\n客")
@@ -120,7 +120,7 @@ import Testing
     }
 
     /// Changes that make any event invalid. Each replaces the value at a JSON path, and nil removes the field.
-    private static var mistakes: [(path: [String], value: Any?)] {
+    private static var commonMutations: [(path: [String], value: Any?)] {
         [
             (["specversion"], "0.3"), (["specversion"], nil), (["id"], nil), (["id"], "12"), (["source"], "rfmd"),
             (["subject"], ""), (["subject"], "a\nb"), (["partitionkey"], "a\u{85}b"),
@@ -138,13 +138,13 @@ import Testing
             (["data", "rules_version"], "3F9A12C07B55"), (["data", "decided_at"], nil),
         ]
     }
-    private static var mistakesOfChanges: [(path: [String], value: Any?)] {
+    private static var changeMutations: [(path: [String], value: Any?)] {
         [
             (["data", "from"], nil), (["data", "to"], NSNull()), (["data", "rule", "ladder"], "no such"),
             (["data", "rule", "rung"], nil), (["data", "distance"], nil), (["data", "distance"], NSNull()),
             (["data", "distance", "next"], nil), (["data", "distance", "previous"], nil),
         ]
-            + mistakesOfConditions.map { condition in
+            + invalidConditions.map { condition in
                 (
                     ["data", "distance", "next"],
                     ["rung": "a", "expression": "b < c", "conditions": [condition]] as [String: Any]
@@ -156,7 +156,7 @@ import Testing
             ]
     }
 
-    private static var mistakesOfConditions: [[String: Any]] {
+    private static var invalidConditions: [[String: Any]] {
         let good: [String: Any] = [
             "condition": "a < b", "value": 1, "threshold": NSNull(), "unit": "number", "holds": false,
         ]
@@ -166,7 +166,7 @@ import Testing
             good.replacing(["unit"], "duration").replacing(["value"], 1.5), good.replacing(["condition"], ""),
         ]
     }
-    private static var mistakesOfWarnings: [(path: [String], value: Any?)] {
+    private static var warningMutations: [(path: [String], value: Any?)] {
         [
             (["data", "severity"], "urgent"), (["data", "episode"], "1"), (["data", "episode"], nil),
             (["data", "raised_at"], nil),
@@ -178,22 +178,23 @@ import Testing
         "rfm.tier.changed.v1", "rfm.lifecycle.changed.v1", "rfm.size.changed.v1", "rfm.churn.warning.raised.v1",
         "rfm.churn.warning.resolved.v1",
     ])
-    func aWrongEventIsNotValid(type: String) throws {
+    func mutatedEventsFailValidation(type: String) throws {
         let line = try #require(try EventSchemaTests.replay().first { $0.contains("\"type\":\"\(type)\"") })
         let event = try EventSchemaTests.object(line)
-        let own = type.contains("warning") ? EventSchemaTests.mistakesOfWarnings : EventSchemaTests.mistakesOfChanges
-        let wrong = (EventSchemaTests.mistakes + own).map {
+        let typeMutations =
+            type.contains("warning") ? EventSchemaTests.warningMutations : EventSchemaTests.changeMutations
+        let mutated = (EventSchemaTests.commonMutations + typeMutations).map {
             (path: $0.path, event: event.replacing($0.path[...], $0.value))
         }
         let lines =
             try [line]
-            + wrong.map { String(decoding: try JSONSerialization.data(withJSONObject: $0.event), as: UTF8.self) }
+            + mutated.map { String(decoding: try JSONSerialization.data(withJSONObject: $0.event), as: UTF8.self) }
         let verdicts = try EventSchemaTests.validate(lines)
         #expect(verdicts[0].errors == [])
         for (line, verdict) in zip(lines, verdicts).dropFirst() { #expect(verdict.errors != [], "\(line)") }
     }
 
-    @Test func anAddedFieldIsValidForSubscribersButNotForUs() throws {
+    @Test func addedFieldFailsOnlyClosedValidation() throws {
         let line = try #require(try EventSchemaTests.replay().first)
         let added = try EventSchemaTests.object(line).replacing(["data", "score"], 5)
         let text = String(decoding: try JSONSerialization.data(withJSONObject: added), as: UTF8.self)

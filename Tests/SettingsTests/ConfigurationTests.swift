@@ -37,17 +37,17 @@ private func problems(ofText text: String) throws -> [SettingsProblem] {
     }
 }
 
-private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic: t }]\n"
+private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic: t }]\n"
 
 /// The suite is serialised because its tests share the process environment.
 @Suite(.serialized) struct ConfigurationTests {
     /// `bad-NAME.yaml` has one error and `good-NAME.yaml` has none. The `.txt` file beside each holds the expected
     /// output, and UPDATE=1 regenerates it.
-    @Test(arguments: try Repository.files("Tests/SettingsTests/Fixtures", endings: [".yaml"]))
-    func saysWhatIsWrong(path: String) throws {
+    @Test(arguments: try Repository.files("Tests/SettingsTests/Fixtures", suffixes: [".yaml"]))
+    func fixturesProduceTheExpectedMessages(path: String) throws {
         let expected = path.replacing(".yaml", with: ".txt")
         let actual = problems(path)
-        if Repository.updates {
+        if Repository.updatesExpectedOutput {
             try actual.write(to: Repository.root.appending(path: expected), atomically: true, encoding: .utf8)
         }
         let committed = try Repository.text(expected)
@@ -59,49 +59,54 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         }
     }
 
-    @Test func validateExitsWithTheCodeForConfiguration() {
+    @Test func validateExitsWithTheConfigurationErrorCode() {
         let fixtures = Repository.root.appending(path: "Tests/SettingsTests/Fixtures")
-        #expect(runVerb(["validate", "--config", fixtures.appending(path: "good-least.yaml").path()]) == 0)
-        #expect(runVerb(["validate", "--config", fixtures.appending(path: "bad-unknown-key.yaml").path()]) == 78)
-        #expect(runVerb(["validate", "--config", "/nonexistent/rfmd.yaml"]) == 78)
+        #expect(runCommand(["validate", "--config", fixtures.appending(path: "good-least.yaml").path()]) == 0)
+        #expect(runCommand(["validate", "--config", fixtures.appending(path: "bad-unknown-key.yaml").path()]) == 78)
+        #expect(runCommand(["validate", "--config", "/nonexistent/rfmd.yaml"]) == 78)
     }
 
     /// A transaction that times out before a broker is back may be delivered twice, and brokers reject a very long
     /// timeout. Both cases get a warning with the location, but the configuration stays valid. The same applies to a
     /// property that has no effect.
-    @Test func warnsOfPropertiesThatDoNoGood() throws {
-        func doubts(_ value: String, of name: String = "transaction.timeout.ms") throws -> [String] {
+    @Test func warnsOfHarmfulOrIneffectiveProperties() throws {
+        func warnings(_ value: String, of name: String = "transaction.timeout.ms") throws -> [String] {
             let text =
                 "kafka:\n  bootstrap: b\n  properties: { linger.ms: 5, \(name): \(value) }\ninputs: [{ topic: t }]\n"
             return try withFile(text) { path in
-                #expect(runVerb(["validate", "--config", path]) == 0)
-                return try Configuration.load(path).doubts.map { "\($0.place.line): \($0.key): \($0.message)" }
+                #expect(runCommand(["validate", "--config", path]) == 0)
+                return try Configuration.load(path).validationWarnings.map {
+                    "\($0.location.line): \($0.key): \($0.message)"
+                }
             }
         }
-        let told = try doubts("44999")
-        #expect(told.count == 1)
+        let reported = try warnings("44999")
+        #expect(reported.count == 1)
         #expect(
-            told.first?.hasPrefix("3: kafka.properties.transaction.timeout.ms: less than 45000: ") == true, "\(told)")
-        #expect(try doubts("45000") == [] && doubts("900000") == [])
-        let long = try doubts("900001")
+            reported.first?.hasPrefix("3: kafka.properties.transaction.timeout.ms: less than 45000: ") == true,
+            "\(reported)")
+        #expect(try warnings("45000") == [] && warnings("900000") == [])
+        let long = try warnings("900001")
         #expect(
             long.count == 1
                 && long[0].hasPrefix("3: kafka.properties.transaction.timeout.ms: more than 900000: "), "\(long)")
-        let statistics = try doubts("1000", of: "statistics.interval.ms")
+        let statistics = try warnings("1000", of: "statistics.interval.ms")
         #expect(
             statistics.count == 1
                 && statistics[0].hasPrefix("3: kafka.properties.statistics.interval.ms: has no effect"),
             "\(statistics)")
-        #expect(try doubts("0", of: "statistics.interval.ms") == [])
+        #expect(try warnings("0", of: "statistics.interval.ms") == [])
     }
 
-    @Test func warnsOfAPasswordThatAnybodyMayRead() throws {
-        func doubts(_ scheme: String) throws -> [String] {
+    @Test func warnsOfAnUnencryptedRegistryPassword() throws {
+        func warnings(_ scheme: String) throws -> [String] {
             let registry = "schema_registry: { url: \"\(scheme)://r.example\", username: a, password: b }\n"
-            return try withFile(least + registry) { try Configuration.load($0).doubts.map(\.key) }
+            return try withFile(minimalConfiguration + registry) {
+                try Configuration.load($0).validationWarnings.map(\.key)
+            }
         }
-        #expect(try doubts("http") == ["schema_registry.url"])
-        #expect(try doubts("https") == [])
+        #expect(try warnings("http") == ["schema_registry.url"])
+        #expect(try warnings("https") == [])
     }
 
     /// Applies to Debian's librdkafka. Newer versions need no warning.
@@ -110,21 +115,24 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
             let text =
                 "kafka:\n  bootstrap: b\n  properties: { security.protocol: sasl_ssl, sasl.mechanism: \(mechanism), "
                 + "sasl.username: u, sasl.password: p }\ninputs: [{ topic: t }]\n"
-            let told = try withFile(text) { try Configuration.load($0).doubts.map(\.message) }
-            #expect(told.count == count && told.allSatisfy { $0.contains("Kafka 4 rejects SCRAM") }, "\(told)")
+            let reported = try withFile(text) { try Configuration.load($0).validationWarnings.map(\.message) }
+            #expect(
+                reported.count == count && reported.allSatisfy { $0.contains("Kafka 4 rejects SCRAM") }, "\(reported)")
         }
     }
 
-    @Test func warnsOfRulesThatTellNothing() throws {
+    @Test func warnsIfThereAreNoRules() throws {
         let rule = "warnings: [{ name: a, when: recency > 60 }]\n"
         for (text, keys) in [("", ["preset"]), (rule, [])] {
-            let told = try withFile(least + "preset: none\n" + text) { try Configuration.load($0).doubts.map(\.key) }
-            #expect(told == keys)
+            let reported = try withFile(minimalConfiguration + "preset: none\n" + text) {
+                try Configuration.load($0).validationWarnings.map(\.key)
+            }
+            #expect(reported == keys)
         }
     }
 
     /// Many users list the rungs from the lowest up. The first rung then matches every customer of the higher ones.
-    @Test func warnsOfRungsThatNobodyReaches() throws {
+    @Test func warnsOfUnreachableRungs() throws {
         let ladder = """
             ladders:
               - name: club
@@ -134,14 +142,14 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
                   - { name: none }
 
             """
-        let told = try withFile(least + ladder) {
-            try Configuration.load($0).doubts.map { "\($0.place.line) \($0.key)" }
+        let reported = try withFile(minimalConfiguration + ladder) {
+            try Configuration.load($0).validationWarnings.map { "\($0.location.line) \($0.key)" }
         }
-        #expect(told == ["7 ladders.club.silver"])
+        #expect(reported == ["7 ladders.club.silver"])
     }
 
     /// A configured list replaces the format's default list for that kind only.
-    @Test func aKindThatIsNamedLeavesTheOthers() throws {
+    @Test func overridingOneKindKeepsTheOthers() throws {
         let text =
             "kafka: { bootstrap: b }\ninputs: [{ topic: t, format: segment, kind: { click: [Checkout Started], refund: [] } }]\n"
         let mapping = try withFile(text) { try #require(try Configuration.load($0).version.mappings.first) }
@@ -149,10 +157,10 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(mapping.kinds.count == 3, "\(mapping.kinds)")
     }
 
-    @Test func aWarningIsMediumUnlessItSaysOtherwise() throws {
+    @Test func warningSeverityDefaultsToMedium() throws {
         let warnings =
             "warnings: [{ name: a, when: recency > 60 }, { name: slipping, when: recency > 9 }, { name: b, severity: high, when: recency > 1 }]\n"
-        try withFile(least + warnings) { path in
+        try withFile(minimalConfiguration + warnings) { path in
             let version = try Configuration.load(path).version
             let severities = Dictionary(uniqueKeysWithValues: version.warnings.map { ($0.name, $0.severity) })
             // A warning that replaces the preset's `slipping` inherits nothing from it.
@@ -161,7 +169,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
     }
 
     /// If a name is defined twice, the rules of the last definition are checked.
-    @Test func whatStandsTwiceIsToldTogetherWithItsOwnMistakes() throws {
+    @Test func duplicateNamesAreReportedWithTheirOtherErrors() throws {
         let ladders = """
             ladders:
               - { name: tier, rungs: [{ name: a }] }
@@ -170,9 +178,9 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
               - { name: w, when: "recency < 1" }
               - { name: w, when: "recency < foo" }
             """
-        let found = try problems(ofText: least + ladders)
+        let found = try problems(ofText: minimalConfiguration + ladders)
         #expect(
-            found.map { "\($0.place?.line ?? 0) \($0.key)" } == [
+            found.map { "\($0.location?.line ?? 0) \($0.key)" } == [
                 "5 ladders[1].name", "5 ladders[1].rungs[1].when", "8 warnings[1].name", "8 warnings[1].when",
             ])
     }
@@ -181,7 +189,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
     @Test(arguments: [
         "Order Paid", "order paid", " ORDER PAID\\t", "Product Seen", "product seen",
     ])
-    func segmentsNamesOfKindsHaveNoCase(event: String) throws {
+    func segmentKindNamesAreCaseInsensitive(event: String) throws {
         let text = """
             kafka: { bootstrap: "localhost:9092" }
             inputs: [{ topic: t, format: segment, kind: { purchase: ["Order Paid"], click: [" Product Seen "] } }]
@@ -198,13 +206,13 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(decoder.event.pointee.kind == (event.lowercased().contains("paid") ? .purchase : .click))
     }
 
-    @Test func aKindThatAllRecordsHaveIsComparedAsTheOthers() throws {
+    @Test func constantKindIsNormalisedLikeOtherKinds() throws {
         let text = """
             kafka: { bootstrap: "localhost:9092" }
             inputs: [{ topic: t, format: segment, kind: { at: { value: "Order Completed" } } }]
             """
         let mapping = try withFile(text) { try Configuration.load($0).version.mappings[0] }
-        #expect(mapping.kindAt == .constant("order completed"))
+        #expect(mapping.kindSource == .constant("order completed"))
     }
 
     @Test func expandsTheEnvironment() throws {
@@ -212,7 +220,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         setenv("RFMD_TEST_EMPTY", "", 1)
         unsetenv("RFMD_TEST_NONE")
         func zone(_ text: String) throws -> String {
-            try withFile(least + "time: { zone: \"\(text)\" }\n") { path in
+            try withFile(minimalConfiguration + "time: { zone: \"\(text)\" }\n") { path in
                 do throws(SettingsProblems) { return try Configuration.load(path).settings.time.zone.value } catch {
                     return error.problems.map(\.message).joined(separator: "|")
                 }
@@ -238,7 +246,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(try zone("$RFMD_TEST_ZONE").contains("unknown time zone"))
     }
 
-    @Test func secretsComeFromTheirOwnersFilesOnly() throws {
+    @Test func secretsAreReadOnlyFromPrivateFiles() throws {
         func password(_ source: String) throws -> String {
             let text = "kafka: { bootstrap: b, properties: { sasl.password: \(source) } }\ninputs: [{ topic: t }]\n"
             return try withFile(text) { path in
@@ -255,8 +263,8 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(shared.contains("can be read by others: chmod 600 it"))
         #expect(try withFile("hunter2\r\n") { try password("{ file: \($0) }") } == "hunter2")
         for (content, problem) in [("", "is empty"), ("\n", "is empty"), ("a\0b", "is not UTF-8 text")] {
-            let told = try withFile(content) { try password("{ file: \($0) }") }
-            #expect(told.contains(problem), "\(told)")
+            let reported = try withFile(content) { try password("{ file: \($0) }") }
+            #expect(reported.contains(problem), "\(reported)")
         }
         #expect(try password("{ file: /nonexistent }").contains("cannot open '/nonexistent'"))
         #expect(try password("{ filo: /x }").contains("did you mean 'file'?"))
@@ -269,8 +277,10 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
             inputs: [{ topic: t }]
 
             """
-        let told = try withFile(text) { try Configuration.load($0, secrets: .reachable).doubts.map(\.key) }
-        #expect(told == ["kafka.properties.sasl.password"])
+        let reported = try withFile(text) {
+            try Configuration.load($0, secrets: .available).validationWarnings.map(\.key)
+        }
+        #expect(reported == ["kafka.properties.sasl.password"])
         let folder = FileManager.default.temporaryDirectory.appending(path: "rfmd-credentials-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -285,7 +295,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
     }
 
     /// Reading a pipe would block, and a folder would be read as empty.
-    @Test func aSecretThatIsNoFileIsRefused() throws {
+    @Test func secretMustBeARegularFile() throws {
         let folder = try TemporaryFolder()
         let pipe = folder.url("pipe").path
         #expect(mkfifo(pipe, 0o600) == 0)
@@ -329,7 +339,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
         #expect(found.count == 1 && found.first?.description.contains(problem) == true, "\(found)")
     }
 
-    @Test func everythingThatIsWrongIsToldAtOnceInTheOrderOfTheFile() throws {
+    @Test func allErrorsAreReportedInFileOrder() throws {
         let found = try problems(
             ofText: """
                 kafka: { group: g }
@@ -354,7 +364,7 @@ private let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [{ topic:
     }
 
     /// Truncates a valid file at many positions. Each prefix must either load or be rejected with an error.
-    @Test func everyBeginningOfAFileIsReadOrRefused() throws {
+    @Test func truncatedConfigurationIsLoadedOrRejected() throws {
         let text = try Repository.text("Tests/SettingsTests/Fixtures/good-whole.yaml")
         let bytes = Array(text.utf8)
         for length in stride(from: 0, to: bytes.count, by: 11) {

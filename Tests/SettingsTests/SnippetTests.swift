@@ -7,7 +7,7 @@ import Testing
 @testable import Settings
 
 @Suite struct SnippetTests {
-    private static let start = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n"
+    private static let minimalConfiguration = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n"
 
     private func problems(_ bytes: [UInt8]) throws -> [SettingsProblem] {
         do throws(SettingsProblems) {
@@ -17,7 +17,7 @@ import Testing
     }
 
     /// Loads a whole configuration, including its rules, and returns the error messages.
-    private func told(_ text: String) throws -> String {
+    private func errorText(_ text: String) throws -> String {
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f") } catch {
             return error.problems.map(\.description).joined(separator: "\n")
         }
@@ -25,50 +25,54 @@ import Testing
     }
 
     @Test(arguments: ["\r\n", "\r", "\n", "\u{2028}"])
-    func linesEndAsYAMLSays(end: String) throws {
+    func allYAMLLineEndingsAreRecognised(lineEnding: String) throws {
         let text = [
             "kafka: { bootstrap: b }", "inputs: [{ topic: t }]", "wokers: 1", "warnings:",
             "  - { name: w, when: \"recency < \" }", "",
-        ].joined(separator: end)
-        let told = try told(text)
+        ].joined(separator: lineEnding)
+        let errorText = try errorText(text)
         #expect(
-            told == """
+            errorText == """
                 f:3:1: error: wokers: there is no such key (did you mean 'workers'?); known here: activity, cockpit, emit_from, http, inputs, instance, kafka, ladders, limits, money, outputs, partitions, preset, schema_registry, snapshots, time, warnings, workers
                     wokers: 1
                     ^
                 f:5:33: error: warnings[0].when: expected a feature, a number, a string or '(', found the end of the rule
                       - { name: w, when: "recency < " }
                                                     ^
-                """, "\(told)")
+                """, "\(errorText)")
     }
 
-    @Test func aByteOrderMarkIsNoText() throws {
-        #expect(try problems([0xEF, 0xBB, 0xBF] + Array(SnippetTests.start.utf8)).isEmpty)
+    @Test func byteOrderMarkDoesNotShiftColumns() throws {
+        #expect(try problems([0xEF, 0xBB, 0xBF] + Array(SnippetTests.minimalConfiguration.utf8)).isEmpty)
         let found = try problems([0xEF, 0xBB, 0xBF] + Array("kafkaa: 1\n".utf8))
-        #expect(found.contains { $0.key == "kafkaa" && $0.place == FileLocation(line: 1, column: 1) }, "\(found)")
+        #expect(found.contains { $0.key == "kafkaa" && $0.location == FileLocation(line: 1, column: 1) }, "\(found)")
     }
 
     @Test func tabsAndWideCharactersKeepTheCaretInPlace() throws {
-        let tabs = try told(SnippetTests.start + "time: {\tzone:\tMars }\n")
+        let tabs = try errorText(SnippetTests.minimalConfiguration + "time: {\tzone:\tMars }\n")
         #expect(tabs.hasSuffix("\n    time: {\tzone:\tMars }\n    \("       \t     \t")^"), "\(tabs)")
-        let wide = try told(SnippetTests.start + "warnings: [{ when: \"'客户' < \", name: w }]\n")
+        let wide = try errorText(SnippetTests.minimalConfiguration + "warnings: [{ when: \"'客户' < \", name: w }]\n")
         #expect(wide.hasSuffix("^") && wide.split(separator: "\n").last?.count == 4 + 27 + 2 + 1, "\(wide)")
     }
 
     @Test func aSnippetIsNotLongerThanALine() throws {
         let long = String(repeating: "x", count: 200_000)
-        let told = try told(SnippetTests.start + "money: { currency: \"\(long)\", \(long): 1 }\n")
-        #expect(told.count < 5_000, "\(told.count)")
-        for line in told.split(separator: "\n") where line.hasPrefix("    ") { #expect(line.count <= 150, "\(line)") }
-        #expect(told.contains("…"))
+        let errorText = try errorText(
+            SnippetTests.minimalConfiguration + "money: { currency: \"\(long)\", \(long): 1 }\n")
+        #expect(errorText.count < 5_000, "\(errorText.count)")
+        for line in errorText.split(separator: "\n") where line.hasPrefix("    ") {
+            #expect(line.count <= 150, "\(line)")
+        }
+        #expect(errorText.contains("…"))
     }
 
     /// Neither the snippet nor the message may send control sequences to the terminal.
     @Test func controlCharactersAreNotPrinted() throws {
-        let told = try told(SnippetTests.start + "time: { zone: \"\\e[31m\\u202e\" }\npreset: \"\u{202E}\"\n")
-        #expect(told.contains("time.zone") && told.contains("preset"))
+        let errorText = try errorText(
+            SnippetTests.minimalConfiguration + "time: { zone: \"\\e[31m\\u202e\" }\npreset: \"\u{202E}\"\n")
+        #expect(errorText.contains("time.zone") && errorText.contains("preset"))
         #expect(
-            told.unicodeScalars.allSatisfy {
+            errorText.unicodeScalars.allSatisfy {
                 $0 == "\n" || $0.properties.generalCategory != .control && $0.properties.generalCategory != .format
             })
         let zeros = try problems([UInt8](repeating: 0, count: 2 << 20)).map(\.description)
@@ -79,30 +83,32 @@ import Testing
     }
 
     /// An editor may save the file as UTF-16, and text copied from a web page may contain non-breaking spaces.
-    @Test func whatEditorsAndPagesLeaveIsNoMistake() throws {
-        let text = SnippetTests.start + "warnings:\n  - { name: w, when: \"idle > 30d\" }\npreset: none # isn't\n"
+    @Test func utf16AndNonBreakingSpacesAreAccepted() throws {
+        let text =
+            SnippetTests.minimalConfiguration
+            + "warnings:\n  - { name: w, when: \"idle > 30d\" }\npreset: none # isn't\n"
         let units = Array("\u{FEFF}\(text)".utf16)
         #expect(try problems(units.flatMap { [UInt8(truncatingIfNeeded: $0), UInt8($0 >> 8)] }).isEmpty)
         #expect(try problems(units.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }).isEmpty)
-        #expect(try told(text.replacing(" ", with: "\u{A0}")) == "")
-        let wrong = try told(text.replacing(" ", with: "\u{A0}").replacing("name:", with: "nam:"))
+        #expect(try errorText(text.replacing(" ", with: "\u{A0}")) == "")
+        let wrong = try errorText(text.replacing(" ", with: "\u{A0}").replacing("name:", with: "nam:"))
         #expect(wrong.contains("f:4:7: error: warnings[0].nam: there is no such key"), "\(wrong)")
         // Non-breaking spaces inside quotes are preserved.
         let quoted = "'Prix\u{A0}: it''s' # don't\u{A0}\nb:\u{A0}\"c\\\"\u{A0}\"\u{A0}\n"
-        let plain = SavedText.plain(Array(quoted.utf8))
+        let plain = TextNormaliser.normalise(Array(quoted.utf8))
         #expect(String(decoding: plain, as: UTF8.self) == "'Prix\u{A0}: it''s' # don't \nb: \"c\\\"\u{A0}\" \n")
     }
 
-    @Test func whatIsNotUTF8HasItsPlace() throws {
+    @Test func invalidUTF8IsReportedWithItsLocation() throws {
         let found = try problems(Array("kafka:\n  客 ".utf8) + [0xFF] + Array("x\n".utf8))
         #expect(
             found.map(\.description) == [
                 "f:2:5: error: not valid UTF-8: save the file as UTF-8\n      客 \u{FFFD}x\n         ^"
             ])
-        #expect(try problems([0xE5, 0xAE]).map(\.place) == [FileLocation(line: 1, column: 1)])
+        #expect(try problems([0xE5, 0xAE]).map(\.location) == [FileLocation(line: 1, column: 1)])
     }
 
-    @Test func aFileThatCannotBeReadHasNoPlace() {
+    @Test func unreadableFileIsReportedWithoutALocation() {
         for path in ["/nonexistent", ""] {
             do throws(SettingsProblems) { _ = try Configuration.load(path) } catch {
                 let name = path.isEmpty ? "''" : path
@@ -123,11 +129,11 @@ import Testing
         // In a string with escapes, the error points at the start of the string.
         ("\"recency \\x3c 30d\"\n", 4, 11),
     ])
-    func aPlaceInsideATextOfSeveralLines(rule: String, line: Int, column: Int) throws {
-        let text = SnippetTests.start + "warnings:\n  - name: w\n    when: \(rule)"
+    func errorIsLocatedInsideAMultilineString(rule: String, line: Int, column: Int) throws {
+        let text = SnippetTests.minimalConfiguration + "warnings:\n  - name: w\n    when: \(rule)"
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f") } catch {
             #expect(
-                error.problems.map(\.place) == [FileLocation(line: line + 1, column: column)],
+                error.problems.map(\.location) == [FileLocation(line: line + 1, column: column)],
                 "\(error.problems.map(\.description))")
             return
         }
@@ -143,19 +149,19 @@ import Testing
         "kafka: { bootstrap: b, TOKEN: hunter2 }",
     ])
     func secretsAreNotShown(text: String) throws {
-        let told = try told("inputs: [{ topic: t }]\n" + text + "\n")
-        #expect(!told.isEmpty && !told.contains("hunter"), "\(told)")
+        let errorText = try errorText("inputs: [{ topic: t }]\n" + text + "\n")
+        #expect(!errorText.isEmpty && !errorText.contains("hunter"), "\(errorText)")
     }
 
     @Test func theLineAfterASecretIsShown() throws {
-        let told = try told(
+        let errorText = try errorText(
             "inputs: [{ topic: t }]\nkafka:\n  bootstrap: b\n  properties:\n    sasl.password: x\n  grup: y\n")
-        #expect(told.contains("\n      grup: y\n      ^"), "\(told)")
+        #expect(errorText.contains("\n      grup: y\n      ^"), "\(errorText)")
     }
 
-    @Test func whatIsKnownIsNamedOnce() throws {
-        let told = try told("kafka: { boots: b }\ninputs: [{ topic: t }]\nwarnings: [{ nam: x }]\n")
-        #expect(told.contains("known here: bootstrap, group, properties\n"), "\(told)")
-        #expect(told.contains("known here: cooldown, name, severity, when\n"), "\(told)")
+    @Test func knownKeysAreListedOnce() throws {
+        let errorText = try errorText("kafka: { boots: b }\ninputs: [{ topic: t }]\nwarnings: [{ nam: x }]\n")
+        #expect(errorText.contains("known here: bootstrap, group, properties\n"), "\(errorText)")
+        #expect(errorText.contains("known here: cooldown, name, severity, when\n"), "\(errorText)")
     }
 }

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct CommandTests {
-    @Test func itCountsAndSaysHowToRepeat() throws {
+    @Test func printsCountsAndAReproductionCommand() throws {
         let program = try SeedTests.program()
         let good = try Command.run(program, ["--seeds", "12", "--first", "5"])
         #expect(good.status == 0)
@@ -23,7 +23,7 @@ import Testing
     }
 
     /// A failed precondition crashes the child process that runs the seed. This test imitates that with a signal.
-    @Test func aSeedThatTrapsIsNamedAndTheOthersGoOn() throws {
+    @Test func trappingSeedIsReportedAndTheOthersContinue() throws {
         let folder = try TemporaryFolder()
         let path = try folder.write("", to: "output")
         let process = Process()
@@ -31,13 +31,15 @@ import Testing
         process.arguments = ["--seeds", "40", "--jobs", "1"]
         process.standardOutput = try FileHandle(forWritingTo: URL(filePath: path))
         try process.run()
-        var part: pid_t?
-        while part == nil && process.isRunning {
-            part = try CommandTests.children(of: process.processIdentifier).first { try CommandTests.isAtWork($0) }
+        var child: pid_t?
+        while child == nil && process.isRunning {
+            child = try CommandTests.children(of: process.processIdentifier).first {
+                try CommandTests.isRunningSeeds($0)
+            }
             usleep(1_000)
         }
-        kill(try #require(part), SIGABRT)
-        process.awaitEnd()
+        kill(try #require(child), SIGABRT)
+        process.pollUntilExit()
         let output = try String(contentsOfFile: path, encoding: .utf8)
         #expect(process.terminationStatus == 1)
         #expect(output.matches(of: /seed \d+: trapped; repeat it by 'make simulate SEED=\d+'/).count == 1)
@@ -54,13 +56,13 @@ import Testing
 
     /// Returns true if the process has used a tenth of a second of CPU time, which means that it has started running
     /// seeds.
-    private static func isAtWork(_ process: pid_t) throws -> Bool {
+    private static func isRunningSeeds(_ process: pid_t) throws -> Bool {
         let fields = try String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8).split(separator: " ")
         return (Int(fields[13]) ?? 0) * 10 >= sysconf(Int32(_SC_CLK_TCK))
     }
 
     @Test(arguments: [["--seeds"], ["--seeds", "many"], ["--jobs", "0"], ["--mutation", "none"], ["--what", "1"]])
-    func itRefusesWhatItDoesNotUnderstand(arguments: [String]) throws {
+    func invalidArgumentsPrintTheUsage(arguments: [String]) throws {
         let result = try Command.run(try SeedTests.program(), arguments)
         #expect(result.status == 64)
         #expect(result.errorText.contains("usage: rfmd-simulate"))

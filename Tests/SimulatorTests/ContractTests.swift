@@ -7,6 +7,6 @@ import Testing
     @Test(arguments: sourceContract + readerContract + sinkContract)
     func brokers(clause: Clause<any BrokerBench>) throws { try SimulatedBench.run(clause) { $0 } }
 
-    @Test(arguments: vaultContract)
-    func disk(clause: Clause<any VaultBench>) throws { try SimulatedBench.run(clause) { $0 } }
+    @Test(arguments: storageContract)
+    func disk(clause: Clause<any StorageBench>) throws { try SimulatedBench.run(clause) { $0 } }
 }

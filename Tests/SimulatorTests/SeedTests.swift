@@ -10,10 +10,10 @@ import Testing
 @testable import Simulator
 
 @Suite struct SeedTests {
-    @Test(arguments: [UInt64](0..<TestForm.choose(short: 5, long: 50))) func promisesHold(block: UInt64) {
+    @Test(arguments: [UInt64](0..<TestForm.choose(short: 5, long: 50))) func guaranteesHoldForEverySeed(block: UInt64) {
         for seed in block * 20 + 1...block * 20 + 20 {
             let outcome = Simulation.run(seed)
-            #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.problems)")
+            #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
             #expect(outcome.statistics.steps > 0)
         }
     }
@@ -22,30 +22,31 @@ import Testing
     /// records of an input that is no longer read, a journal that is trimmed while it is read, and a clock that is only
     /// briefly correct.
     @Test(arguments: [49_903, 37_482, 59_270, 94_102, 3_016_188, 3_081_452] as [UInt64])
-    func whatWasFoundStaysMended(seed: UInt64) {
+    func regressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
-        #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.problems)")
+        #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
     /// Seeds that once found bugs in the intake. They involve a machine that starts with its clock days behind, a clock
     /// that was temporarily ahead, and a hanging transaction on a broker.
-    @Test(arguments: [1, 141, 725, 2_735, 7_440] as [UInt64]) func whatWasFoundInTheIntakeStaysMended(seed: UInt64) {
+    @Test(arguments: [1, 141, 725, 2_735, 7_440] as [UInt64]) func intakeRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
-        #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.problems)")
+        #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
-    @Test func theFaultsDoStrike() {
+    @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
         for seed: UInt64 in 1...90 { all.add(Simulation.run(seed).statistics) }
         for (count, what) in [
             (all.kills, "kills"), (all.resets, "resets"), (all.fromSnapshot, "recoveries from a snapshot"),
-            (all.fromGenesis, "from the genesis"), (all.fromMemory, "from memory"), (all.redone, "replayed batches"),
-            (all.unusable, "unusable snapshots"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
-            (all.jumps, "clock jumps"), (all.versions, "versions"), (all.letters, "dead letters"),
+            (all.fromGenesis, "from the genesis"), (all.fromMemory, "from memory"),
+            (all.replayedBatches, "replayed batches"),
+            (all.unusableSnapshots, "unusable snapshots"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
+            (all.clockJumps, "clock jumps"), (all.versions, "versions"), (all.deadLetters, "dead letters"),
             (all.events, "events"),
             (all.intakes, "intakes"), (all.intakeWaits, "times the intake was blocked"),
-            (all.asked, "follower queries"), (all.letGo, "shards dropped by followers"),
+            (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "\(what): \(count)") }
     }
 
@@ -73,25 +74,25 @@ import Testing
             + "rfmd-simulate"
     }
 
-    @Test(arguments: Mutation.allCases) func everyDefectIsFound(mutation: Mutation) {
-        let seeds = 1...UInt64(mutation.seeds)
+    @Test(arguments: Mutation.allCases) func everyMutationIsDetected(mutation: Mutation) {
+        let seeds = 1...UInt64(mutation.seedBudget)
         #expect(
             seeds.contains { !Simulation.run($0, mutation: mutation).passed },
-            "\(mutation.rawValue) was not detected in \(mutation.seeds) seeds")
+            "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
     }
 
     /// A follower reports the mismatch while the daemon is running, without any recovery taking place.
-    @Test func aFollowerFindsWhatTheDaemonDidOtherwise() {
+    @Test func followerDetectsAReplayMismatch() {
         #expect(
             (1...10).contains { seed in
-                Simulation.run(seed, mutation: .recordCutShort).problems.contains { $0.hasPrefix("the follower: ") }
+                Simulation.run(seed, mutation: .recordCutShort).violations.contains { $0.hasPrefix("the follower: ") }
             })
     }
 
-    @Test func theDocumentationTellsEveryDefectAndItsSeeds() throws {
+    @Test func documentationListsEveryMutationAndItsSeeds() throws {
         let page = try Repository.text("docs/development/simulation.md")
         let rows = page.matches(of: /(?m)^\| `(\w+)` \| .* \| (\d+) \|$/)
-        let told = Dictionary(uniqueKeysWithValues: rows.map { (String($0.1), Int($0.2) ?? 0) })
-        #expect(told == Dictionary(uniqueKeysWithValues: Mutation.allCases.map { ($0.rawValue, $0.seeds) }))
+        let documented = Dictionary(uniqueKeysWithValues: rows.map { (String($0.1), Int($0.2) ?? 0) })
+        #expect(documented == Dictionary(uniqueKeysWithValues: Mutation.allCases.map { ($0.rawValue, $0.seedBudget) }))
     }
 }

@@ -8,7 +8,7 @@ import Worker
 @testable import Simulator
 
 /// The `Sendable` conformance is unchecked because a simulation runs on a single thread.
-final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
+final class SimulatedBench: BrokerBench, StorageBench, @unchecked Sendable {
     private let world: World
     private var processes: [SimulatedProcess] = []
 
@@ -21,13 +21,13 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
 
     /// Runs one clause in a new simulated world.
     static func run<Bench>(_ clause: Clause<Bench>, as bench: @escaping (SimulatedBench) -> Bench) throws {
-        let own = SimulatedBench()
+        let simulated = SimulatedBench()
         var result: Result<Void, any Error>?
-        own.world.schedule.start("clause", nil) { result = Result { try clause.run(bench(own)) } }
+        simulated.world.scheduler.start("clause", nil) { result = Result { try clause.run(bench(simulated)) } }
         var steps = 0
-        while result == nil && steps < 1_000_000 && own.world.schedule.step() { steps += 1 }
-        defer { own.world.dispose() }
-        guard let result else { throw Broken("the clause did not finish in \(steps) steps") }
+        while result == nil && steps < 1_000_000 && simulated.world.scheduler.step() { steps += 1 }
+        defer { simulated.world.dispose() }
+        guard let result else { throw ContractViolation("the clause did not finish in \(steps) steps") }
         try result.get()
     }
 
@@ -38,14 +38,14 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
         return process
     }
 
-    func pause() { world.schedule.wait(15) }
+    func pause() { world.scheduler.wait(15) }
 
     // MARK: Brokers
 
     let input = "in.a"
     let output = "rfm.tier-changes"
-    let narrow = World.outputs.deadLetters
-    var clock: Int64 { world.schedule.now }
+    let sizeLimited = World.outputs.deadLetters
+    var clock: Int64 { world.scheduler.now }
 
     func source(_ instance: String) -> any RecordSource {
         let source = SimulatedSource(world, process(instance), worker: 0, topics: [input])
@@ -62,8 +62,8 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
         for record in records {
             world.cluster.log(partition).append(
                 LogEntry(
-                    timestamp: record.timestamp ?? world.schedule.now, key: record.key.map { arena.keep($0) },
-                    value: record.value.map { arena.keep($0) }, headers: record.headers), producer: producer)
+                    timestamp: record.timestamp ?? world.scheduler.now, key: record.key.map { arena.store($0) },
+                    value: record.value.map { arena.store($0) }, headers: record.headers), producer: producer)
         }
     }
 
@@ -71,12 +71,14 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
         append(records, to: partition, producer: 0)
     }
 
-    func sendOpen(_ records: [ContractRecord], to partition: TopicPartition) -> (ContractFate) throws -> Void {
+    func sendInOpenTransaction(_ records: [ContractRecord], to partition: TopicPartition) -> (ContractOutcome) throws ->
+        Void
+    {
         let producer = world.cluster.newProducer()
         append(records, to: partition, producer: producer)
-        return { [world] fate in
-            world.cluster.log(partition).mark(
-                producer, fate == .committed ? .committed : .aborted, at: world.schedule.now)
+        return { [world] outcome in
+            world.cluster.log(partition).writeMarker(
+                producer, outcome == .committed ? .committed : .aborted, at: world.scheduler.now)
         }
     }
 
@@ -86,10 +88,10 @@ final class SimulatedBench: BrokerBench, VaultBench, @unchecked Sendable {
 
     // MARK: Disk
 
-    func vault(_ name: String) throws -> any SnapshotStorage {
+    func storage(_ name: String) throws -> any SnapshotStorage {
         let process = process(name)
         return try FileSnapshotStorage(
             folder: SimulatedDisk.folder, instance: name, writer: name, calls: world.disk.calls(process),
-            lanes: SimulatedExecutorFactory(world: world, process: process))
+            executors: SimulatedExecutorFactory(world: world, process: process))
     }
 }

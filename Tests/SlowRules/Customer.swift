@@ -25,30 +25,30 @@ package struct Customer {
 
     package init(zone: ZoneTable) { self.zone = zone }
 
-    package func inside(_ days: Int, at instant: Int64) -> [Order] {
-        orders.filter { zone.day(of: instant) - zone.day(of: $0.time) < Int64(days) }
+    package func ordersInWindow(_ days: Int, at now: Int64) -> [Order] {
+        orders.filter { zone.day(of: now) - zone.day(of: $0.time) < Int64(days) }
     }
 
-    package var first: Int64? { orders.map(\.time).min() }
-    package var last: Int64? { orders.map(\.time).max() }
+    package var firstOrderTime: Int64? { orders.map(\.time).min() }
+    package var lastOrderTime: Int64? { orders.map(\.time).max() }
 
     /// Returns the sum of 2^(-age/halfLife) over all clicks.
-    package func activity(_ halfLife: Int64, at instant: Int64) -> Double {
-        clicks.reduce(0) { $0 + pow(2, -Double(instant - $1) / Double(halfLife)) }
+    package func activity(_ halfLife: Int64, at now: Int64) -> Double {
+        clicks.reduce(0) { $0 + pow(2, -Double(now - $1) / Double(halfLife)) }
     }
 
     /// Returns the first later time at which the calendar day differs, found by linear search.
-    private func dayEnd(after instant: Int64) -> Int64 {
-        let day = zone.day(of: instant)
+    private func dayEnd(after now: Int64) -> Int64 {
+        let day = zone.day(of: now)
         // All test zones change their offset on whole minutes.
         let minute: Int64 = 60_000
-        var at = (CivilTime.floorDivide(instant, minute) + 1) * minute
+        var at = (CivilTime.floorDivide(now, minute) + 1) * minute
         while zone.day(of: at) == day { at += minute }
         return at
     }
 
     /// Calls `body` with the features that the engine would compute.
-    package func withFeatures(at instant: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Void) {
+    package func withFeatures(at now: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Void) {
         let windows = UnsafeMutablePointer<WindowValues>.allocate(capacity: Limits.windows)
         windows.initialize(repeating: WindowValues(lastDayOutside: .max), count: Limits.windows)
         let texts = UnsafeMutablePointer<Int32>.allocate(capacity: Limits.ladders)
@@ -57,22 +57,22 @@ package struct Customer {
             windows.deallocate()
             texts.deallocate()
         }
-        for (number, days) in scope.windows.enumerated() {
-            let inside = inside(days, at: instant)
-            windows[number].orders = Int64(inside.count)
-            windows[number].spend = inside.reduce(0) { $0 + $1.amount }
-            windows[number].oldestDay = inside.map { zone.day(of: $0.time) }.min() ?? .max
+        for (index, days) in scope.windows.enumerated() {
+            let ordersInWindow = ordersInWindow(days, at: now)
+            windows[index].orders = Int64(ordersInWindow.count)
+            windows[index].spend = ordersInWindow.reduce(0) { $0 + $1.amount }
+            windows[index].oldestDay = ordersInWindow.map { zone.day(of: $0.time) }.min() ?? .max
         }
-        let end = dayEnd(after: instant)
+        let end = dayEnd(after: now)
         var features = Features(
-            instant: instant, day: zone.day(of: instant), dayEnds: end,
-            dayGoesBack: zone.day(of: end) < zone.day(of: instant),
+            time: now, day: zone.day(of: now), dayEndsAt: end,
+            dayGoesBack: zone.day(of: end) < zone.day(of: now),
             windows: windows, ladderTexts: texts)
         features.ordersTotal = Int64(orders.count)
         features.spendTotal = orders.reduce(0) { $0 + $1.amount }
-        features.firstOrder = first ?? 0
-        features.lastOrder = last ?? 0
-        features.lastOrderDay = last.map { zone.day(of: $0) } ?? 0
+        features.firstOrder = firstOrderTime ?? 0
+        features.lastOrder = lastOrderTime ?? 0
+        features.lastOrderDay = lastOrderTime.map { zone.day(of: $0) } ?? 0
         features.lastEvent = lastEvent
         if let reference = clicks.max() {
             features.activityAt = reference

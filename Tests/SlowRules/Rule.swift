@@ -23,7 +23,7 @@ package indirect enum Rule: Sendable {
 
 extension Rule {
     /// A higher value binds more tightly.
-    private var strength: Int {
+    private var precedence: Int {
         switch self {
         case .or: 1
         case .and: 2
@@ -35,7 +35,7 @@ extension Rule {
         }
     }
 
-    private func text(atLeast strength: Int) -> String { self.strength < strength ? "(\(text))" : text }
+    private func text(atLeast precedence: Int) -> String { self.precedence < precedence ? "(\(text))" : text }
 
     /// The rule's text, with as few parentheses as possible so that parsing it exercises operator precedence.
     package var text: String {
@@ -45,7 +45,7 @@ extension Rule {
         case .negate(let inner): "-\(inner.text(atLeast: 7))"
         case .not(let inner): "!\(inner.text(atLeast: 6))"
         case .arithmetic(let symbol, let left, let right):
-            "\(left.text(atLeast: strength)) \(symbol) \(right.text(atLeast: strength + 1))"
+            "\(left.text(atLeast: precedence)) \(symbol) \(right.text(atLeast: precedence + 1))"
         case .compare(let symbol, let left, let right): "\(left.text(atLeast: 4)) \(symbol) \(right.text(atLeast: 4))"
         case .compareTier(let symbol, let rung): "tier \(symbol) \"\(rung)\""
         case .and(let left, let right): "\(left.text(atLeast: 2)) && \(right.text(atLeast: 3))"
@@ -69,11 +69,11 @@ extension Rule {
     }
 
     /// Whether the value is the same for every customer.
-    var isFixed: Bool {
+    var isConstant: Bool {
         switch self {
         case .feature: false
-        case .negate(let inner): inner.isFixed
-        case .arithmetic(_, let left, let right): left.isFixed && right.isFixed
+        case .negate(let inner): inner.isConstant
+        case .arithmetic(_, let left, let right): left.isConstant && right.isConstant
         default: true
         }
     }
@@ -109,33 +109,33 @@ package enum Truth: Equatable {
 }
 
 extension Rule {
-    package func holds(_ customer: Customer, at instant: Int64) -> Truth {
-        do { return try holds(customer, at: instant, as: Rational.self) } catch {
-            do { return try holds(customer, at: instant, as: LongRational.self) } catch {
+    package func holds(_ customer: Customer, at now: Int64) -> Truth {
+        do { return try holds(customer, at: now, as: Rational.self) } catch {
+            do { return try holds(customer, at: now, as: LongRational.self) } catch {
                 preconditionFailure("LongRational cannot overflow")
             }
         }
     }
 
-    private func holds<Exact: Number>(_ customer: Customer, at instant: Int64, as exact: Exact.Type) throws(Rational
-        .TooLarge) -> Truth
+    private func holds<Exact: Number>(_ customer: Customer, at now: Int64, as exact: Exact.Type) throws(Rational
+        .Overflow) -> Truth
     {
         switch self {
         case .constant(let value): return value ? .yes : .no
-        case .not(let inner): return !(try inner.holds(customer, at: instant, as: exact))
+        case .not(let inner): return !(try inner.holds(customer, at: now, as: exact))
         case .and(let left, let right):
-            return try left.holds(customer, at: instant, as: exact) && right.holds(customer, at: instant, as: exact)
+            return try left.holds(customer, at: now, as: exact) && right.holds(customer, at: now, as: exact)
         case .or(let left, let right):
-            return try left.holds(customer, at: instant, as: exact) || right.holds(customer, at: instant, as: exact)
+            return try left.holds(customer, at: now, as: exact) || right.holds(customer, at: now, as: exact)
         case .compareTier(let symbol, let rung): return (customer.tier == rung) == (symbol == "==") ? .yes : .no
         case .compare(let symbol, let left, let right):
             if left.decays || right.decays {
                 return Rule.compare(
-                    symbol, try left.inexact(customer, at: instant, as: exact),
-                    try right.inexact(customer, at: instant, as: exact))
+                    symbol, try left.inexact(customer, at: now, as: exact),
+                    try right.inexact(customer, at: now, as: exact))
             }
-            let a: Exact? = try left.exact(customer, at: instant)
-            let b: Exact? = try right.exact(customer, at: instant)
+            let a: Exact? = try left.exact(customer, at: now)
+            let b: Exact? = try right.exact(customer, at: now)
             guard let a, let b else { return .no }
             return Rule.holds(symbol, try Exact.compare(a, b)) ? .yes : .no
         default: preconditionFailure("expected a condition, found a value")
@@ -170,18 +170,18 @@ extension Rule {
     }
 
     /// Returns the exact value, or nil if it is absent.
-    package func exact<Exact: Number>(_ customer: Customer, at instant: Int64) throws(Rational.TooLarge) -> Exact? {
+    package func exact<Exact: Number>(_ customer: Customer, at now: Int64) throws(Rational.Overflow) -> Exact? {
         switch self {
         case .number(_, let value): return Exact(value.numerator, value.denominator)
         case .money(_, let value): return Exact(value.numerator * 100, value.denominator)
         case .duration(_, let milliseconds): return Exact(Int128(milliseconds))
-        case .feature(let name, let window): return Rule.exact(name, window, customer, at: instant)
+        case .feature(let name, let window): return Rule.exact(name, window, customer, at: now)
         case .negate(let inner):
-            let value: Exact? = try inner.exact(customer, at: instant)
+            let value: Exact? = try inner.exact(customer, at: now)
             return value?.negated
         case .arithmetic(let symbol, let left, let right):
-            let first: Exact? = try left.exact(customer, at: instant)
-            let second: Exact? = try right.exact(customer, at: instant)
+            let first: Exact? = try left.exact(customer, at: now)
+            let second: Exact? = try right.exact(customer, at: now)
             guard let a = first, let b = second else { return nil }
             switch symbol {
             case "+": return try Exact.add(a, b, sign: 1)
@@ -194,46 +194,47 @@ extension Rule {
     }
 
     private static func exact<Exact: Number>(
-        _ name: String, _ window: Int?, _ customer: Customer, at instant: Int64
+        _ name: String, _ window: Int?, _ customer: Customer, at now: Int64
     ) -> Exact? {
-        let inside = window.map { customer.inside($0, at: instant) } ?? []
-        let spend = inside.reduce(Int128(0)) { $0 + Int128($1.amount) }
+        let windowOrders = window.map { customer.ordersInWindow($0, at: now) } ?? []
+        let spend = windowOrders.reduce(Int128(0)) { $0 + Int128($1.amount) }
         switch name {
-        case "orders": return Exact(Int128(inside.count))
+        case "orders": return Exact(Int128(windowOrders.count))
         case "spend": return Exact(spend)
-        case "average_order": return inside.isEmpty ? Exact(0) : Exact(spend, Int128(inside.count))
+        case "average_order": return windowOrders.isEmpty ? Exact(0) : Exact(spend, Int128(windowOrders.count))
         case "orders_total": return Exact(Int128(customer.orders.count))
         case "spend_total": return Exact(customer.orders.reduce(Int128(0)) { $0 + Int128($1.amount) })
-        case "idle": return Exact(Int128(max(0, instant - customer.lastEvent)))
+        case "idle": return Exact(Int128(max(0, now - customer.lastEvent)))
         case "recency":
-            return customer.last.map {
-                Exact(Int128(max(0, customer.zone.day(of: instant) - customer.zone.day(of: $0))))
+            return customer.lastOrderTime.map {
+                Exact(Int128(max(0, customer.zone.day(of: now) - customer.zone.day(of: $0))))
             }
-        case "since_order": return customer.last.map { Exact(Int128(max(0, instant - $0))) }
+        case "since_order": return customer.lastOrderTime.map { Exact(Int128(max(0, now - $0))) }
         case "typical_gap":
-            guard let first = customer.first, let last = customer.last, customer.orders.count >= 2 else { return nil }
+            guard let first = customer.firstOrderTime, let last = customer.lastOrderTime, customer.orders.count >= 2
+            else { return nil }
             return Exact(Int128(last - first), Int128(customer.orders.count - 1))
         default: preconditionFailure("unknown feature: \(name)")
         }
     }
 
     func inexact<Exact: Number>(
-        _ customer: Customer, at instant: Int64, as exact: Exact.Type
-    ) throws(Rational.TooLarge) -> Double? {
+        _ customer: Customer, at now: Int64, as exact: Exact.Type
+    ) throws(Rational.Overflow) -> Double? {
         if !decays {
-            let value: Exact? = try self.exact(customer, at: instant)
+            let value: Exact? = try self.exact(customer, at: now)
             return value?.double
         }
         switch self {
-        case .feature("activity", let window): return customer.activity(Int64(window ?? 0) * 86_400_000, at: instant)
+        case .feature("activity", let window): return customer.activity(Int64(window ?? 0) * 86_400_000, at: now)
         case .feature:
             if customer.clicks.isEmpty { return nil }
             let day: Int64 = 86_400_000
-            return (customer.activity(7 * day, at: instant) / 7) / (customer.activity(28 * day, at: instant) / 28)
-        case .negate(let inner): return try inner.inexact(customer, at: instant, as: exact).map { -$0 }
+            return (customer.activity(7 * day, at: now) / 7) / (customer.activity(28 * day, at: now) / 28)
+        case .negate(let inner): return try inner.inexact(customer, at: now, as: exact).map { -$0 }
         case .arithmetic(let symbol, let left, let right):
-            guard let a = try left.inexact(customer, at: instant, as: exact),
-                let b = try right.inexact(customer, at: instant, as: exact)
+            guard let a = try left.inexact(customer, at: now, as: exact),
+                let b = try right.inexact(customer, at: now, as: exact)
             else { return nil }
             switch symbol {
             case "+": return a + b

@@ -8,13 +8,14 @@ extension RuleGenerator {
         let kind = random.pick(Kind.allCases)
         let symbol = random.pick(["<", "<=", ">", ">=", "==", "!="])
         if kind == .money { return .compare(symbol, wide(.money), wide(.money)) }
-        let moving = wideMoving(kind)
-        let still = wide(kind)
-        let fitting = moving.decays && (symbol == "==" || symbol == "!=") ? "<" : symbol
-        return random.one(in: 3) ? .compare(fitting, still, moving) : .compare(fitting, moving, still)
+        let varyingSide = wideTimeVarying(kind)
+        let steadySide = wide(kind)
+        let validSymbol = varyingSide.decays && (symbol == "==" || symbol == "!=") ? "<" : symbol
+        return random.one(in: 3)
+            ? .compare(validSymbol, steadySide, varyingSide) : .compare(validSymbol, varyingSide, steadySide)
     }
 
-    private mutating func wideMoving(_ kind: Kind) -> Rule {
+    private mutating func wideTimeVarying(_ kind: Kind) -> Rule {
         var rule: Rule = .feature(
             kind == .number
                 ? random.pick(["recency", "recency", "activity_trend"]) : random.pick(["idle", "since_order"]),
@@ -33,18 +34,18 @@ extension RuleGenerator {
 
     /// Returns an expression that combines several large values of one type.
     private mutating func wide(_ kind: Kind, parts: Int? = nil) -> Rule {
-        var rule = long(kind)
+        var rule = largeValue(kind)
         for _ in 0..<(parts ?? random.int(1...4)) {
             switch random.int(0...3) {
             case 0: rule = .arithmetic("*", rule, ratio())
             case 1: rule = .arithmetic("/", rule, ratio())
-            default: rule = .arithmetic(random.pick(["+", "-"]), rule, long(kind))
+            default: rule = .arithmetic(random.pick(["+", "-"]), rule, largeValue(kind))
             }
         }
         return rule
     }
 
-    private mutating func long(_ kind: Kind) -> Rule {
+    private mutating func largeValue(_ kind: Kind) -> Rule {
         switch kind {
         case .number: ratio()
         case .money: money()
@@ -68,10 +69,10 @@ extension RuleGenerator {
             return .arithmetic("/", .feature("typical_gap", window: nil), .duration(text, value))
         case 1: return .arithmetic("/", money(), money())
         default:
-            let thousandths = random.int(1...3_000_000_000)
+            let billionths = random.int(1...3_000_000_000)
             let text =
-                "\(thousandths / 1_000_000_000).\(String(thousandths % 1_000_000_000 + 1_000_000_000).dropFirst())"
-            return .number(text, Rational(Int128(thousandths), 1_000_000_000))
+                "\(billionths / 1_000_000_000).\(String(billionths % 1_000_000_000 + 1_000_000_000).dropFirst())"
+            return .number(text, Rational(Int128(billionths), 1_000_000_000))
         }
     }
 }

@@ -30,20 +30,20 @@ package struct RuleGenerator {
     private mutating func comparison() -> Rule {
         let kind = random.pick(Kind.allCases)
         if kind == .money || random.one(in: 4) {
-            let left = still(kind, depth: 2)
-            let right = kind == .money && random.one(in: 3) ? amount() : still(kind, depth: 1)
+            let left = steady(kind, depth: 2)
+            let right = kind == .money && random.one(in: 3) ? amount() : steady(kind, depth: 1)
             return .compare(operation(), left, right)
         }
-        let moving = moving(kind)
-        let still = kind == .number && moving.decays ? small() : still(kind, depth: 1)
+        let timeVarying = timeVarying(kind)
+        let steady = kind == .number && timeVarying.decays ? small() : steady(kind, depth: 1)
         var symbol = operation()
-        if moving.decays && (symbol == "==" || symbol == "!=") { symbol = "<" }
-        return random.one(in: 3) ? .compare(symbol, still, moving) : .compare(symbol, moving, still)
+        if timeVarying.decays && (symbol == "==" || symbol == "!=") { symbol = "<" }
+        return random.one(in: 3) ? .compare(symbol, steady, timeVarying) : .compare(symbol, timeVarying, steady)
     }
 
     private mutating func operation() -> String { random.pick(["<", "<=", ">", ">=", "==", "!="]) }
 
-    private mutating func moving(_ kind: Kind) -> Rule {
+    private mutating func timeVarying(_ kind: Kind) -> Rule {
         var rule: Rule
         if kind == .number {
             rule = random.pick([
@@ -60,9 +60,9 @@ package struct RuleGenerator {
             case 2: rule = .arithmetic("*", factor(), rule)
             case 3: rule = .arithmetic("/", rule, factor())
             case 4:
-                rule = .arithmetic(random.pick(["+", "-"]), rule, kind == .number ? small() : still(kind, depth: 0))
+                rule = .arithmetic(random.pick(["+", "-"]), rule, kind == .number ? small() : steady(kind, depth: 0))
             default:
-                rule = .arithmetic(random.pick(["+", "-"]), kind == .number ? small() : still(kind, depth: 0), rule)
+                rule = .arithmetic(random.pick(["+", "-"]), kind == .number ? small() : steady(kind, depth: 0), rule)
             }
         }
         return rule
@@ -87,7 +87,7 @@ package struct RuleGenerator {
         return .money("\(value)", Rational(Int128(value), 1))
     }
 
-    private mutating func length() -> Rule {
+    private mutating func durationLiteral() -> Rule {
         let (text, scale) = random.pick([
             ("ms", Int64(1)), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("d", 86_400_000),
             ("w", 604_800_000),
@@ -97,7 +97,7 @@ package struct RuleGenerator {
     }
 
     /// Returns an expression that does not change with time, except when orders leave a window.
-    private mutating func still(_ kind: Kind, depth: Int) -> Rule {
+    private mutating func steady(_ kind: Kind, depth: Int) -> Rule {
         let window = random.pick(RuleGenerator.windows)
         if depth > 0 && random.one(in: 2) { return compound(kind, depth: depth - 1) }
         switch kind {
@@ -110,20 +110,20 @@ package struct RuleGenerator {
                 .feature("spend", window: window), .feature("average_order", window: window),
                 .feature("spend_total", window: nil),
             ])
-        case .duration: return random.one(in: 3) ? .feature("typical_gap", window: nil) : length()
+        case .duration: return random.one(in: 3) ? .feature("typical_gap", window: nil) : durationLiteral()
         }
     }
 
     private mutating func compound(_ kind: Kind, depth: Int) -> Rule {
         switch random.int(0...4) {
-        case 0: return .arithmetic(random.pick(["+", "-"]), still(kind, depth: depth), still(kind, depth: depth))
-        case 1: return .arithmetic("*", still(kind, depth: depth), factor())
-        case 2: return .arithmetic("*", factor(), still(kind, depth: depth))
-        case 3: return .arithmetic("/", still(kind, depth: depth), factor())
+        case 0: return .arithmetic(random.pick(["+", "-"]), steady(kind, depth: depth), steady(kind, depth: depth))
+        case 1: return .arithmetic("*", steady(kind, depth: depth), factor())
+        case 2: return .arithmetic("*", factor(), steady(kind, depth: depth))
+        case 3: return .arithmetic("/", steady(kind, depth: depth), factor())
         default:
-            guard kind == .number else { return .negate(still(kind, depth: depth)) }
-            let like = random.pick([Kind.money, .duration])
-            return .arithmetic("/", still(like, depth: 0), still(like, depth: 0))
+            guard kind == .number else { return .negate(steady(kind, depth: depth)) }
+            let operandKind = random.pick([Kind.money, .duration])
+            return .arithmetic("/", steady(operandKind, depth: 0), steady(operandKind, depth: 0))
         }
     }
 
@@ -132,14 +132,14 @@ package struct RuleGenerator {
         var customer = Customer(zone: zone)
         customer.tier = random.pick(RuleGenerator.rungs)
         for _ in 0..<random.pick([0, 1, 1, 2, 3, 5]) {
-            customer.orders.append(.init(time: instant(before: now), amount: random.int64(0...largest)))
+            customer.orders.append(.init(time: randomTime(before: now), amount: random.int64(0...largest)))
         }
-        for _ in 0..<random.pick([0, 0, 1, 2, 6]) { customer.clicks.append(min(now, instant(before: now))) }
-        customer.lastEvent = (customer.orders.map(\.time) + customer.clicks).max() ?? instant(before: now)
+        for _ in 0..<random.pick([0, 0, 1, 2, 6]) { customer.clicks.append(min(now, randomTime(before: now))) }
+        customer.lastEvent = (customer.orders.map(\.time) + customer.clicks).max() ?? randomTime(before: now)
         return customer
     }
 
-    private mutating func instant(before now: Int64) -> Int64 {
+    private mutating func randomTime(before now: Int64) -> Int64 {
         let days = random.pick([0, 0, 1, 2, 7, 14, 29, 30, 31, 89, 90, 91, 364, 365])
         let exact = now - Int64(days) * RuleGenerator.day
         switch random.int(0...3) {

@@ -7,20 +7,20 @@ import Worker
 @testable import SnapshotStore
 
 @Suite struct ContractTests {
-    private final class FolderBench: VaultBench {
+    private final class FolderBench: StorageBench {
         private let folder: TestFolder
 
         init() throws { folder = try TestFolder() }
 
-        func vault(_ name: String) throws -> any SnapshotStorage {
+        func storage(_ name: String) throws -> any SnapshotStorage {
             try FileSnapshotStorage(
-                folder: folder.path, instance: name, writer: name, calls: .system, lanes: ThreadExecutorFactory())
+                folder: folder.path, instance: name, writer: name, calls: .system, executors: ThreadExecutorFactory())
         }
 
         func pause() { usleep(1_000) }
     }
 
-    @Test(arguments: vaultContract) func folder(clause: Clause<any VaultBench>) throws {
+    @Test(arguments: storageContract) func folder(clause: Clause<any StorageBench>) throws {
         try clause.run(try FolderBench())
     }
 }

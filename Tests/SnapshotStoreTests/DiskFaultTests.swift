@@ -12,23 +12,23 @@ import Worker
 
     init() throws { folder = try TestFolder() }
 
-    private func vault(_ calls: FileCalls) throws -> FileSnapshotStorage {
+    private func storage(_ calls: FileCalls) throws -> FileSnapshotStorage {
         try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls)
     }
 
     /// Returns storage whose writes block until `gate` is opened.
-    private func vault(writingThrough gate: Gate) throws -> FileSnapshotStorage {
+    private func storage(writingThrough gate: Gate) throws -> FileSnapshotStorage {
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
             gate.pass()
             return Glibc.write(descriptor, bytes, count)
         }
-        return try vault(calls)
+        return try storage(calls)
     }
 
     /// Writes, finishes and publishes a snapshot with the given number of chunks. Returns the sink's failure, if any.
-    private func failure(_ vault: FileSnapshotStorage, chunks: Int = 3) throws -> SnapshotFailure? {
-        let sink = try vault.beginFile(identity(batch: 1))
+    private func failure(_ storage: FileSnapshotStorage, chunks: Int = 3) throws -> SnapshotFailure? {
+        let sink = try storage.beginFile(identity(batch: 1))
         for number in 0..<chunks { sink.write(chunk([UInt8](repeating: UInt8(number), count: 1_000))) }
         sink.finish()
         sink.waitUntilDone()
@@ -39,22 +39,22 @@ import Worker
         #expect(sink.failure == nil || sink.pending == 0)
         #expect(sink.isPublished == (sink.failure == nil))
         sink.drop()
-        vault.waitForWriters()
+        storage.waitForWriters()
         #expect(folder.openDescriptors == 0)
         return sink.failure
     }
 
     /// Until the folder is synced, a power failure can undo a snapshot's rename. Such a snapshot must not count as
     /// retained.
-    @Test func nothingIsPrunedForANameThatIsNotOnDisk() throws {
-        let real = try vault(.system)
+    @Test func nothingIsPrunedUnlessTheFolderIsSynced() throws {
+        let real = try storage(.system)
         for batch: UInt64 in [1, 2] { try real.publish(identity(batch: batch), []) }
         var calls = FileCalls.system
         calls.sync = { _ in
             errno = EIO
             return -1
         }
-        #expect(try vault(calls).prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == nil)
+        #expect(try storage(calls).prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == nil)
         #expect(folder.snapshots.count == 2)
     }
 
@@ -66,16 +66,16 @@ import Worker
     /// Fails each of the five writes (the header, three chunks and the footer) in turn, either with an error or by
     /// writing zero bytes.
     @Test(arguments: 0..<5, [ENOSPC, EIO, EFBIG, EDQUOT, 0])
-    func everyWriteFails(at place: Int, with code: Int32) throws {
+    func everyFailedWriteIsReported(at writeIndex: Int, with code: Int32) throws {
         let counter = Counter()
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
-            if counter.next() != place { return Glibc.write(descriptor, bytes, count) }
+            if counter.next() != writeIndex { return Glibc.write(descriptor, bytes, count) }
             errno = code
             return code == 0 ? 0 : -1
         }
         let reason = code == 0 ? "the disk accepted no bytes" : String(cString: strerror(code))
-        #expect(DiskFaultTests.isIO(try failure(try vault(calls)), "cannot be written: \(reason)"))
+        #expect(DiskFaultTests.isIO(try failure(try storage(calls)), "cannot be written: \(reason)"))
         #expect(folder.names == [])
     }
 
@@ -89,24 +89,24 @@ import Worker
             }
             return Glibc.write(descriptor, bytes, min(count, 7))
         }
-        let vault = try vault(calls)
-        #expect(try failure(vault) == nil)
-        #expect(try vault.chunks(of: identity(batch: 1)).map(\.count) == [1_000, 1_000, 1_000])
+        let storage = try storage(calls)
+        #expect(try failure(storage) == nil)
+        #expect(try storage.chunks(of: identity(batch: 1)).map(\.count) == [1_000, 1_000, 1_000])
     }
 
     /// A write that reports success but stores different bytes is detected before anything relies on the file.
     @Test(arguments: 0..<5)
-    func everyWriteLies(at place: Int) throws {
+    func everyCorruptedWriteIsDetected(at writeIndex: Int) throws {
         let counter = Counter()
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
-            if counter.next() != place { return Glibc.write(descriptor, bytes, count) }
+            if counter.next() != writeIndex { return Glibc.write(descriptor, bytes, count) }
             var copy = [UInt8](UnsafeRawBufferPointer(start: bytes, count: count))
             copy[count / 2] ^= 1
             return Glibc.write(descriptor, copy, count)
         }
-        guard case .damaged = try failure(try vault(calls)) else {
-            Issue.record("write \(place) was corrupted, but that was not detected")
+        guard case .damaged = try failure(try storage(calls)) else {
+            Issue.record("write \(writeIndex) was corrupted, but that was not detected")
             return
         }
         #expect(folder.names == [])
@@ -118,7 +118,7 @@ import Worker
             errno = EIO
             return -1
         }
-        #expect(DiskFaultTests.isIO(try failure(try vault(calls)), "cannot be synced to disk: Input/output error"))
+        #expect(DiskFaultTests.isIO(try failure(try storage(calls)), "cannot be synced to disk: Input/output error"))
         #expect(folder.names == [])
     }
 
@@ -130,10 +130,10 @@ import Worker
             errno = EIO
             return -1
         }
-        let vault = try vault(calls)
-        #expect(DiskFaultTests.isIO(try failure(vault), "cannot be synced to disk: Input/output error"))
+        let storage = try storage(calls)
+        #expect(DiskFaultTests.isIO(try failure(storage), "cannot be synced to disk: Input/output error"))
         // The batch is committed and the file is complete, so the snapshot is usable if it survives a crash.
-        #expect(vault.batches() == [1] && folder.names.count == 1)
+        #expect(storage.batches() == [1] && folder.names.count == 1)
     }
 
     @Test func renameFails() throws {
@@ -142,26 +142,26 @@ import Worker
             errno = EROFS
             return -1
         }
-        #expect(DiskFaultTests.isIO(try failure(try vault(calls)), "cannot be renamed: Read-only file system"))
+        #expect(DiskFaultTests.isIO(try failure(try storage(calls)), "cannot be renamed: Read-only file system"))
         #expect(folder.names == [])
     }
 
     /// Simulates another process that deletes the temporary file because it looks abandoned.
-    @Test func theTemporaryFileIsRemovedUnderTheWriter() throws {
+    @Test func deletedTemporaryFileFailsTheSnapshot() throws {
         let path = folder.path
         var calls = FileCalls.system
         calls.rename = { from, to in
             for name in TestFolder.names(path) { unlink("\(path)/\(name)") }
             return Glibc.rename(from, to)
         }
-        #expect(DiskFaultTests.isIO(try failure(try vault(calls)), "cannot be renamed: No such file or directory"))
+        #expect(DiskFaultTests.isIO(try failure(try storage(calls)), "cannot be renamed: No such file or directory"))
         #expect(folder.names == [])
     }
 
-    @Test func aSlowDiskDelaysNobodyAndIsSeenInPending() throws {
+    @Test func slowDiskOnlyIncreasesPendingBytes() throws {
         let gate = Gate()
-        let vault = try vault(writingThrough: gate)
-        let sink = try vault.beginFile(identity(batch: 1))
+        let storage = try storage(writingThrough: gate)
+        let sink = try storage.beginFile(identity(batch: 1))
         for number in 1...50 { sink.write(chunk([UInt8](repeating: 1, count: 10 * number))) }
         #expect(sink.pending == 10 * 50 * 51 / 2, "nothing can be written yet")
         sink.finish()
@@ -171,27 +171,27 @@ import Worker
         #expect(sink.pending == 0 && sink.isDurable)
         sink.publish()
         sink.waitUntilDone()
-        #expect(try vault.chunks(of: identity(batch: 1)).count == 50)
+        #expect(try storage.chunks(of: identity(batch: 1)).count == 50)
     }
 
-    @Test func droppedWhileTheDiskHangs() throws {
+    @Test func droppingDuringABlockedWriteCleansUp() throws {
         let gate = Gate()
-        let vault = try vault(writingThrough: gate)
+        let storage = try storage(writingThrough: gate)
         do {
-            let sink = try vault.beginFile(identity(batch: 1))
+            let sink = try storage.beginFile(identity(batch: 1))
             sink.write(chunk([1]))
             sink.drop()
             #expect(sink.pending == 0)
         }
         gate.open()
-        vault.waitForWriters()
+        storage.waitForWriters()
         #expect(folder.names == [] && folder.openDescriptors == 0)
     }
 
     /// Exceeding the file size limit raises SIGXFSZ, which would kill the process. With the signal blocked, it is an
     /// ordinary write error.
-    @Test func theWriterTakesNoSignals() throws {
-        let problems = Problems()
+    @Test func writerThreadBlocksSignals() throws {
+        let problems = FailureCollector()
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
             var blocked = sigset_t()
@@ -204,29 +204,29 @@ import Worker
             }
             return Glibc.write(descriptor, bytes, count)
         }
-        #expect(try failure(try vault(calls)) == nil)
+        #expect(try failure(try storage(calls)) == nil)
         #expect(problems.all == [])
     }
 
-    @Test func aChunkThatIsTooLong() throws {
-        let vault = try vault(.system)
-        let sink = try vault.beginFile(identity(batch: 1))
+    @Test func oversizedChunkIsRejected() throws {
+        let storage = try storage(.system)
+        let sink = try storage.beginFile(identity(batch: 1))
         let long = ByteBuffer(capacity: Limits.snapshotChunkBytes + 1)
-        _ = long.appendBytes(atMost: Limits.snapshotChunkBytes + 1) { place in
-            place.initializeMemory(as: UInt8.self, repeating: 0, count: Limits.snapshotChunkBytes + 1)
+        _ = long.appendBytes(atMost: Limits.snapshotChunkBytes + 1) { destination in
+            destination.initializeMemory(as: UInt8.self, repeating: 0, count: Limits.snapshotChunkBytes + 1)
             return Limits.snapshotChunkBytes + 1
         }
         sink.write(long)
         sink.waitUntilDone()
         #expect(DiskFaultTests.isIO(sink.failure, "a chunk of 134217729 bytes is longer than 134217728"))
-        vault.waitForWriters()
+        storage.waitForWriters()
         #expect(folder.names == [])
     }
 
-    @Test func anIdentityThatIsTooLong() throws {
+    @Test func oversizedIdentityIsRejected() throws {
         var long = identity(batch: 1)
         long.journalRecord = [UInt8](repeating: 1, count: Limits.snapshotIdentityBytes)
-        #expect(throws: SnapshotFailure.self) { _ = try vault(.system).begin(long) }
+        #expect(throws: SnapshotFailure.self) { _ = try storage(.system).begin(long) }
         #expect(folder.names == [])
     }
 
@@ -235,21 +235,21 @@ import Worker
     func theDiskIsFull() throws {
         let disk = try Tmpfs(bytes: 1 << 20)
         var random = RandomSource(seed: 5)
-        let vault = try FileSnapshotStorage(folder: disk.path, instance: "one")
-        try vault.publish(identity(batch: 1), [random.bytes(100_000)])
-        let sink = try vault.beginFile(identity(batch: 2))
+        let storage = try FileSnapshotStorage(folder: disk.path, instance: "one")
+        try storage.publish(identity(batch: 1), [random.bytes(100_000)])
+        let sink = try storage.beginFile(identity(batch: 2))
         for _ in 0..<20 { sink.write(chunk(random.bytes(100_000))) }
         sink.finish()
         sink.waitUntilDone()
         #expect(DiskFaultTests.isIO(sink.failure, "cannot be written: No space left on device"))
         #expect(sink.pending == 0 && !sink.isDurable)
-        vault.waitForWriters()
+        storage.waitForWriters()
         // The failed snapshot's space has been freed, and the earlier snapshot is intact.
-        #expect(vault.batches() == [1])
-        try vault.publish(identity(batch: 3), [random.bytes(700_000)])
-        #expect(vault.batches() == [3, 1])
-        #expect(try vault.chunks(of: identity(batch: 1)).map(\.count) == [100_000])
-        #expect(vault.prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == 3)
+        #expect(storage.batches() == [1])
+        try storage.publish(identity(batch: 3), [random.bytes(700_000)])
+        #expect(storage.batches() == [3, 1])
+        #expect(try storage.chunks(of: identity(batch: 1)).map(\.count) == [100_000])
+        #expect(storage.prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == 3)
     }
 }
 
@@ -287,11 +287,11 @@ final class Tmpfs {
 
     init(bytes: Int) throws {
         let path = "/tmp/rfmd-tmpfs-\(UInt64.random(in: 0 ... .max))"
-        guard mkdir(path, 0o700) == 0 else { throw TestFolder.Broken(what: "mkdir: \(errno)") }
+        guard mkdir(path, 0o700) == 0 else { throw TestFolder.SystemCallFailure(message: "mkdir: \(errno)") }
         guard mount("none", path, "tmpfs", 0, "size=\(bytes)") == 0 else {
             let code = errno
             rmdir(path)
-            throw TestFolder.Broken(what: "mount: \(code)")
+            throw TestFolder.SystemCallFailure(message: "mount: \(code)")
         }
         self.path = path
     }

@@ -11,11 +11,11 @@ import Worker
 
 @Suite struct EngineRoundTripTests {
     let folder: TestFolder
-    let vault: FileSnapshotStorage
+    let storage: FileSnapshotStorage
 
     init() throws {
         folder = try TestFolder()
-        vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
     }
 
     private static let rules: Ruleset = compiled(Presets.fourTierWarnings)
@@ -35,7 +35,7 @@ import Worker
     }
 
     /// Applies `slice` and returns its effects.
-    private func apply(_ slice: Story.Slice, to engine: Engine) -> [UInt8] {
+    private func apply(_ slice: EventScript.Slice, to engine: Engine) -> [UInt8] {
         for event in slice.events { event.apply(to: engine) }
         engine.finishSlice(advancingTo: slice.advancingTo)
         defer {
@@ -48,9 +48,9 @@ import Worker
     /// Begins a snapshot of the engine's current state, then applies `slices` while writing the snapshot in parts of
     /// about `limit` bytes. Returns the effects of each slice and the number of parts.
     private func snapshot(
-        _ engine: Engine, as identity: SnapshotIdentity, limit: Int, while slices: [Story.Slice]
+        _ engine: Engine, as identity: SnapshotIdentity, limit: Int, while slices: [EventScript.Slice]
     ) throws -> (effects: [[UInt8]], parts: Int) {
-        let sink = try vault.beginFile(identity)
+        let sink = try storage.beginFile(identity)
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
         sink.write(header)
@@ -77,7 +77,7 @@ import Worker
 
     private func restore(_ identity: SnapshotIdentity, into engine: Engine, oldRules: Ruleset? = nil) throws {
         var isFirst = true
-        try vault.load(identity) { (bytes) throws(SnapshotFailure) in
+        try storage.load(identity) { (bytes) throws(SnapshotFailure) in
             do throws(Engine.DamagedState) {
                 if isFirst {
                     try engine.restoreHeader(bytes, oldRules: oldRules)
@@ -91,15 +91,15 @@ import Worker
     }
 
     @Test(arguments: [(1, 5_000), (2, 5_000), (3, 20_000), (4, 40_000)] as [(UInt64, Int)])
-    func theRestoredEngineGoesOnAsTheOther(seed: UInt64, limit: Int) throws {
-        let story = Story(seed: seed, customers: 2_500, slices: 450, eventsPerSlice: 30)
+    func restoredEngineBehavesLikeTheOriginal(seed: UInt64, limit: Int) throws {
+        let script = EventScript(seed: seed, customers: 2_500, slices: 450, eventsPerSlice: 30)
         let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
-        let point = 200
-        for slice in story.slices[..<point] { _ = apply(slice, to: engine) }
+        let snapshotSlice = 200
+        for slice in script.slices[..<snapshotSlice] { _ = apply(slice, to: engine) }
         let digest = engine.stateDigest()
         let customers = engine.customerCount
-        let identity = identity(batch: UInt64(point))
-        let expected = try snapshot(engine, as: identity, limit: limit, while: Array(story.slices[point...]))
+        let identity = identity(batch: UInt64(snapshotSlice))
+        let expected = try snapshot(engine, as: identity, limit: limit, while: Array(script.slices[snapshotSlice...]))
         #expect(expected.parts > 5, "the state changes while it is written")
         #expect(expected.effects.contains { !$0.isEmpty })
 
@@ -107,48 +107,50 @@ import Worker
         try restore(identity, into: restored)
         #expect(restored.customerCount == customers)
         #expect(restored.stateDigest() == digest)
-        for (index, slice) in story.slices[point...].enumerated() {
+        for (index, slice) in script.slices[snapshotSlice...].enumerated() {
             try #require(
                 apply(slice, to: restored) == expected.effects[index],
-                "seed \(seed), slice \(point + index) has different effects")
+                "seed \(seed), slice \(snapshotSlice + index) has different effects")
         }
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
     /// More timers are due than one slice can fire. Both engines must continue with the same remaining timers.
     @Test(arguments: [11] as [UInt64])
-    func inTheMiddleOfAFlood(seed: UInt64) throws {
-        let story = Story(seed: seed, customers: 30_000, slices: 25, eventsPerSlice: 1_000)
+    func snapshotDuringATimerBacklogIsRestored(seed: UInt64) throws {
+        let script = EventScript(seed: seed, customers: 30_000, slices: 25, eventsPerSlice: 1_000)
         let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
-        for slice in story.slices[..<20] { _ = apply(slice, to: engine) }
-        let later = try #require(engine.clock) + 400 * Story.day
-        _ = apply(Story.Slice(events: [], advancingTo: later), to: engine)
+        for slice in script.slices[..<20] { _ = apply(slice, to: engine) }
+        let later = try #require(engine.clock) + 400 * EventScript.day
+        _ = apply(EventScript.Slice(events: [], advancingTo: later), to: engine)
         #expect(!engine.isSettled, "timers should still be due")
-        try compare(engine, story, seed, rules: EngineRoundTripTests.rules, oldRules: nil)
+        try compare(engine, script, seed, rules: EngineRoundTripTests.rules, oldRules: nil)
     }
 
     /// The snapshot is taken when a new rules version has been applied to only some of the customers.
     @Test(arguments: [21] as [UInt64])
-    func inTheMiddleOfANewVersion(seed: UInt64) throws {
-        let story = Story(seed: seed, customers: 200_000, slices: 25, eventsPerSlice: 1_150)
+    func snapshotDuringARulesChangeIsRestored(seed: UInt64) throws {
+        let script = EventScript(seed: seed, customers: 200_000, slices: 25, eventsPerSlice: 1_150)
         let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
-        for slice in story.slices[..<20] { _ = apply(slice, to: engine) }
+        for slice in script.slices[..<20] { _ = apply(slice, to: engine) }
         while !engine.isSettled { engine.finishSlice(advancingTo: nil) }
         engine.install(EngineRoundTripTests.laterRules, limits: engine.limits)
-        _ = apply(Story.Slice(events: [], advancingTo: nil), to: engine)
+        _ = apply(EventScript.Slice(events: [], advancingTo: nil), to: engine)
         #expect(!engine.isSettled, "the new rules version should be only partly applied")
-        let lost = Engine(rules: EngineRoundTripTests.laterRules, key: seed)
+        let withoutOldRules = Engine(rules: EngineRoundTripTests.laterRules, key: seed)
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
         engine.endSnapshot()
-        #expect(throws: Engine.DamagedState.self) { try lost.restoreHeader(header.bytes, oldRules: nil) }
-        try compare(engine, story, seed, rules: EngineRoundTripTests.laterRules, oldRules: EngineRoundTripTests.rules)
+        #expect(throws: Engine.DamagedState.self) { try withoutOldRules.restoreHeader(header.bytes, oldRules: nil) }
+        try compare(engine, script, seed, rules: EngineRoundTripTests.laterRules, oldRules: EngineRoundTripTests.rules)
     }
 
-    private func compare(_ engine: Engine, _ story: Story, _ seed: UInt64, rules: Ruleset, oldRules: Ruleset?) throws {
+    private func compare(_ engine: Engine, _ script: EventScript, _ seed: UInt64, rules: Ruleset, oldRules: Ruleset?)
+        throws
+    {
         let digest = engine.stateDigest()
         let identity = identity(batch: 20)
-        let rest = story.slices[20...] + Array(repeating: Story.Slice(events: [], advancingTo: nil), count: 40)
+        let rest = script.slices[20...] + Array(repeating: EventScript.Slice(events: [], advancingTo: nil), count: 40)
         let expected = try snapshot(engine, as: identity, limit: 1 << 20, while: Array(rest))
         let restored = Engine(rules: rules, key: seed)
         try restore(identity, into: restored, oldRules: oldRules)
@@ -165,25 +167,25 @@ import Worker
     @Test(arguments: [
         "recency >= 10000000", "recency >= 200000000000", "idle >= 1000000000 * 30d", "since_order > 99999999999d",
     ])
-    func aDeadlineInThousandsOfYears(rule: String) throws {
+    func distantDeadlineSurvivesASnapshot(rule: String) throws {
         let rules: Ruleset
         do throws(RulesetProblem) {
             rules = try Ruleset(
                 ladders: Presets.fourTierLadders,
                 warnings: [WarningSource(name: "far", severity: .low, rule: rule)], zone: .utc, currencyExponent: 2,
-                halfLives: [7 * Story.day, 28 * Story.day])
+                halfLives: [7 * EventScript.day, 28 * EventScript.day])
         } catch {
             // Rejecting the rule at compile time is also acceptable.
             return
         }
-        let story = Story(seed: 41, customers: 20, slices: 20, eventsPerSlice: 10)
+        let script = EventScript(seed: 41, customers: 20, slices: 20, eventsPerSlice: 10)
         let engine = Engine(rules: rules, key: 41)
-        for slice in story.slices { _ = apply(slice, to: engine) }
-        let later = try #require(engine.clock) + 1_000 * Story.day
-        let end = Story.Slice(events: [], advancingTo: later)
-        let nothing = Story.Slice(events: [], advancingTo: nil)
+        for slice in script.slices { _ = apply(slice, to: engine) }
+        let later = try #require(engine.clock) + 1_000 * EventScript.day
+        let end = EventScript.Slice(events: [], advancingTo: later)
+        let emptySlice = EventScript.Slice(events: [], advancingTo: nil)
         let expected = try snapshot(
-            engine, as: identity(batch: 1), limit: 1 << 20, while: [end, nothing, nothing, nothing])
+            engine, as: identity(batch: 1), limit: 1 << 20, while: [end, emptySlice, emptySlice, emptySlice])
         let restored = Engine(rules: rules, key: 41)
         try restore(identity(batch: 1), into: restored)
         #expect(apply(end, to: restored) == expected.effects[0])
@@ -193,16 +195,16 @@ import Worker
     /// Feeds the engine corrupt state, as if the file's checksums were valid. The engine may reject or accept it, but
     /// must never crash.
     @Test(arguments: [31] as [UInt64])
-    func stateThatLies(seed: UInt64) throws {
-        let story = Story(seed: seed, customers: 40, slices: 60, eventsPerSlice: 12)
+    func corruptStateNeverCrashesTheEngine(seed: UInt64) throws {
+        let script = EventScript(seed: seed, customers: 40, slices: 60, eventsPerSlice: 12)
         let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
-        for slice in story.slices[..<40] { _ = apply(slice, to: engine) }
+        for slice in script.slices[..<40] { _ = apply(slice, to: engine) }
         let (header, customers) = (ByteBuffer(), ByteBuffer())
         engine.beginSnapshot(into: header)
         #expect(!engine.continueSnapshot(into: customers, limit: .max))
         engine.endSnapshot()
         var random = RandomSource(seed: seed)
-        var refused = 0
+        var rejected = 0
         for _ in 0..<300 {
             var changed = (header: header.array, customers: customers.array)
             for _ in 0..<Int.random(in: 1...3, using: &random) {
@@ -211,9 +213,9 @@ import Worker
                 if Int.random(in: 0..<10, using: &random) == 0 {
                     changed.header[Int.random(in: 0..<changed.header.count, using: &random)] = byte
                 } else {
-                    let at = Int.random(in: 0..<changed.customers.count, using: &random)
-                    for place in at..<min(at + Int.random(in: 1...8, using: &random), changed.customers.count) {
-                        changed.customers[place] = byte
+                    let start = Int.random(in: 0..<changed.customers.count, using: &random)
+                    for index in start..<min(start + Int.random(in: 1...8, using: &random), changed.customers.count) {
+                        changed.customers[index] = byte
                     }
                 }
             }
@@ -224,17 +226,18 @@ import Worker
                 try restored.restoreCustomers(customers.bytes)
                 try restored.finishRestore()
             } catch {
-                refused += 1
+                rejected += 1
                 continue
             }
-            for slice in story.slices[40...] { _ = apply(slice, to: restored) }
+            for slice in script.slices[40...] { _ = apply(slice, to: restored) }
         }
-        #expect(refused > 0)
+        #expect(rejected > 0)
     }
 
-    @Test func anEngineThatHasSeenNothing() throws {
+    @Test func emptyEngineIsRestored() throws {
         let engine = Engine(rules: EngineRoundTripTests.rules, key: 1)
-        _ = try snapshot(engine, as: identity(batch: 0), limit: 100, while: [Story.Slice(events: [], advancingTo: nil)])
+        _ = try snapshot(
+            engine, as: identity(batch: 0), limit: 100, while: [EventScript.Slice(events: [], advancingTo: nil)])
         let restored = Engine(rules: EngineRoundTripTests.rules, key: 1)
         try restore(identity(batch: 0), into: restored)
         #expect(restored.customerCount == 0 && restored.clock == nil)
@@ -243,7 +246,7 @@ import Worker
 
 /// Generates realistic customer events from a seed: orders, additional order lines, early and late refunds, duplicates,
 /// clicks and idle periods.
-struct Story {
+struct EventScript {
     static let day: Int64 = 86_400_000
 
     struct Slice {
@@ -291,7 +294,7 @@ struct Story {
             }
             // Occasionally skip several days, so that timers fire without any event.
             if Int.random(in: 0..<8, using: &random) == 0 {
-                now += Int64.random(in: 0...20, using: &random) * Story.day
+                now += Int64.random(in: 0...20, using: &random) * EventScript.day
             }
             slices.append(Slice(events: events, advancingTo: Bool.random(using: &random) ? now : nil))
         }
@@ -302,7 +305,8 @@ struct Story {
         // Short ids are stored inline in the customer's row and long ones separately, so use both.
         let name = customer % 3 == 0 ? "customer with a name of its own \(customer)" : "c\(customer)"
         let late =
-            Int.random(in: 0..<10, using: &random) == 0 ? Int64.random(in: 0...120, using: &random) * Story.day : 0
+            Int.random(in: 0..<10, using: &random) == 0
+            ? Int64.random(in: 0...120, using: &random) * EventScript.day : 0
         let kind: EngineInput.Kind =
             switch Int.random(in: 0..<20, using: &random) {
             case 0..<9: .purchase
@@ -310,11 +314,11 @@ struct Story {
             default: .click
             }
         let order = "o\(Int.random(in: 0..<12, using: &random))"
-        let wipes = kind == .refund && Int.random(in: 0..<3, using: &random) == 0
+        let isFullRefund = kind == .refund && Int.random(in: 0..<3, using: &random) == 0
         return Event(
             kind: kind, customer: Array(name.utf8), id: Array("e\(Int.random(in: 0..<1_000_000, using: &random))".utf8),
             order: Array(order.utf8), occurredAt: now - late,
-            amount: kind == .click || wipes ? nil : Int64.random(in: 0...40_000, using: &random),
+            amount: kind == .click || isFullRefund ? nil : Int64.random(in: 0...40_000, using: &random),
             addsToOrder: kind == .purchase && Bool.random(using: &random),
             clickDeduplication: kind == .click && customer % 2 == 0 ? 600_000 : 0, at: now)
     }

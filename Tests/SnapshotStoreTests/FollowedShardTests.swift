@@ -12,34 +12,35 @@ import Testing
 @Suite struct FollowedShardTests {
     /// A fake daemon that commits empty batches and writes a snapshot of each. It commits another batch after every
     /// read of its journal.
-    private final class Daemon: LogReader {
+    private final class FakeDaemon: LogReader {
         let version: Version
-        private let vault: FileSnapshotStorage
+        private let storage: FileSnapshotStorage
         private let shard: Shard
         private var journal: [[UInt8]] = []
 
-        init(_ version: Version, _ vault: FileSnapshotStorage) throws {
-            (self.version, self.vault) = (version, vault)
-            let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
+        init(_ version: Version, _ storage: FileSnapshotStorage) throws {
+            (self.version, self.storage) = (version, storage)
+            let genesis = Genesis(
+                id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
             var record = JournalRecord(
-                genesis: genesis, shard: 0, batch: 0, slices: [], positions: ["t": 0], version: version.digest,
+                genesis: genesis, shard: 0, batch: 0, slices: [], offsets: ["t": 0], version: version.digest,
                 clock: nil, effects: .zero)
             journal = [record.seal(after: .zero)]
             shard = Shard(
                 index: 0, genesis: genesis,
                 applier: RecordApplier(
                     engine: Engine(rules: try version.ruleset(), key: genesis.id.low), version: version),
-                bounds: BatchBounds(), versionDigest: version.digest, versionBefore: nil, positions: ["t": 0],
+                bounds: BatchBounds(), versionDigest: version.digest, previousVersion: nil, offsets: ["t": 0],
                 sealed: JournalPosition(batch: 0, chain: record.chain, record: journal[0]))
         }
 
         func commit() throws(SnapshotFailure) {
             shard.apply(
-                Slice(version: version.digest, reading: 5, endedAt: nil, ranges: [0..<0]), headers: { _ in [] },
+                Slice(version: version.digest, wallTime: 5, caughtUpAt: nil, ranges: [0..<0]), headers: { _ in [] },
                 release: { _ in })
             _ = shard.seal()
             journal.append(shard.sealed.record)
-            let progress = try SnapshotProgress(shard, group: "rfmd", vault: vault, clock: TrustedClock())
+            let progress = try SnapshotProgress(shard, group: "rfmd", storage: storage, clock: TrustedClock())
             while case .writing = progress.step(shard.engine, isCommitted: true) { usleep(1_000) }
         }
 
@@ -69,80 +70,81 @@ import Testing
     }
 
     /// Wraps snapshot storage and counts how many snapshots are loaded.
-    private final class Counted: SnapshotStorage {
-        private let vault: FileSnapshotStorage
+    private final class CountingStorage: SnapshotStorage {
+        private let storage: FileSnapshotStorage
         let loads = Mutex(0)
 
-        init(_ vault: FileSnapshotStorage) { self.vault = vault }
+        init(_ storage: FileSnapshotStorage) { self.storage = storage }
 
         func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
-            try vault.begin(identity)
+            try storage.begin(identity)
         }
 
         func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
-            vault.list(group: group, shard: shard)
+            storage.list(group: group, shard: shard)
         }
 
         func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
             throws(SnapshotFailure)
         {
             loads.withLock { $0 += 1 }
-            try vault.load(identity, body: body)
+            try storage.load(identity, body: body)
         }
 
         func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64? { nil }
 
-        func keepEvidence(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) -> String { "" }
+        func saveDiagnostics(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) -> String { "" }
     }
 
     /// Runs `body` with a follower of a daemon that has committed two batches. Returns the events that the follower
     /// reported about snapshots.
     private func follow(
         engine: UInt32 = Engine.number, snapshots: Int = .max,
-        _ body: (FollowedShard, Counted) throws -> Void
+        _ body: (FollowedShard, CountingStorage) throws -> Void
     ) throws -> [WorkerEvent] {
         let folder = try TestFolder()
         let files = try FileSnapshotStorage(folder: folder.path, instance: "one")
-        let daemon = try Daemon(RecoveryTests.version(["t"], engine: engine), files)
+        let daemon = try FakeDaemon(RecoveryTests.version(["t"], engine: engine), files)
         for _ in 0..<2 { try daemon.commit() }
         for name in folder.snapshots.dropFirst(snapshots) { unlink(folder.file(name)) }
-        let told = Mutex<[WorkerEvent]>([])
-        let vault = Counted(files)
+        let events = Mutex<[WorkerEvent]>([])
+        let storage = CountingStorage(files)
         let context = RecoveryContext(
             group: "rfmd",
             topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "journal", versions: "v"),
-            bounds: BatchBounds(), inputs: [], clock: TrustedClock(), vault: vault, lanes: ThreadExecutorFactory(),
-            observe: { event in told.withLock { $0.append(event) } }, reader: daemon,
+            bounds: BatchBounds(), inputs: [], clock: TrustedClock(), storage: storage,
+            executors: ThreadExecutorFactory(),
+            observe: { event in events.withLock { $0.append(event) } }, reader: daemon,
             versions: VersionCache(source: ""), progress: {}, pause: {}, tick: {})
-        try body(FollowedShard(0, context), vault)
-        return told.withLock { $0 }
+        try body(FollowedShard(0, context), storage)
+        return events.withLock { $0 }
     }
 
     /// The newest snapshot belongs to a batch that was committed after the journal was read, so the follower uses the
     /// previous one.
-    @Test func aSnapshotThatIsWrittenMeanwhileIsNotMissed() throws {
-        let told = try follow { shard, _ in
-            let point = try shard.begin()
+    @Test func followerStartsWhileTheDaemonWritesSnapshots() throws {
+        let events = try follow { shard, _ in
+            let point = try shard.load()
             #expect(point == .snapshot(batch: 2))
         }
-        #expect(told == [])
+        #expect(events == [])
     }
 
     /// Only one of the daemon and the follower has been upgraded. The follower retries repeatedly, so it must fail
     /// without loading a snapshot.
-    @Test func batchesOfAnotherEngineAreNotTried() throws {
-        _ = try follow(engine: Engine.number - 1, snapshots: 1) { shard, vault in
-            do throws(FollowedShard.Doubt) {
-                _ = try shard.begin()
+    @Test func batchesOfAnotherEngineFailWithoutLoading() throws {
+        _ = try follow(engine: Engine.number - 1, snapshots: 1) { shard, storage in
+            do throws(FollowedShard.FollowError) {
+                _ = try shard.load()
                 Issue.record("the follower accepted batches of another engine")
             } catch {
-                #expect(!error.isDifference && error.reason.hasSuffix("restart the older one"), "\(error.reason)")
+                #expect(!error.isMismatch && error.reason.hasSuffix("restart the older one"), "\(error.reason)")
             }
-            #expect(vault.loads.withLock { $0 } == 0)
+            #expect(storage.loads.withLock { $0 } == 0)
         }
         // A snapshot of the other engine's last batch is usable, because nothing has to be replayed.
         _ = try follow(engine: Engine.number - 1) { shard, _ in
-            let point = try shard.begin()
+            let point = try shard.load()
             #expect(point == .snapshot(batch: 2))
         }
     }

@@ -12,25 +12,26 @@ import Testing
 @testable import Worker
 
 @Suite struct RecoveryTests {
-    @Test func aSnapshotWithoutStateIsTold() throws {
+    @Test func snapshotWithoutStateIsReported() throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let version = RecoveryTests.version(["t"])
         // The journal was trimmed and now starts at batch 1, which has a snapshot.
-        let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
+        let genesis = Genesis(
+            id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var record = JournalRecord(
-            genesis: genesis, shard: 0, batch: 1, slices: [], positions: ["t": 5], version: version.digest, clock: 7,
+            genesis: genesis, shard: 0, batch: 1, slices: [], offsets: ["t": 5], version: version.digest, clock: 7,
             effects: .zero)
         let bytes = record.seal(after: .zero)
-        try vault.publish(
+        try storage.publish(
             SnapshotIdentity(
                 group: "rfmd", topics: ["t"], shard: 0, batch: 1, chain: record.chain, journalRecord: bytes), [])
         let log = FixedLog([bytes])
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        let book = VersionCache(source: "/rfmd/test")
-        try book.makeCurrent(version)
-        let observer = Notes()
-        var recovery = RecoveryTests.recovery(version, vault, log, observer, history, book)
+        let cache = VersionCache(source: "/rfmd/test")
+        try cache.setConfigured(version)
+        let observer = RecordingObserver()
+        var recovery = RecoveryTests.recovery(version, storage, log, observer, history, cache)
         #expect(throws: WorkerFailure.self) {
             _ = try recovery.recover()
         }
@@ -38,13 +39,13 @@ import Testing
     }
 
     /// A read error may be transient, so it does not count as a loss that `--rebuild` may accept.
-    @Test func aSnapshotThatCannotBeReadIsNotLost() throws {
+    @Test func unreadableSnapshotIsNotALoss() throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let version = RecoveryTests.version(["t"])
         let bytes = RecoveryTests.journal(of: "rfmd", 1)[1]
         let record = try #require(bytes.withUnsafeBytes { JournalRecord($0) })
-        try vault.publish(
+        try storage.publish(
             SnapshotIdentity(
                 group: "rfmd", topics: ["t"], shard: 0, batch: 1, chain: record.chain, journalRecord: bytes), [])
         var calls = FileCalls.system
@@ -52,12 +53,12 @@ import Testing
             errno = EIO
             return -1
         }
-        let ill = try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls)
+        let failingStorage = try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls)
         let log = FixedLog([bytes])
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        let book = VersionCache(source: "/rfmd/test")
-        try book.makeCurrent(version)
-        var recovery = RecoveryTests.recovery(version, ill, log, Notes(), history, book)
+        let cache = VersionCache(source: "/rfmd/test")
+        try cache.setConfigured(version)
+        var recovery = RecoveryTests.recovery(version, failingStorage, log, RecordingObserver(), history, cache)
         do throws(WorkerFailure) {
             _ = try recovery.recover()
             Issue.record("recovery succeeded, but should have been refused")
@@ -72,32 +73,33 @@ import Testing
 
     /// An older rfmd was stopped with a backlog of due timers. Only that rfmd may finish firing them.
     @Test(arguments: [true, false], [true, false])
-    func whatAnotherEngineLeftUndoneIsRefused(isSettled: Bool, hasOtherLimits: Bool) throws {
+    func unfinishedWorkOfAnotherEngineIsRefused(isSettled: Bool, hasOtherLimits: Bool) throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
         var (old, new) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t"]))
         if hasOtherLimits { old.programLimits[9] += 1 } else { old.engineNumber -= 1 }
-        let book = VersionCache(source: "/rfmd/test")
-        try book.makeCurrent(new)
-        book.stored = [old.digest: old.encoded]
-        let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
+        let cache = VersionCache(source: "/rfmd/test")
+        try cache.setConfigured(new)
+        cache.stored = [old.digest: old.encoded]
+        let genesis = Genesis(
+            id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         let engine = Engine(rules: try old.ruleset(), key: genesis.id.low)
-        RecoveryTests.letAllBeDue(engine)
+        RecoveryTests.createTimerBacklog(engine)
         while isSettled && !engine.isSettled { engine.finishSlice(advancingTo: nil) }
         try #require(engine.isSettled == isSettled)
         var record = JournalRecord(
-            genesis: genesis, shard: 0, batch: 1, slices: [], positions: ["t": 5], version: old.digest,
+            genesis: genesis, shard: 0, batch: 1, slices: [], offsets: ["t": 5], version: old.digest,
             clock: engine.clock, effects: .zero)
         let bytes = record.seal(after: .zero)
         let shard = Shard(
             index: 0, genesis: genesis, applier: RecordApplier(engine: engine, version: old), bounds: BatchBounds(),
-            versionDigest: old.digest, versionBefore: nil, positions: ["t": 5],
+            versionDigest: old.digest, previousVersion: nil, offsets: ["t": 5],
             sealed: JournalPosition(batch: 1, chain: record.chain, record: bytes))
-        let progress = try SnapshotProgress(shard, group: "rfmd", vault: vault, clock: TrustedClock())
+        let progress = try SnapshotProgress(shard, group: "rfmd", storage: storage, clock: TrustedClock())
         while case .writing = progress.step(engine, isCommitted: true) { usleep(1_000) }
         let log = FixedLog([bytes])
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        var recovery = RecoveryTests.recovery(new, vault, log, Notes(), history, book)
+        var recovery = RecoveryTests.recovery(new, storage, log, RecordingObserver(), history, cache)
         var text: String?
         do throws(WorkerFailure) {
             _ = try recovery.recover()
@@ -108,27 +110,28 @@ import Testing
 
     /// Without a snapshot, only the engine that wrote a batch can replay it. No rfmd can replay a journal that two
     /// engines wrote, so that is a loss, which `--rebuild` accepts.
-    @Test(arguments: [false, true]) func batchesOfTwoEnginesAreALoss(hasGoneOn: Bool) throws {
+    @Test(arguments: [false, true]) func batchesOfTwoEnginesAreALoss(newEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let (old, new) = (RecoveryTests.version(["t"], engine: Engine.number - 1), RecoveryTests.version(["t"]))
-        let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
+        let genesis = Genesis(
+            id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var (records, chain) = ([[UInt8]](), Digest.zero)
-        for (batch, version) in [old, old, new].prefix(hasGoneOn ? 3 : 2).enumerated() {
-            var slice = Slice(version: version.digest, reading: 5, endedAt: nil, ranges: [0..<0])
-            slice.installs = batch == 2
+        for (batch, version) in [old, old, new].prefix(newEngineHasCommitted ? 3 : 2).enumerated() {
+            var slice = Slice(version: version.digest, wallTime: 5, caughtUpAt: nil, ranges: [0..<0])
+            slice.installsVersion = batch == 2
             var record = JournalRecord(
                 genesis: genesis, shard: 0, batch: UInt64(batch), slices: batch == 0 ? [] : [slice],
-                positions: ["t": 0], version: version.digest, clock: nil, effects: .zero)
+                offsets: ["t": 0], version: version.digest, clock: nil, effects: .zero)
             records.append(record.seal(after: chain))
             chain = record.chain
         }
         let log = FixedLog(records)
         let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-        let book = VersionCache(source: "/rfmd/test")
-        try book.makeCurrent(new)
-        book.stored = [old.digest: old.encoded]
-        var recovery = RecoveryTests.recovery(new, vault, log, Notes(), history, book)
+        let cache = VersionCache(source: "/rfmd/test")
+        try cache.setConfigured(new)
+        cache.stored = [old.digest: old.encoded]
+        var recovery = RecoveryTests.recovery(new, storage, log, RecordingObserver(), history, cache)
         do throws(WorkerFailure) {
             _ = try recovery.recover()
             Issue.record("recovery succeeded, but should have been refused")
@@ -137,14 +140,14 @@ import Testing
                 Issue.record("\(error)")
                 return
             }
-            #expect(text.contains("--rebuild") == hasGoneOn, "\(text)")
-            #expect(text.contains("start that rfmd again") != hasGoneOn, "\(text)")
+            #expect(text.contains("--rebuild") == newEngineHasCommitted, "\(text)")
+            #expect(text.contains("start that rfmd again") != newEngineHasCommitted, "\(text)")
         }
     }
 
     /// Adds more customers than one slice can fire timers for, then advances the clock past every customer's first
     /// timer.
-    private static func letAllBeDue(_ engine: Engine) {
+    private static func createTimerBacklog(_ engine: Engine) {
         let day: Int64 = 86_400_000
         for number in 0..<Limits.deadlinesPerSlice + 100 {
             var id = UInt64(number)
@@ -160,52 +163,53 @@ import Testing
 
     /// A rules version added an input, and records that were read from it have since been deleted. Without a later
     /// snapshot, the state cannot be recovered.
-    @Test func recordsOfAnAddedInputThatAreGoneAreTold() throws {
+    @Test func deletedRecordsOfAnAddedInputAreReported() throws {
         let folder = try TestFolder()
-        let vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
         let (old, new) = (RecoveryTests.version(["t"]), RecoveryTests.version(["t", "u"]))
-        let genesis = Genesis(id: Digest(high: 1, low: 2), group: "rfmd", at: 0, emitFrom: .min, starts: ["t": 0])
+        let genesis = Genesis(
+            id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var first = JournalRecord(
-            genesis: genesis, shard: 0, batch: 0, slices: [], positions: ["t": 0], version: old.digest, clock: nil,
+            genesis: genesis, shard: 0, batch: 0, slices: [], offsets: ["t": 0], version: old.digest, clock: nil,
             effects: .zero)
         var records = [first.seal(after: .zero)]
-        var install = Slice(version: new.digest, reading: 5, endedAt: nil, ranges: [])
-        install.installs = true
-        let slice = Slice(version: new.digest, reading: 6, endedAt: nil, ranges: [0..<0, 3..<7])
+        var install = Slice(version: new.digest, wallTime: 5, caughtUpAt: nil, ranges: [])
+        install.installsVersion = true
+        let slice = Slice(version: new.digest, wallTime: 6, caughtUpAt: nil, ranges: [0..<0, 3..<7])
         var second = JournalRecord(
-            genesis: genesis, shard: 0, batch: 1, slices: [install, slice], positions: ["t": 0, "u": 7],
+            genesis: genesis, shard: 0, batch: 1, slices: [install, slice], offsets: ["t": 0, "u": 7],
             version: new.digest, clock: nil, effects: .zero)
         records.append(second.seal(after: first.chain))
-        for (kept, end, told) in [
+        for (startOffset, end, expectedMessage) in [
             (Int64(3), Int64(7), nil), (4, 100, "records 3 to 3 of u[0] were deleted"),
             (0, 2, "u[0] ends at offset 2, but was read up to 7: it was deleted and recreated"),
         ] {
-            let log = FixedLog(records, firsts: ["u": kept], ends: ["u": end])
+            let log = FixedLog(records, startOffsets: ["u": startOffset], endOffsets: ["u": end])
             let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
-            let book = VersionCache(source: "/rfmd/test")
-            for version in [old, new] { try book.makeCurrent(version) }
+            let cache = VersionCache(source: "/rfmd/test")
+            for version in [old, new] { try cache.setConfigured(version) }
             // The current configuration no longer has that input.
-            var recovery = RecoveryTests.recovery(old, vault, log, Notes(), history, book)
+            var recovery = RecoveryTests.recovery(old, storage, log, RecordingObserver(), history, cache)
             var text: String?
             do throws(WorkerFailure) {
                 _ = try recovery.recover()
             } catch { if case .refused(let refusal) = error { text = refusal } }
-            #expect((text != nil) == (told != nil), "\(text ?? "recovered")")
-            if let told { #expect(text?.contains(told) == true, "\(text ?? "")") }
+            #expect((text != nil) == (expectedMessage != nil), "\(text ?? "recovered")")
+            if let expectedMessage { #expect(text?.contains(expectedMessage) == true, "\(text ?? "")") }
         }
     }
 
     /// A journal belongs to one consumer group. If two groups start writing to it at once, the first genesis wins.
     @Test func theJournalOfAnotherGroupIsRefused() throws {
         let (ours, theirs) = (RecoveryTests.journal(of: "rfmd", 1), RecoveryTests.journal(of: "other", 2))
-        let sound: [[[UInt8]]] = [[], ours, ours + [theirs[0]], [ours[0], theirs[0], ours[1]]]
+        let valid: [[[UInt8]]] = [[], ours, ours + [theirs[0]], [ours[0], theirs[0], ours[1]]]
         let foreign = [
             theirs, [theirs[0]], [theirs[0], ours[0]], [ours[0], theirs[0], theirs[1]], [theirs[1], ours[0]],
         ]
         func read(_ records: [[UInt8]]) throws(WorkerFailure) -> JournalHistory {
             try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", FixedLog(records)) {}
         }
-        for records in sound {
+        for records in valid {
             #expect(try read(records).entries.map(\.bytes) == records.filter(ours.contains))
         }
         for records in foreign {
@@ -227,11 +231,12 @@ import Testing
 
     /// Returns a journal with a genesis and one batch.
     private static func journal(of group: String, _ id: UInt64) -> [[UInt8]] {
-        let genesis = Genesis(id: Digest(high: id, low: id), group: group, at: 0, emitFrom: .min, starts: ["t": 0])
+        let genesis = Genesis(
+            id: Digest(high: id, low: id), group: group, createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var chain = Digest.zero
         return (0...1).map { batch in
             var record = JournalRecord(
-                genesis: genesis, shard: 0, batch: UInt64(batch), slices: [], positions: ["t": Int64(batch)],
+                genesis: genesis, shard: 0, batch: UInt64(batch), slices: [], offsets: ["t": Int64(batch)],
                 version: .zero, clock: nil, effects: .zero)
             let bytes = record.seal(after: chain)
             chain = record.chain
@@ -248,14 +253,14 @@ import Testing
 
     /// Returns the recovery for a shard whose journal has already been read.
     static func recovery(
-        _ version: Version, _ vault: FileSnapshotStorage, _ log: any LogReader, _ journal: JournalHistory,
+        _ version: Version, _ storage: FileSnapshotStorage, _ log: any LogReader, _ journal: JournalHistory,
         _ versions: VersionCache
     ) -> ShardRecovery {
-        recovery(version, vault, log, Notes(), journal, versions)
+        recovery(version, storage, log, RecordingObserver(), journal, versions)
     }
 
     private static func recovery(
-        _ version: Version, _ vault: FileSnapshotStorage, _ log: any LogReader, _ observer: Notes,
+        _ version: Version, _ storage: FileSnapshotStorage, _ log: any LogReader, _ observer: RecordingObserver,
         _ journal: JournalHistory,
         _ versions: VersionCache
     ) -> ShardRecovery {
@@ -266,11 +271,11 @@ import Testing
             snapshotsKept: 2, rebuilds: false)
         let context = RecoveryContext(
             group: options.group, topics: options.topics, bounds: options.bounds,
-            inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), vault: vault,
-            lanes: ThreadExecutorFactory(),
+            inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), storage: storage,
+            executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             tick: {})
-        let facts = ShardFacts(index: 0, committed: [:], journal: journal, kept: nil)
+        let facts = ShardFacts(index: 0, committed: [:], journal: journal, retained: nil)
         return ShardRecovery(context, options, facts, randomID: { Digest(high: 3, low: 4) })
     }
 }
@@ -279,20 +284,20 @@ import Testing
 private final class FixedLog: LogReader {
     private let records: [[UInt8]]
     /// The log start offset of each topic. The default is 0.
-    private let firsts: [String: Int64]
+    private let startOffsets: [String: Int64]
     /// The end offset of each input. The default is 100.
-    private let ends: [String: Int64]
+    private let endOffsets: [String: Int64]
 
-    init(_ records: [[UInt8]], firsts: [String: Int64] = [:], ends: [String: Int64] = [:]) {
+    init(_ records: [[UInt8]], startOffsets: [String: Int64] = [:], endOffsets: [String: Int64] = [:]) {
         self.records = records
-        self.ends = ends
-        self.firsts = firsts
+        self.endOffsets = endOffsets
+        self.startOffsets = startOffsets
     }
 
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         (
-            firsts[partition.topic] ?? 0,
-            partition.topic == "journal" ? Int64(records.count) : ends[partition.topic] ?? 100
+            startOffsets[partition.topic] ?? 0,
+            partition.topic == "journal" ? Int64(records.count) : endOffsets[partition.topic] ?? 100
         )
     }
 
@@ -317,12 +322,12 @@ private final class FixedLog: LogReader {
 }
 
 private final class NoHousekeeper: Housekeeper {
-    func tidy(
+    func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
     ) {}
 }
 
-private final class Notes: WorkerObserver {
+private final class RecordingObserver: WorkerObserver {
     private let list = Mutex<[WorkerEvent]>([])
 
     var events: [WorkerEvent] { list.withLock { $0 } }

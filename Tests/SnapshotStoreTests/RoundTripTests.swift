@@ -9,15 +9,15 @@ import Worker
 
 @Suite struct RoundTripTests {
     let folder: TestFolder
-    let vault: FileSnapshotStorage
+    let storage: FileSnapshotStorage
 
     init() throws {
         folder = try TestFolder()
-        vault = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
     }
 
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
-    func chunksComeBack(seed: UInt64) throws {
+    func chunksAreReadBackUnchanged(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         // Mix empty, small, compressible and incompressible chunks.
         let chunks = (0..<20).map { index -> [UInt8] in
@@ -29,34 +29,34 @@ import Worker
             }
         }
         let original = identity(batch: 42)
-        try vault.publish(original, chunks)
-        #expect(vault.list(group: "rfmd", shard: 3).usable == [original])
-        #expect(try vault.chunks(of: original) == chunks)
+        try storage.publish(original, chunks)
+        #expect(storage.list(group: "rfmd", shard: 3).usable == [original])
+        #expect(try storage.chunks(of: original) == chunks)
         #expect(folder.openDescriptors == 0)
     }
 
-    @Test func withoutChunks() throws {
-        try vault.publish(identity(batch: 1), [])
-        #expect(try vault.chunks(of: identity(batch: 1)) == [])
+    @Test func snapshotWithoutChunksIsReadBack() throws {
+        try storage.publish(identity(batch: 1), [])
+        #expect(try storage.chunks(of: identity(batch: 1)) == [])
     }
 
     @Test func listsNewestFirstAndOneShardOfOneGroup() throws {
         for batch: UInt64 in [9, 100, 10, 18_446_744_073_709_551_615, 99] {
-            try vault.publish(identity(batch: batch), [[1]])
+            try storage.publish(identity(batch: batch), [[1]])
         }
         let others = [
             identity(batch: 1, shard: 4), identity(batch: 1, group: "rfmd."), identity(batch: 1, group: "顾客/../分析"),
             identity(batch: 1, group: String(repeating: "g", count: 249)),
         ]
-        for other in others { try vault.publish(other, [[2]]) }
-        #expect(vault.batches() == [18_446_744_073_709_551_615, 100, 99, 10, 9])
+        for other in others { try storage.publish(other, [[2]]) }
+        #expect(storage.batches() == [18_446_744_073_709_551_615, 100, 99, 10, 9])
         for other in others {
-            #expect(vault.list(group: other.group, shard: other.shard).usable == [other])
-            #expect(try vault.chunks(of: other) == [[2]])
+            #expect(storage.list(group: other.group, shard: other.shard).usable == [other])
+            #expect(try storage.chunks(of: other) == [[2]])
         }
-        #expect(vault.list(group: "rfm", shard: 3).usable == [])
+        #expect(storage.list(group: "rfm", shard: 3).usable == [])
         let own = folder.snapshots.filter {
-            $0.hasPrefix(SnapshotName.part(ofGroup: "rfmd")) && $0.contains(".0000000003.")
+            $0.hasPrefix(SnapshotName.prefix(ofGroup: "rfmd")) && $0.contains(".0000000003.")
         }
         #expect(own.count == 5)
         #expect(
@@ -64,45 +64,45 @@ import Worker
     }
 
     @Test func nothingIsVisibleBeforePublish() throws {
-        let sink = try vault.beginFile(identity(batch: 5))
+        let sink = try storage.beginFile(identity(batch: 5))
         sink.write(chunk([1, 2, 3]))
         sink.waitUntilDone()
         #expect(!sink.isDurable && sink.pending == 0)
         sink.finish()
         sink.waitUntilDone()
         #expect(sink.isDurable && !sink.isPublished)
-        #expect(vault.batches() == [] && folder.snapshots == [])
+        #expect(storage.batches() == [] && folder.snapshots == [])
         sink.publish()
         sink.waitUntilDone()
-        #expect(sink.isPublished && vault.batches() == [5])
+        #expect(sink.isPublished && storage.batches() == [5])
         #expect(folder.names == folder.snapshots, "the temporary file has become the snapshot")
     }
 
     @Test func publishOutlivesTheSinkAndDrop() throws {
         do {
-            let sink = try vault.beginFile(identity(batch: 5))
+            let sink = try storage.beginFile(identity(batch: 5))
             sink.finish()
             sink.waitUntilDone()
             sink.publish()
             sink.drop()
         }
-        vault.waitForWriters()
-        #expect(vault.batches() == [5])
+        storage.waitForWriters()
+        #expect(storage.batches() == [5])
     }
 
-    @Test func theSameSnapshotTwiceIsOne() throws {
-        try vault.publish(identity(batch: 5), [[1]])
-        try vault.publish(identity(batch: 5), [[2]])
+    @Test func republishingReplacesTheSnapshot() throws {
+        try storage.publish(identity(batch: 5), [[1]])
+        try storage.publish(identity(batch: 5), [[2]])
         #expect(folder.snapshots.count == 1)
-        #expect(try vault.chunks(of: identity(batch: 5)) == [[2]])
+        #expect(try storage.chunks(of: identity(batch: 5)) == [[2]])
     }
 
-    @Test func aFailureOfTheReaderEndsTheLoad() throws {
-        try vault.publish(identity(batch: 5), [[1], [2], [3]])
+    @Test func errorFromTheConsumerEndsTheLoad() throws {
+        try storage.publish(identity(batch: 5), [[1], [2], [3]])
         var seen = 0
         let failure = SnapshotFailure.damaged(file: "state", reason: "a customer is cut off")
         #expect(throws: failure) {
-            try vault.load(identity(batch: 5)) { (_) throws(SnapshotFailure) in
+            try storage.load(identity(batch: 5)) { (_) throws(SnapshotFailure) in
                 seen += 1
                 if seen == 2 { throw failure }
             }
@@ -112,7 +112,7 @@ import Worker
 
     // MARK: The folder
 
-    @Test func makesTheFolderForTheOwnerAlone() throws {
+    @Test func folderIsCreatedWithOwnerOnlyPermissions() throws {
         let path = folder.file("a/b//c/")
         let deep = try FileSnapshotStorage(folder: path, instance: "one")
         try deep.publish(identity(batch: 1), [[1]])
@@ -138,7 +138,7 @@ import Worker
         #expect(rmdir(folder.file("real")) == 0)
     }
 
-    @Test func saysWhyThereIsNoFolder() throws {
+    @Test func folderCreationErrorsStateTheReason() throws {
         try folder.write("file", [])
         for (path, reason) in [
             (folder.file("file"), "this is not a folder"),
@@ -152,21 +152,21 @@ import Worker
         }
     }
 
-    @Test func aFolderThatIsGoneIsReported() throws {
+    @Test func deletedFolderIsReported() throws {
         #expect(rmdir(folder.path) == 0)
-        #expect(throws: SnapshotFailure.self) { _ = try vault.begin(identity(batch: 1)) }
-        let listed = vault.list(group: "rfmd", shard: 3)
+        #expect(throws: SnapshotFailure.self) { _ = try storage.begin(identity(batch: 1)) }
+        let listed = storage.list(group: "rfmd", shard: 3)
         #expect(listed.usable == [])
         #expect(
             listed.damaged == [.io(file: folder.path, reason: "the folder cannot be listed: No such file or directory")]
         )
-        #expect(vault.prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == nil)
+        #expect(storage.prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == nil)
     }
 
-    @Test func whatIsMissingIsReported() {
+    @Test func missingSnapshotIsReported() {
         let path = folder.file(SnapshotName(identity(batch: 8)).text)
         #expect(throws: SnapshotFailure.io(file: path, reason: "there is no such snapshot")) {
-            _ = try vault.chunks(of: identity(batch: 8))
+            _ = try storage.chunks(of: identity(batch: 8))
         }
     }
 }

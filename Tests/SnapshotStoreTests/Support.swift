@@ -14,7 +14,7 @@ final class TestFolder {
 
     init() throws {
         var template = Array("/tmp/rfmd-snapshots-XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw Broken(what: "mkdtemp: \(errno)") }
+        guard mkdtemp(&template) != nil else { throw SystemCallFailure(message: "mkdtemp: \(errno)") }
         path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
@@ -24,7 +24,7 @@ final class TestFolder {
         rmdir(path)
     }
 
-    struct Broken: Error { var what: String }
+    struct SystemCallFailure: Error { var message: String }
 
     func file(_ name: String) -> String { "\(path)/\(name)" }
 
@@ -47,20 +47,20 @@ final class TestFolder {
 
     func read(_ name: String) throws -> [UInt8] {
         let descriptor = open(file(name), O_RDONLY)
-        guard descriptor >= 0 else { throw Broken(what: "open \(name): \(errno)") }
+        guard descriptor >= 0 else { throw SystemCallFailure(message: "open \(name): \(errno)") }
         defer { close(descriptor) }
         var bytes = [UInt8](repeating: 0, count: 1 << 20)
         let count = Glibc.read(descriptor, &bytes, bytes.count)
-        guard count >= 0, count < bytes.count else { throw Broken(what: "read \(name): \(errno)") }
+        guard count >= 0, count < bytes.count else { throw SystemCallFailure(message: "read \(name): \(errno)") }
         return Array(bytes[..<count])
     }
 
     func write(_ name: String, _ bytes: [UInt8]) throws {
         let descriptor = open(file(name), O_WRONLY | O_CREAT | O_TRUNC, 0o600)
-        guard descriptor >= 0 else { throw Broken(what: "open \(name): \(errno)") }
+        guard descriptor >= 0 else { throw SystemCallFailure(message: "open \(name): \(errno)") }
         defer { close(descriptor) }
         guard Glibc.write(descriptor, bytes, bytes.count) == bytes.count else {
-            throw Broken(what: "write \(name): \(errno)")
+            throw SystemCallFailure(message: "write \(name): \(errno)")
         }
     }
 

@@ -19,7 +19,7 @@ import Testing
         return found
     }
 
-    @Test func everythingIsPutInItsPlaceAndTakenAway() throws {
+    @Test func installAndUninstallCoverEveryFile() throws {
         let folder = try TemporaryFolder()
         let binary = try Repository.binary()
         let result = try make("install", "DESTDIR=\(folder.url.path)", "PREFIX=/opt/rfmd", "BINARY=\(binary)")
@@ -51,7 +51,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: folder.url("opt/rfmd/lib/systemd/system/rfmd.service.d").path))
     }
 
-    @Test func aConfigurationThatIsThereIsKept() throws {
+    @Test func existingConfigurationIsKept() throws {
         let folder = try TemporaryFolder()
         let path = folder.url("etc/rfmd")
         try FileManager.default.createDirectory(at: path, withIntermediateDirectories: true)
@@ -61,7 +61,7 @@ import Testing
         #expect(try String(contentsOf: path.appendingPathComponent("rfmd.yaml"), encoding: .utf8) == "mine\n")
     }
 
-    @Test func withoutABinaryItSaysWhatToDo() throws {
+    @Test func installWithoutABinarySuggestsBuilding() throws {
         let folder = try TemporaryFolder()
         let result = try make("install", "DESTDIR=\(folder.url.path)", "BINARY=/nowhere/rfmd")
         #expect(result.status != 0 && result.errorText.contains("run 'make build' first"))
@@ -69,16 +69,16 @@ import Testing
     }
 
     /// Simulates an unprivileged user on a machine without sudo.
-    @Test func withoutSudoItSaysWhatIsMissing() throws {
+    @Test func depsWithoutSudoListsTheMissingPackages() throws {
         let folder = try TemporaryFolder()
         for (name, script) in [("id", "echo 1000"), ("dpkg-query", "exit 1")] {
             let path = try folder.write("#!/bin/sh\n\(script)\n", to: name)
             try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
         }
         for tool in ["grep", "make", "bash", "sh"] {
-            let place = try Command.run("/usr/bin/env", ["which", tool]).outputText.dropLast()
+            let toolPath = try Command.run("/usr/bin/env", ["which", tool]).outputText.dropLast()
             try FileManager.default.createSymbolicLink(
-                atPath: folder.url(tool).path, withDestinationPath: String(place))
+                atPath: folder.url(tool).path, withDestinationPath: String(toolPath))
         }
         let result = try Command.run(
             "/usr/bin/env", ["PATH=\(folder.url.path)", "make", "-C", Repository.root.path, "deps"])

@@ -34,20 +34,20 @@ import Testing
             ["security", "--offline=true", "--threshold=15", "--no-pager", folder.url("rfmd.service").path])
     }
 
-    @Test func verifiesClean() throws {
+    @Test func unitVerifiesWithoutWarnings() throws {
         let result = try verify(try unit(), binary: try Repository.binary())
         #expect(result.status == 0)
         #expect(result.outputText + result.errorText == "")
     }
 
-    @Test func verifyFindsWhatIsWrong() throws {
+    @Test func verificationDetectsABrokenUnit() throws {
         #expect(try verify(try unit(), binary: "/nowhere/rfmd").status != 0)
         let misspelt = try verify(
             try unit().replacingOccurrences(of: "WatchdogSec=", with: "WatchDogSecs="), binary: "/usr/bin/true")
         #expect(misspelt.errorText.contains("WatchDogSecs"))
     }
 
-    @Test func isClosedEnough() throws {
+    @Test func unitIsSufficientlyHardened() throws {
         let result = try exposure(try unit())
         #expect(result.status == 0, "\(result.outputText)\(result.errorText)")
     }
@@ -57,12 +57,12 @@ import Testing
         #expect(try unit().contains("\nEnvironment=SWIFT_BACKTRACE=enable=no\n"))
     }
 
-    @Test func theGateNoticesAnOpening() throws {
-        let opened = try unit().replacingOccurrences(of: "CapabilityBoundingSet=\n", with: "")
-        #expect(try exposure(opened).status != 0)
+    @Test func hardeningCheckDetectsAWeakenedUnit() throws {
+        let weakened = try unit().replacingOccurrences(of: "CapabilityBoundingSet=\n", with: "")
+        #expect(try exposure(weakened).status != 0)
     }
 
-    @Test func theVerbsAndOptionsExist() throws {
+    @Test func unitUsesExistingCommandsAndOptions() throws {
         let lines = try unit().split(separator: "\n").filter { $0.hasPrefix("Exec") }
         #expect(lines.count == 2)
         for line in lines {
@@ -75,7 +75,7 @@ import Testing
 
     /// systemd applies RestartPreventExitStatus= only to the main process. A check in ExecStartPre= that exits with 78
     /// would be retried until the start limit is reached.
-    @Test func aWrongConfigurationIsFoundByTheMainProcess() throws {
+    @Test func mainProcessDetectsAnInvalidConfiguration() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains("RestartPreventExitStatus=78"))
         #expect(lines.filter { $0.hasPrefix("Exec") }.map { $0.prefix { $0 != "=" } } == ["ExecStart", "ExecReload"])
@@ -86,13 +86,13 @@ import Testing
 
     /// According to systemd.special(7), services are ordered after time-sync.target but must not pull it in. Otherwise
     /// the target is reached without waiting for the clock to be set.
-    @Test func whoeverSetsTheClockPullsInItsTarget() throws {
+    @Test func unitIsOrderedAfterTimeSyncWithoutPullingItIn() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains { $0.hasPrefix("After=") && $0.contains("time-sync.target") })
         #expect(!lines.contains { $0.hasPrefix("Wants=") && $0.contains("time-sync.target") })
     }
 
-    @Test func theUserIsMade() throws {
+    @Test func serviceUserIsCreated() throws {
         let result = try Command.run(
             "systemd-sysusers", ["--dry-run", ServiceUnitTests.systemd.appendingPathComponent("rfmd.sysusers").path])
         #expect(result.status == 0, "\(result.errorText)")

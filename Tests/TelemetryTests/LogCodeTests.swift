@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct LogCodeTests {
     private func messageID(_ code: LogCode, _ text: String) -> String? {
-        let entry = LogEntry(level: .warning, code: code, message: text, fields: [], at: 0)
+        let entry = LogEntry(level: .warning, code: code, message: text, fields: [], timestamp: 0)
         let prefix = "MESSAGE_ID="
         let fields = entry.journalFields.map { String(decoding: $0, as: UTF8.self) }
         guard let field = fields.first(where: { $0.hasPrefix(prefix) }) else { return nil }

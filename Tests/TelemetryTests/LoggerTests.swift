@@ -36,7 +36,7 @@ import Testing
 
     private static let forged = "c1\n<3>forged level=error\r\u{1B}[2J\u{2028}\u{85}\"=\\ end"
 
-    @Test func writesOneLineForPeople() {
+    @Test func writesOneLineInTheTextFormat() {
         let pipe = Pipe()
         let logger = Logger(format: .text, descriptor: pipe.writing, clock: Clock().clock)
         logger.warning(
@@ -72,14 +72,14 @@ import Testing
     }
 
     @Test func aFieldCannotReplaceTheCode() {
-        let entry = LogEntry(level: .notice, code: .ready, message: "m", fields: [("code", "7")], at: 0)
+        let entry = LogEntry(level: .notice, code: .ready, message: "m", fields: [("code", "7")], timestamp: 0)
         #expect(entry.line(.priority) == "<5>m code=ready field_code=7\n")
         #expect(entry.line(.json).hasSuffix(#""message":"m","code":"ready","field_code":"7"}"# + "\n"))
         let fields = entry.journalFields.map { String(decoding: $0, as: UTF8.self) }
         #expect(fields.filter { $0.hasPrefix("RFMD_") } == ["RFMD_CODE=ready", "RFMD_FIELD_CODE=7"])
     }
 
-    @Test func prioritiesAreThoseOfSyslog() {
+    @Test func usesSyslogPriorities() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, minimum: .debug, descriptor: pipe.writing, clock: Clock().clock)
         for level in LogLevel.allCases { logger.log(level, .ready, "m\(level.rawValue)") }
@@ -87,14 +87,14 @@ import Testing
             pipe.text() == "<3>m3 code=ready\n<4>m4 code=ready\n<5>m5 code=ready\n<6>m6 code=ready\n<7>m7 code=ready\n")
     }
 
-    @Test func lessUrgentThanTheMinimumIsNotWritten() {
+    @Test func dropsMessagesBelowTheMinimumLevel() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, minimum: .notice, descriptor: pipe.writing, clock: Clock().clock)
         for level in LogLevel.allCases { logger.log(level, .ready, "m\(level.rawValue)") }
         #expect(pipe.text() == "<3>m3 code=ready\n<4>m4 code=ready\n<5>m5 code=ready\n")
     }
 
-    @Test func aRepeatedWarningIsToldOnceInTenSeconds() {
+    @Test func logsARepeatedWarningOnceEveryTenSeconds() {
         let pipe = Pipe()
         let clock = Clock()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: clock.clock)
@@ -116,7 +116,7 @@ import Testing
         #expect(pipe.text() == "\(warning)\n")
     }
 
-    @Test func theEndHidesNothing() {
+    @Test func flushWritesTheLastSuppressedEntries() {
         let pipe = Pipe()
         let clock = Clock()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: clock.clock)
@@ -137,7 +137,7 @@ import Testing
     }
 
     /// Suppression goes by the text, so different messages with the same code do not suppress each other.
-    @Test func manyDifferentWarningsAreAllTold() {
+    @Test func doesNotSuppressDistinctWarnings() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: Clock().clock)
         for number in 0..<1_000 { logger.warning(.configWarning, "w\(number)") }
@@ -147,7 +147,7 @@ import Testing
     @Test func journalFieldsAreFramedAndNotEscaped() {
         let entry = LogEntry(
             level: .warning, code: .recordsRejected, message: "rejected", fields: [("customer.id", LoggerTests.forged)],
-            at: 0, file: "A/B.swift", line: 7)
+            timestamp: 0, file: "A/B.swift", line: 7)
         let fields = entry.journalFields.map { String(decoding: $0, as: UTF8.self) }
         #expect(fields.contains("PRIORITY=4"))
         #expect(fields.contains("RFMD_CODE=records_rejected"))
@@ -164,7 +164,7 @@ import Testing
         }
     }
 
-    @Test func linesOfManyThreadsStayWhole() {
+    @Test func concurrentLinesDoNotInterleave() {
         let pipe = Pipe()
         let logger = Logger(format: .priority, descriptor: pipe.writing, clock: Clock().clock)
         DispatchQueue.concurrentPerform(iterations: 8) { thread in

@@ -3,7 +3,7 @@ import Telemetry
 import Testing
 
 @Suite struct MetricsTextTests {
-    @Test func figuresAreWritten() {
+    @Test func writesCountersAndGauges() {
         var metrics = MetricsText()
         metrics.add("a_total", .counter, "Things.", 12_345_678_901)
         metrics.add("none", .gauge, "Nothing to tell.", [])
@@ -23,7 +23,7 @@ import Testing
                 """)
     }
 
-    @Test func bucketsOfAHistogramAddUp() {
+    @Test func histogramBucketsAreCumulative() {
         var metrics = MetricsText()
         metrics.addHistogram("c_seconds", "Waits.", [(0.5, 3), (1, 2)], count: 6, sum: 9.5)
         #expect(

@@ -48,17 +48,17 @@ import Testing
     }
 
     /// systemd 253 and later only matches the next READY=1 to a reload if the same message carries a timestamp.
-    @Test func aReloadTellsItsInstant() throws {
+    @Test func aReloadNotificationCarriesATimestamp() throws {
         let manager = try Manager()
         ServiceNotifier().reloading()
         let message = try #require(manager.messages().first)
-        let instant = try #require(message.wholeMatch(of: /RELOADING=1\nMONOTONIC_USEC=(\d+)/)).1
+        let timestamp = try #require(message.wholeMatch(of: /RELOADING=1\nMONOTONIC_USEC=(\d+)/)).1
         var now = timespec()
         clock_gettime(CLOCK_MONOTONIC, &now)
-        #expect(abs(now.tv_sec - (Int(instant) ?? 0) / 1_000_000) < 10)
+        #expect(abs(now.tv_sec - (Int(timestamp) ?? 0) / 1_000_000) < 10)
     }
 
-    @Test func tellsEachThingByItsName() throws {
+    @Test func sendsEachNotificationUnderItsName() throws {
         let manager = try Manager()
         let notifier = ServiceNotifier()
         notifier.extendTimeout(microseconds: 30_000_000)
@@ -70,7 +70,7 @@ import Testing
             manager.messages() == ["EXTEND_TIMEOUT_USEC=30000000", "READY=1", "WATCHDOG=1", "ERRNO=28", "STOPPING=1"])
     }
 
-    @Test func aStatusIsOneLineAndToldWhenItChanges() throws {
+    @Test func aStatusIsOneLineAndOnlySentWhenItChanges() throws {
         let manager = try Manager()
         let notifier = ServiceNotifier()
         notifier.status("waiting for a broker")
@@ -89,7 +89,7 @@ import Testing
     }
 
     /// The notifying thread also handles signals, so a hung service manager must not prevent the process from stopping.
-    @Test(.timeLimit(.minutes(1))) func nobodyWaitsForAManagerThatDoesNotRead() throws {
+    @Test(.timeLimit(.minutes(1))) func doesNotBlockIfTheManagerDoesNotRead() throws {
         let manager = try Manager()
         let notifier = ServiceNotifier()
         // This is more than the kernel queues for the socket.
@@ -100,7 +100,7 @@ import Testing
         #expect(manager.messages() == ["STATUS=word 1999\nREADY=1\nWATCHDOG=1"])
     }
 
-    @Test func theWatchdogIsAskedForByTheEnvironment() {
+    @Test func theEnvironmentEnablesTheWatchdog() {
         defer {
             unsetenv("WATCHDOG_USEC")
             unsetenv("WATCHDOG_PID")

@@ -68,7 +68,7 @@ package final class Child: @unchecked Sendable {
     package func signal(_ number: Int32) { if process.isRunning { kill(pid, number) } }
 
     /// Waits for the process to exit and returns its exit status, or the negated signal number if a signal killed it.
-    package func waitForEnd(seconds: Double = 60, context: () -> String = { "" }) throws -> Int32 {
+    package func waitForExit(seconds: Double = 60, context: () -> String = { "" }) throws -> Int32 {
         try wait(for: "process \(pid) to end", seconds: seconds, context: context()) { !process.isRunning }
         return process.terminationReason == .exit ? process.terminationStatus : -process.terminationStatus
     }

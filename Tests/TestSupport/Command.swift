@@ -24,7 +24,7 @@ package struct Command {
         process.standardOutput = try FileHandle(forWritingTo: folder.url("out"))
         process.standardError = try FileHandle(forWritingTo: folder.url("err"))
         try Spawner.run(process, try find(name), arguments)
-        process.awaitEnd()
+        process.pollUntilExit()
         return Command(
             status: process.terminationStatus, output: try Data(contentsOf: folder.url("out")),
             errors: try Data(contentsOf: folder.url("err")))
@@ -45,5 +45,5 @@ package struct Command {
 extension Process {
     /// Polls until the process exits. Foundation's `waitUntilExit` busy-waits on a thread without a run loop, which
     /// occupies a whole core.
-    package func awaitEnd() { while isRunning { usleep(2_000) } }
+    package func pollUntilExit() { while isRunning { usleep(2_000) } }
 }

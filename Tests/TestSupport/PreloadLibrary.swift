@@ -24,7 +24,9 @@ package final class PreloadLibrary: Sendable {
                 "clang",
                 ["-shared", "-fPIC", "-O2", "-Wall", "-Wextra", "-Werror", "-o", path]
                     + [Repository.root.appending(path: source).path] + libraries)
-            guard compiled.status == 0 else { throw Missing("cannot compile \(source): \(compiled.errorText)") }
+            guard compiled.status == 0 else {
+                throw UnmetExpectation("cannot compile \(source): \(compiled.errorText)")
+            }
             built = (folder, path)
             return path
         }

@@ -4,9 +4,11 @@ import Foundation
 package enum Promtool {
     /// The path of the executable, or nil if it is not installed.
     package static let path: String? = {
-        let own = Repository.root.appending(path: ".build/promtool/promtool").path()
+        let downloaded = Repository.root.appending(path: ".build/promtool/promtool").path()
         let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
-        return ([own] + folders.map { "\($0)/promtool" }).first { FileManager.default.isExecutableFile(atPath: $0) }
+        return ([downloaded] + folders.map { "\($0)/promtool" }).first {
+            FileManager.default.isExecutableFile(atPath: $0)
+        }
     }()
 
     /// Runs promtool and returns its complaints. The result is empty if it has none or is not installed.

@@ -11,15 +11,15 @@ package enum Repository {
 
     /// Returns the sorted paths of the files under `folder` that have one of these suffixes, relative to the repository
     /// root.
-    package static func files(_ folder: String, endings: [String]) throws -> [String] {
+    package static func files(_ folder: String, suffixes: [String]) throws -> [String] {
         let base = root.appending(path: folder)
         let found = try FileManager.default.subpathsOfDirectory(atPath: base.path())
-        return found.filter { path in endings.contains { path.hasSuffix($0) } }.map { "\(folder)/\($0)" }.sorted()
+        return found.filter { path in suffixes.contains { path.hasSuffix($0) } }.map { "\(folder)/\($0)" }.sorted()
     }
 
     /// Returns the Swift files of a target, whichever layer holds it.
     package static func sources(of target: String) throws -> [String] {
-        try files("Sources", endings: [".swift"]).filter { $0.split(separator: "/").dropFirst(2).first == target[...] }
+        try files("Sources", suffixes: [".swift"]).filter { $0.split(separator: "/").dropFirst(2).first == target[...] }
     }
 
     /// Returns the path of the binary under test. `make test` sets it in `$RFMD_BINARY`.
@@ -34,5 +34,5 @@ package enum Repository {
     }
 
     /// True if tests should regenerate their expected output (UPDATE=1), so that it can be reviewed and committed.
-    package static var updates: Bool { ProcessInfo.processInfo.environment["UPDATE"] == "1" }
+    package static var updatesExpectedOutput: Bool { ProcessInfo.processInfo.environment["UPDATE"] == "1" }
 }

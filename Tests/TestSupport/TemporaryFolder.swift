@@ -5,10 +5,10 @@ import Foundation
 package final class TemporaryFolder {
     package let url: URL
 
-    private static let removesOld: Void = removeOld()
+    private static let initialCleanup: Void = removeOrphaned()
 
     /// Removes the folders that killed test processes left behind.
-    package static func removeOld() {
+    package static func removeOrphaned() {
         let base = FileManager.default.temporaryDirectory
         let names = (try? FileManager.default.contentsOfDirectory(atPath: base.path)) ?? []
         for name in names {
@@ -22,7 +22,7 @@ package final class TemporaryFolder {
     /// Creates the folder. Its name contains the process id, so that `removeOrphaned` can check whether its owner is
     /// alive.
     package init() throws {
-        _ = TemporaryFolder.removesOld
+        _ = TemporaryFolder.initialCleanup
         url = FileManager.default.temporaryDirectory.appendingPathComponent(
             "rfmd-test-\(getpid())-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)

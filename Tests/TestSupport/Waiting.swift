@@ -2,7 +2,7 @@
 import Foundation
 
 /// An error thrown when something that a test relies on did not happen.
-package struct Missing: Error, CustomStringConvertible {
+package struct UnmetExpectation: Error, CustomStringConvertible {
     package var description: String
 
     package init(_ what: String) {
@@ -14,9 +14,9 @@ package struct Missing: Error, CustomStringConvertible {
 package func wait(
     for what: String, seconds: Double = 60, context: @autoclosure () -> String = "", until condition: () throws -> Bool
 ) throws {
-    let limit = Date().addingTimeInterval(seconds)
+    let deadline = Date().addingTimeInterval(seconds)
     while !(try condition()) {
-        if Date() > limit { throw Missing("waited \(Int(seconds)) s for \(what)\n\(context())") }
+        if Date() > deadline { throw UnmetExpectation("waited \(Int(seconds)) s for \(what)\n\(context())") }
         usleep(15_000)
     }
 }

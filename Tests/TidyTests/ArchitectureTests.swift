@@ -12,8 +12,8 @@ import Testing
     private static func table() throws -> [String: Row] {
         var rows: [String: Row] = [:]
         let lines = try Repository.text("docs/ARCHITECTURE.md").split(separator: "\n")
-        guard let head = lines.firstIndex(where: { $0.hasPrefix("| target |") }) else { return [:] }
-        for line in lines[(head + 2)...].prefix(while: { $0.hasPrefix("|") }) {
+        guard let header = lines.firstIndex(where: { $0.hasPrefix("| target |") }) else { return [:] }
+        for line in lines[(header + 2)...].prefix(while: { $0.hasPrefix("|") }) {
             let cells = line.split(separator: "|", omittingEmptySubsequences: false).map(names)
             guard let target = cells[1].first else { continue }
             rows[target] = Row(libraries: Set(cells[2]), system: Set(cells[3]))
@@ -23,7 +23,7 @@ import Testing
 
     private static func names(_ cell: Substring) -> [String] { cell.matches(of: /\w+/).map { String($0.0) } }
 
-    @Test func thePackageAllowsWhatTheTableSays() throws {
+    @Test func packageDependenciesMatchTheTable() throws {
         let table = try ImportTests.table()
         let package = try Repository.text("Package.swift")
         let libraries = package.matches(of: /library\(\s*"\w+\/(\w+)",\s*\[([^\]]*)\]/)
@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test func everyFileImportsWhatItsTargetMay() throws {
+    @Test func fileImportsMatchTheTable() throws {
         for (target, row) in try ImportTests.table() {
             var used: Set<String> = []
             for path in try Repository.sources(of: target) {
@@ -52,8 +52,8 @@ import Testing
 
 @Suite struct ArchitectureTests {
     /// Checks that each type, function and file that the page mentions exists in the sources.
-    @Test func everyNameThatIsNamedExists() throws {
-        let paths = try Repository.files("Sources", endings: [".swift"])
+    @Test func everyMentionedNameExists() throws {
+        let paths = try Repository.files("Sources", suffixes: [".swift"])
         let files = Set(paths.map { String($0.dropFirst("Sources/".count).dropLast(".swift".count)) })
         var words: Set<Substring> = []
         for path in paths {

@@ -16,7 +16,7 @@ import Testing
         return nil
     }
 
-    @Test func rulesNamesEveryFeatureAndItsExamplesCompile() throws {
+    @Test func rulesPageListsEveryFeatureAndItsExamplesCompile() throws {
         let text = try Repository.text("docs/rules.md")
         let message = try #require(compile("nothing < 3"))
         let names = message.split(separator: "Known names: ")[1].split(separator: ", ")
@@ -35,8 +35,8 @@ import Testing
         }
         #expect(examples.count >= 18)
         for example in examples { #expect(compile(example) == nil, "\(example)") }
-        for refused in ["idle < since_order", "10 / recency < 1", "recency < 30d", "spend_total > orders_total"] {
-            #expect(text.contains("`\(refused)`") && compile(refused) != nil, "\(refused)")
+        for invalidRule in ["idle < since_order", "10 / recency < 1", "recency < 30d", "spend_total > orders_total"] {
+            #expect(text.contains("`\(invalidRule)`") && compile(invalidRule) != nil, "\(invalidRule)")
         }
     }
 
@@ -49,13 +49,13 @@ import Testing
     }
 
     /// Returns the keys that the loader accepts in one section. They are taken from its error for an unknown key.
-    private func known(_ section: String, _ text: String) throws -> [String] {
+    private func knownKeys(_ section: String, _ text: String) throws -> [String] {
         var message: String?
         do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "test") } catch {
             message = error.problems.map(\.description).first { $0.contains("there is no such key") }
         }
-        let told = try #require(message?.split(separator: "known here: ").last, "\(section)")
-        return Set(told.split(separator: "\n")[0].split(separator: ", ").map { String($0) }).sorted()
+        let keyList = try #require(message?.split(separator: "known here: ").last, "\(section)")
+        return Set(keyList.split(separator: "\n")[0].split(separator: ", ").map { String($0) }).sorted()
     }
 
     @Test func everyKeyOfTheConfigurationIsDocumented() throws {
@@ -63,46 +63,46 @@ import Testing
         for line in try Repository.text("docs/configuration.md").split(separator: "\n") {
             if let key = line.prefixMatch(of: /\| `([a-z_.\[\]]+)` \|/)?.1 { rows.append((String(key), String(line))) }
         }
-        let least = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: t } ]\n"
-        for key in try known("root", least + "zzz: 1\n") {
+        let minimal = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: t } ]\n"
+        for key in try knownKeys("root", minimal + "zzz: 1\n") {
             #expect(
                 rows.contains { $0.key == key || $0.key.hasPrefix("\(key).") || $0.key.hasPrefix("\(key)[") }, "\(key)")
         }
         let sections = [
             ("kafka.", "kafka: { bootstrap: b, zzz: 1 }\ninputs: [ { topic: t } ]\n"),
-            ("schema_registry.", least + "schema_registry: { url: \"http://r\", zzz: 1 }\n"),
+            ("schema_registry.", minimal + "schema_registry: { url: \"http://r\", zzz: 1 }\n"),
             ("inputs[].", "kafka: { bootstrap: b }\ninputs: [ { topic: t, zzz: 1 } ]\n"),
-            ("http.", least + "http: { zzz: 1 }\n"), ("cockpit.", least + "cockpit: { zzz: 1 }\n"),
-            ("time.", least + "time: { zzz: 1 }\n"),
-            ("money.", least + "money: { zzz: 1 }\n"),
-            ("activity.", least + "activity: { zzz: 1 }\n"), ("outputs.", least + "outputs: { zzz: 1 }\n"),
-            ("snapshots.", least + "snapshots: { zzz: 1 }\n"), ("limits.", least + "limits: { zzz: 1 }\n"),
+            ("http.", minimal + "http: { zzz: 1 }\n"), ("cockpit.", minimal + "cockpit: { zzz: 1 }\n"),
+            ("time.", minimal + "time: { zzz: 1 }\n"),
+            ("money.", minimal + "money: { zzz: 1 }\n"),
+            ("activity.", minimal + "activity: { zzz: 1 }\n"), ("outputs.", minimal + "outputs: { zzz: 1 }\n"),
+            ("snapshots.", minimal + "snapshots: { zzz: 1 }\n"), ("limits.", minimal + "limits: { zzz: 1 }\n"),
         ]
         var documented = 0
         for (section, text) in sections {
-            for key in try known(section, text) {
+            for key in try knownKeys(section, text) {
                 #expect(rows.contains { $0.key == section + key }, "\(section)\(key)")
                 documented += 1
             }
         }
         #expect(documented == rows.filter { $0.key.contains(".") }.count, "an unknown key is documented")
         let rung = "{ name: b, zzz: 1 }"
-        let within = [
+        let nested = [
             ("inputs[].kind", "kafka: { bootstrap: b }\ninputs: [ { topic: t, kind: { zzz: 1 } } ]\n"),
             ("inputs[].fields", "kafka: { bootstrap: b }\ninputs: [ { topic: t, fields: { zzz: 1 } } ]\n"),
-            ("ladders[]", least + "ladders: [ { name: a, zzz: 1, rungs: [ { name: b } ] } ]\n"),
-            ("ladders[]", least + "ladders: [ { name: a, rungs: [ \(rung) ] } ]\n"),
-            ("warnings[]", least + "warnings: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
+            ("ladders[]", minimal + "ladders: [ { name: a, zzz: 1, rungs: [ { name: b } ] } ]\n"),
+            ("ladders[]", minimal + "ladders: [ { name: a, rungs: [ \(rung) ] } ]\n"),
+            ("warnings[]", minimal + "warnings: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
         ]
-        for (key, text) in within {
+        for (key, text) in nested {
             let row = try #require(rows.first { $0.key == key }, "\(key)").text
-            for name in try known(key, text) { #expect(row.contains("`\(name)`"), "\(key): \(name)") }
+            for name in try knownKeys(key, text) { #expect(row.contains("`\(name)`"), "\(key): \(name)") }
         }
     }
 
     private func testNames() throws -> Set<String> {
         var tests: Set<String> = []
-        for path in try Repository.files("Tests", endings: [".swift"]) {
+        for path in try Repository.files("Tests", suffixes: [".swift"]) {
             for match in try Repository.text(path).matches(of: /@Test[^{]*? func (\w+)/.dotMatchesNewlines()) {
                 tests.insert(String(match.1))
             }
@@ -111,7 +111,7 @@ import Testing
     }
 
     /// Checks that each guarantee names the tests that verify it, and that those tests exist.
-    @Test func thePromisesNameTestsThatExist() throws {
+    @Test func everyGuaranteeNamesExistingTests() throws {
         let tests = try testNames()
         let text = try Repository.text("docs/guarantees.md")
         let named = text.matches(of: /`([a-z][A-Za-z]{12,})`/).map { String($0.1) }.filter { $0 != "read_committed" }
@@ -123,7 +123,7 @@ import Testing
     }
 
     /// Checks that the last column of each fault names the tests that inject it, and that those tests exist.
-    @Test func theFaultsNameTestsThatExist() throws {
+    @Test func everyFaultNamesExistingTests() throws {
         let tests = try testNames()
         var rows = 0
         for line in try Repository.text("docs/development/faults.md").split(separator: "\n")
@@ -137,18 +137,18 @@ import Testing
     }
 
     /// Checks that each path under docs/ that a document or comment refers to exists.
-    @Test func everyDocumentThatIsNamedExists() throws {
+    @Test func everyReferencedDocumentExists() throws {
         let files =
-            try Repository.files("docs", endings: [".md"]) + Repository.files("Sources", endings: [".swift"])
-            + Repository.files("Config", endings: [".yaml"]) + ["README.md", "Makefile", "Package.swift"]
-        let known = Set(try Repository.files("docs", endings: [".md", ".json", ".ndjson", ".yaml", ".yml"]))
+            try Repository.files("docs", suffixes: [".md"]) + Repository.files("Sources", suffixes: [".swift"])
+            + Repository.files("Config", suffixes: [".yaml"]) + ["README.md", "Makefile", "Package.swift"]
+        let existing = Set(try Repository.files("docs", suffixes: [".md", ".json", ".ndjson", ".yaml", ".yml"]))
         var count = 0
         for path in files {
             for match in try Repository.text(path).matches(of: /docs\/[A-Za-z0-9\/_.-]*[A-Za-z0-9]/) {
                 let name = String(match.0)
                 count += 1
-                let isThere = known.contains { $0 == name || $0.hasPrefix("\(name)/") || $0.hasPrefix("\(name)-") }
-                #expect(isThere, "\(path) refers to \(name), which does not exist")
+                let exists = existing.contains { $0 == name || $0.hasPrefix("\(name)/") || $0.hasPrefix("\(name)-") }
+                #expect(exists, "\(path) refers to \(name), which does not exist")
             }
         }
         #expect(count > 40)

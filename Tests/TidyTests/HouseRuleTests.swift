@@ -4,12 +4,12 @@ import Testing
 
 @Suite struct HouseRuleTests {
     private func sources() throws -> [(path: String, text: String)] {
-        try Repository.files("Sources", endings: [".swift"]).map { ($0, try Repository.text($0)) }
+        try Repository.files("Sources", suffixes: [".swift"]).map { ($0, try Repository.text($0)) }
     }
 
     /// The core must be deterministic, so its callers pass in the time and any randomness.
     @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Import"])
-    func theCoreAsksTheSystemNothing(target: String) throws {
+    func coreUsesNoClockRandomnessOrConcurrency(target: String) throws {
         let files = try Repository.sources(of: target).map { ($0, try Repository.text($0)) }
         #expect(!files.isEmpty)
         for (path, text) in files {
@@ -27,7 +27,7 @@ import Testing
         let allowed = [
             "Sources/Runtime/KafkaTransport/", "Sources/Runtime/Worker/Ports/Ports.swift",
             "Sources/Core/Codec/Records/RecordDecoder.swift",
-            "Sources/Core/Codec/Records/PackedData.swift", "Sources/Core/Codec/Records/ProductList.swift",
+            "Sources/Core/Codec/Records/Base64Data.swift", "Sources/Core/Codec/Records/ProductList.swift",
             "Sources/Ingest/Intake/Records/Document.swift",
             "Sources/App/Demo/", "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
             "Sources/Serve/History/Database.swift",
@@ -40,9 +40,9 @@ import Testing
         }
     }
 
-    @Test func everyFileSaysItsPurposeAndIsShort() throws {
+    @Test func everyFileStatesItsPurposeAndIsShort() throws {
         let files =
-            try Repository.files("Sources", endings: [".swift"]) + Repository.files("Tests", endings: [".swift"])
+            try Repository.files("Sources", suffixes: [".swift"]) + Repository.files("Tests", suffixes: [".swift"])
         #expect(files.count > 60)
         for path in files {
             let lines = try Repository.text(path).split(separator: "\n", omittingEmptySubsequences: false)
@@ -51,10 +51,10 @@ import Testing
         }
     }
 
-    @Test func nothingIsLeftForLater() throws {
+    @Test func noUnfinishedCodeRemains() throws {
         let banned = ["TO" + "DO", "FIX" + "ME", "try" + "! ", "fatalError(" + "\"unimplemented"]
-        for path in try Repository.files("Sources", endings: [".swift"])
-            + Repository.files("Tests", endings: [".swift"])
+        for path in try Repository.files("Sources", suffixes: [".swift"])
+            + Repository.files("Tests", suffixes: [".swift"])
         {
             let text = try Repository.text(path)
             for word in banned { #expect(!text.contains(word), "\(path) contains '\(word)'") }
@@ -62,14 +62,14 @@ import Testing
     }
 
     /// The repository must be self-contained, so no file may refer to a design document outside it.
-    @Test func nothingPointsOutside() throws {
+    @Test func noFileRefersToAnExternalDocument() throws {
         let files =
-            try Repository.files("Sources", endings: [".swift", ".h", ".cpp"])
-            + Repository.files("Tests", endings: [".swift", ".py"]) + Repository.files("docs", endings: [".md"])
-        let outside = try Regex("\\b" + "DESI" + "GN\\b")
+            try Repository.files("Sources", suffixes: [".swift", ".h", ".cpp"])
+            + Repository.files("Tests", suffixes: [".swift", ".py"]) + Repository.files("docs", suffixes: [".md"])
+        let externalDocument = try Regex("\\b" + "DESI" + "GN\\b")
         for path in files {
             #expect(
-                try Repository.text(path).firstMatch(of: outside) == nil,
+                try Repository.text(path).firstMatch(of: externalDocument) == nil,
                 "\(path) refers to a document outside the repository")
         }
     }

@@ -22,7 +22,7 @@ import Testing
 
     private static func code(_ words: [String]) -> String { words.map { "`\($0)`" }.joined(separator: ", ") }
 
-    private static func places(_ source: Mapping.Source?) throws -> String {
+    private static func formattedPointers(_ source: Mapping.Source?) throws -> String {
         guard case .pointers(let pointers)? = source else {
             Issue.record("expected JSON pointers in a built-in format, not a constant")
             return ""
@@ -30,12 +30,13 @@ import Testing
         return code(pointers)
     }
 
-    @Test func everyPlaceOfEveryFormatIsTold() throws {
+    @Test func everyPathOfEveryFormatIsDocumented() throws {
         let text = try Repository.text("docs/inputs.md")
         for (heading, mapping) in InputsDocumentationTests.formats {
-            var rows = ["| the kind | \(try InputsDocumentationTests.places(mapping.kindAt)) |"]
+            var rows = ["| the kind | \(try InputsDocumentationTests.formattedPointers(mapping.kindSource)) |"]
             for field in Field.allCases where mapping.fields[field] != nil {
-                rows.append("| `\(field.name)` | \(try InputsDocumentationTests.places(mapping.fields[field])) |")
+                rows.append(
+                    "| `\(field.name)` | \(try InputsDocumentationTests.formattedPointers(mapping.fields[field])) |")
             }
             for kind in Mapping.Kind.allCases {
                 let names = mapping.kinds.filter { $0.value == kind }.keys.sorted()
@@ -49,16 +50,16 @@ import Testing
             for value in mapping.skippedValues.union(mapping.backfillValues) {
                 #expect(section.contains("`\(value)`"), "\(heading): \(value)")
             }
-            for place in mapping.skippedAt { #expect(section.contains("`\(place)`"), "\(heading): \(place)") }
+            for pointer in mapping.skipPointers { #expect(section.contains("`\(pointer)`"), "\(heading): \(pointer)") }
         }
     }
 
     /// Checks the table of the four events against the decoder. A record that lacks a field must be rejected if, and
     /// only if, the table marks that field as required.
-    @Test func whatIsRequiredIsRequired() throws {
+    @Test func requiredFieldsMatchTheDecoder() throws {
         let section = try InputsDocumentationTests.section(
             "## The four events", of: try Repository.text("docs/inputs.md"))
-        let whole = [
+        let allFields = [
             "event_id": "\"e1\"", "customer_id": "\"c1\"", "order_id": "\"o1\"", "amount": "\"1.00\"",
             "currency": "\"USD\"", "occurred_at": "\"2026-01-01T00:00:00Z\"",
             "status": "\"counts\"", "updated_at": "\"2026-01-01T00:00:00Z\"", "returned": "0",
@@ -66,10 +67,11 @@ import Testing
         let decoder = RecordDecoder(.native(topic: "t"), money: MoneyRules(currency: "USD", exponent: 2))
         var checked = 0
         for line in section.split(separator: "\n") {
-            guard let name = line.prefixMatch(of: /\| `(\w+)` \|/)?.1, whole[String(name)] != nil else { continue }
+            guard let name = line.prefixMatch(of: /\| `(\w+)` \|/)?.1, allFields[String(name)] != nil else { continue }
             let cells = line.split(separator: "|").map { $0.trimmingPrefix(" ") }
             for (column, kind) in Mapping.Kind.allCases.map(\.name).enumerated() {
-                let fields = whole.filter { $0.key != name }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ",")
+                let fields = allFields.filter { $0.key != name }.map { "\"\($0.key)\":\($0.value)" }.joined(
+                    separator: ",")
                 let record = Array("{\"type\":\"\(kind)\",\(fields)}".utf8)
                 let decoded = record.withUnsafeBytes { bytes in
                     if case .event = decoder.decode(bytes) { return true } else { return false }
@@ -81,7 +83,7 @@ import Testing
         #expect(checked == 36)
     }
 
-    @Test func thePresetIsTold() throws {
+    @Test func thePresetIsDocumented() throws {
         let section = try InputsDocumentationTests.section(
             "## Ladders, warnings and the preset", of: try Repository.text("docs/rules.md"))
         func cell(_ rule: String?) -> String { rule.map { " `\($0.replacing("||", with: "\\|\\|"))`" } ?? "" }

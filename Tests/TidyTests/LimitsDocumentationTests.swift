@@ -20,9 +20,9 @@ import Testing
         ("importSharedBytes", Int64(Limits.importSharedBytes)),
         ("customersPerShard", Int64(Limits.customersPerShard)),
         ("entriesPerCustomer", Int64(Limits.entriesPerCustomer)),
-        ("rolledUpOrders", Int64(Limits.agedOrders)),
+        ("rolledUpOrders", Int64(Limits.rolledUpOrders)),
         ("orderMinorUnits", Limits.orderMinorUnits),
-        ("orderRetentionDays", Int64(Limits.ordersKnown)),
+        ("orderRetentionDays", Int64(Limits.orderRetentionDays)),
         ("paidRates", Int64(Limits.paidRates)),
         ("spendMinorUnits", Int64(Limits.spendMinorUnits)),
         ("configurationBytes", Int64(Limits.configurationBytes)),
@@ -30,9 +30,9 @@ import Testing
         ("configurationDepth", Int64(Limits.configurationDepth)),
         ("secretBytes", Int64(Limits.secretBytes)),
         ("windowDays", Int64(Limits.windowDays)),
-        ("minLongestWindowDays", Int64(Limits.leastLongestWindow)),
+        ("minLongestWindowDays", Int64(Limits.minLongestWindowDays)),
         ("windows", Int64(Limits.windows)),
-        ("queryWindows", Int64(Limits.questionWindows)),
+        ("queryWindows", Int64(Limits.queryWindows)),
         ("ladders", Int64(Limits.ladders)),
         ("rungsPerLadder", Int64(Limits.rungsPerLadder)),
         ("warnings", Int64(Limits.warnings)),
@@ -47,12 +47,12 @@ import Testing
         ("recordsWaiting", Int64(Limits.recordsWaiting)),
         ("recordBytesPerSlice", Int64(Limits.recordBytesPerSlice)),
         ("recordBytesWaiting", Int64(Limits.recordBytesWaiting)),
-        ("endOffsetMaxAgeMilliseconds", Limits.endAnswerMilliseconds),
+        ("endOffsetMaxAgeMilliseconds", Limits.endOffsetMaxAgeMilliseconds),
         ("slicesPerBatch", Int64(Limits.slicesPerBatch)),
         ("recordsPerBatch", Int64(Limits.recordsPerBatch)),
         ("effectBytesPerBatch", Int64(Limits.effectBytesPerBatch)),
         ("batchMilliseconds", Int64(Limits.batchMilliseconds)),
-        ("recordsPerFullIteration", Int64(Limits.recordsOfFullRound)),
+        ("recordsPerFullIteration", Int64(Limits.recordsPerFullIteration)),
         ("batchGrowMilliseconds", Limits.batchGrowMilliseconds),
         ("commitMilliseconds", Limits.commitMilliseconds),
         ("waitingRecords", Int64(Limits.waitingRecords)),
@@ -61,20 +61,22 @@ import Testing
         ("returnedRecords", Int64(Limits.returnedRecords)),
         ("returnedKilobytes", Int64(Limits.returnedKilobytes)),
         ("unconfirmedKilobytes", Int64(Limits.unconfirmedKilobytes)),
-        ("deadLetterMarginBytes", Int64(Limits.letterMarginBytes)),
+        ("deadLetterMarginBytes", Int64(Limits.deadLetterMarginBytes)),
         ("drainMilliseconds", Int64(Limits.drainMilliseconds)),
         ("lastSnapshotMilliseconds", Int64(Limits.lastSnapshotMilliseconds)),
         ("snapshotBufferBytes", Int64(Limits.snapshotBufferBytes)),
         ("snapshotChunkBytes", Int64(Limits.snapshotChunkBytes)),
         ("snapshotIdentityBytes", Int64(Limits.snapshotIdentityBytes)),
         ("snapshotAbandonedSeconds", Int64(Limits.snapshotAbandonedSeconds)),
-        ("minOpenFiles", Int64(Limits.leastOpenFiles)),
-        ("minAddressSpaceBytes", Int64(Limits.leastAddressBytes)),
+        ("minOpenFiles", Int64(Limits.minOpenFiles)),
+        ("minAddressSpaceBytes", Int64(Limits.minAddressSpaceBytes)),
     ]
 
     /// Parses the value at the start of a cell, which is a number with its unit or a timestamp.
     private static func value(of cell: Substring) -> Int64? {
-        if let instant = cell.prefixMatch(of: /\d{4}-\d\d-\d\dT[0-9:.]+Z/) { return CivilTime.parse(String(instant.0)) }
+        if let timestamp = cell.prefixMatch(of: /\d{4}-\d\d-\d\dT[0-9:.]+Z/) {
+            return CivilTime.parse(String(timestamp.0))
+        }
         guard let match = cell.prefixMatch(of: /(\d[\d,]*)(?: (MiB|KiB))?/) else { return nil }
         guard let number = Int64(match.1.replacing(",", with: "")) else { return nil }
         switch match.2 {
@@ -101,7 +103,7 @@ import Testing
 
     /// Checks that the code uses each limit, because a limit that is only declared and documented has no effect.
     @Test func everyLimitIsRead() throws {
-        let used = try Repository.files("Sources", endings: [".swift"]).filter {
+        let used = try Repository.files("Sources", suffixes: [".swift"]).filter {
             $0 != "Sources/Core/Model/Limits.swift"
         }
         .map { try Repository.text($0) }.joined(separator: "\n")

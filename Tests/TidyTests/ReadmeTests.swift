@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct ReadmeTests {
-    @Test func theReplayIsAsTold() throws {
+    @Test func replayExampleBehavesAsDocumented() throws {
         let line = try #require(
             try Repository.text("README.md").split(separator: "\n").first { $0.contains("rfmd replay --config") })
         let folder = try TemporaryFolder()
@@ -28,17 +28,18 @@ import Testing
         #expect(state.split(separator: "\n").count == 2, "eve must be absent, because none of her events is accepted")
     }
 
-    @Test func everyVerbThatIsNamedExists() throws {
+    @Test func everyMentionedCommandExists() throws {
         let binary = try Repository.binary()
         let overview = try Command.run(binary, ["help"]).outputText
-        let verbs = Set(overview.matches(of: #/(?m)^  (\w+) /#).map { String($0.1) })
-        #expect(verbs.contains("replay") && verbs.count > 7)
+        let commands = Set(overview.matches(of: #/(?m)^  (\w+) /#).map { String($0.1) })
+        #expect(commands.contains("replay") && commands.count > 7)
         var count = 0
-        for path in try Repository.files("docs", endings: [".md"]) + ["README.md", "Config/rfmd.yaml"] {
+        for path in try Repository.files("docs", suffixes: [".md"]) + ["README.md", "Config/rfmd.yaml"] {
             for match in try Repository.text(path).matches(of: #/(?:`|    |release/)rfmd (\w+)/#) {
                 count += 1
-                let verb = String(match.1)
-                #expect(verbs.contains(verb) || ["COMMAND", "cannot"].contains(verb), "\(path): rfmd \(verb)")
+                let command = String(match.1)
+                #expect(
+                    commands.contains(command) || ["COMMAND", "cannot"].contains(command), "\(path): rfmd \(command)")
             }
         }
         #expect(count > 8)

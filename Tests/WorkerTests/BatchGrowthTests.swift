@@ -11,27 +11,27 @@ import Worker
     /// but the last is full.
     private func batches(_ change: (inout BatchBounds) -> Void = { _ in }) throws -> Int {
         let workload = Workload(customers: 500, mixed: 38_000)
-        #expect(workload.count % 4_096 < Limits.recordsOfFullRound)
+        #expect(workload.count % 4_096 < Limits.recordsPerFullIteration)
         let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         var bounds = BatchBounds()
         change(&bounds)
         let cluster = MemoryCluster(workload, limit: workload.count)
         let run = WorkerRun(
-            cluster, vault: scratch.vault, bounds: bounds, clock: TrustedClock(interval: { 0 }))
+            cluster, storage: scratch.storage, bounds: bounds, clock: TrustedClock(interval: { 0 }))
         run.start()
-        try run.wait(for: "the records") { run.position == workload.count }
+        try run.wait(for: "the records") { run.committedOffset == workload.count }
         try run.stop()
         let journal = cluster.records(TopicPartition(topic: MemoryCluster.outputs.journal, partition: 0))
         // Do not count the genesis, which is the first record.
         return journal.count - 1
     }
 
-    @Test func batchesGrowWhileRoundsAreFull() throws {
+    @Test func batchesGrowWhileIterationsAreFull() throws {
         // The first batch is submitted immediately. The second starts during that commit and grows to hold all
         // remaining records.
         #expect(try batches() == 2)
-        #expect(try batches { $0.recordsOfFullRound = 5_000 } > 2, "no iteration is full")
-        #expect(try batches { $0.growMilliseconds = 0 } > 2, "every batch is old enough")
+        #expect(try batches { $0.recordsPerFullIteration = 5_000 } > 2, "no iteration is full")
+        #expect(try batches { $0.lingerMilliseconds = 0 } > 2, "every batch is old enough")
     }
 }

@@ -13,7 +13,7 @@ private final class NoMembership: Membership {}
         ladders: [:], warnings: "warnings", deadLetters: "letters", journal: "journal", versions: "versions")
     private static let source = TopicPartition(topic: "in", partition: 2)
 
-    private static func letter(_ offset: Int64, bytes: Int, key: [UInt8]) -> DeadLetter {
+    private static func deadLetter(_ offset: Int64, bytes: Int, key: [UInt8]) -> DeadLetter {
         DeadLetter(
             source: source, offset: offset, timestamp: 5, key: key,
             value: [UInt8](repeating: UInt8(truncatingIfNeeded: offset), count: bytes),
@@ -23,95 +23,100 @@ private final class NoMembership: Membership {}
     /// Returns a batch whose messages 0 and 1 are journal records. The others are dead letters of 1,000, 900, 400 and 0
     /// bytes.
     private static func batch() -> SealedBatch {
-        func part(_ shard: Int32, _ letters: [DeadLetter]) -> SealedBatch.Part {
+        func part(_ shard: Int32, _ deadLetters: [DeadLetter]) -> SealedBatch.Part {
             SealedBatch.Part(
-                shard: shard, genesis: .zero, batch: 1, effects: ByteBuffer(), sections: [], letters: letters,
-                journal: [UInt8](repeating: 9, count: 5_000), positions: [(source, 7)])
+                shard: shard, genesis: .zero, batch: 1, effects: ByteBuffer(), sections: [], deadLetters: deadLetters,
+                journal: [UInt8](repeating: 9, count: 5_000), offsets: [(source, 7)])
         }
-        let letters = [
-            letter(10, bytes: 1_000, key: [1]), letter(11, bytes: 900, key: [UInt8](repeating: 2, count: 70_000)),
-            letter(12, bytes: 400, key: [3]), letter(13, bytes: 0, key: [4]),
+        let deadLetters = [
+            deadLetter(10, bytes: 1_000, key: [1]),
+            deadLetter(11, bytes: 900, key: [UInt8](repeating: 2, count: 70_000)),
+            deadLetter(12, bytes: 400, key: [3]), deadLetter(13, bytes: 0, key: [4]),
         ]
         return SealedBatch(
-            parts: [part(0, []), part(1, letters)], membership: NoMembership(), versions: [], encoders: [:])
+            parts: [part(0, []), part(1, deadLetters)], membership: NoMembership(), versions: [], encoders: [:])
     }
 
-    private static func writer(_ outcomes: [CommitOutcome]) -> (KeepingSink, BatchWriter) {
-        let sink = KeepingSink()
+    private static func writer(_ outcomes: [CommitOutcome]) -> (RecordingSink, BatchWriter) {
+        let sink = RecordingSink()
         sink.outcomes = outcomes
         return (sink, BatchWriter(sink, topics: topics, format: .structured))
     }
 
-    @Test func nothingIsShortenedThatNobodyRefused() throws {
+    @Test func acceptedDeadLettersAreNotTruncated() throws {
         let (sink, writer) = BatchWriterTests.writer([.committed(offsets: [1, 2])])
         #expect(try writer.commit(BatchWriterTests.batch()) == [1, 2])
-        #expect(writer.letters == 4 && writer.truncated == 0 && writer.events == 0)
-        #expect(sink.kept.map(\.topic) == ["journal", "journal", "letters", "letters", "letters", "letters"])
-        #expect(sink.kept.map(\.isTracked) == [true, true, false, false, false, false])
-        #expect(sink.kept[2].value == Digest(of: [UInt8](repeating: 10, count: 1_000)))
-        #expect(sink.kept[2].headers.first == RecordHeader(name: "own", value: [1]) && sink.kept[2].headers.count == 12)
+        #expect(writer.deadLetters == 4 && writer.truncated == 0 && writer.events == 0)
+        #expect(sink.recorded.map(\.topic) == ["journal", "journal", "letters", "letters", "letters", "letters"])
+        #expect(sink.recorded.map(\.isTracked) == [true, true, false, false, false, false])
+        #expect(sink.recorded[2].value == Digest(of: [UInt8](repeating: 10, count: 1_000)))
+        #expect(
+            sink.recorded[2].headers.first == RecordHeader(name: "own", value: [1])
+                && sink.recorded[2].headers.count == 12)
     }
 
     /// The broker also rejects the messages that are sent together with an oversized one. So only the largest dead
     /// letters are truncated on each attempt, starting here with the one that has a huge key.
-    @Test func theLargestRefusedLettersAreShortenedUntilNoneIsRefused() throws {
+    @Test func largestRejectedDeadLettersAreTruncatedFirst() throws {
         let (sink, writer) = BatchWriterTests.writer([
             .refused(tooLarge: [1, 2, 3, 4, 5]), .refused(tooLarge: [2, 4]), .committed(offsets: [1, 2]),
         ])
         #expect(try writer.commit(BatchWriterTests.batch()) == [1, 2])
-        #expect(writer.letters == 4 && writer.truncated == 2)
-        let rounds = [0, 1, 2].map { Array(sink.kept[$0 * 6..<$0 * 6 + 6]) }
+        #expect(writer.deadLetters == 4 && writer.truncated == 2)
+        let attempts = [0, 1, 2].map { Array(sink.recorded[$0 * 6..<$0 * 6 + 6]) }
         #expect(
-            rounds.allSatisfy { $0.map(\.topic) == rounds[0].map(\.topic) }, "every attempt has the same message order")
-        for (round, shortened) in [(0, [Int]()), (1, [3]), (2, [2, 3])] {
+            attempts.allSatisfy { $0.map(\.topic) == attempts[0].map(\.topic) },
+            "every attempt has the same message order")
+        for (attempt, truncatedMessages) in [(0, [Int]()), (1, [3]), (2, [2, 3])] {
             for number in 2...5 {
-                let isShortened = rounds[round][number].headers.contains { $0.name == "__rfmd.errors.truncated" }
-                #expect(isShortened == shortened.contains(number), "attempt \(round), message \(number)")
-                #expect((rounds[round][number].value != rounds[0][number].value) == isShortened)
+                let isTruncated = attempts[attempt][number].headers.contains { $0.name == "__rfmd.errors.truncated" }
+                #expect(isTruncated == truncatedMessages.contains(number), "attempt \(attempt), message \(number)")
+                #expect((attempts[attempt][number].value != attempts[0][number].value) == isTruncated)
             }
         }
-        #expect(rounds[2][2].key == [1] && rounds[2][3].key == nil, "a huge key is dropped too")
-        let note =
+        #expect(attempts[2][2].key == [1] && attempts[2][3].key == nil, "a huge key is dropped too")
+        let placeholder =
             "{\"truncated\":true,\"topic\":\"in\",\"partition\":2,\"offset\":10,\"length\":1000,\"xxh3_128\":\"\(Digest(of: [UInt8](repeating: 10, count: 1_000)))\"}"
-        #expect(rounds[2][2].value == Digest(of: Array(note.utf8)))
+        #expect(attempts[2][2].value == Digest(of: Array(placeholder.utf8)))
     }
 
-    @Test func whatIsNoLetterIsNeverShortened() {
+    @Test func onlyDeadLettersAreTruncated() {
         let (_, writer) = BatchWriterTests.writer([.refused(tooLarge: [0, 1])])
         #expect(throws: TransportFailure.self) { try writer.commit(BatchWriterTests.batch()) }
     }
 
     /// A record's headers alone can make it too large, and its dead letter must still be delivered.
-    @Test func aLetterWithoutAValueIsCutShortToo() throws {
-        var letter = BatchWriterTests.letter(10, bytes: 0, key: [1])
-        letter.value = nil
-        letter.headers = [RecordHeader(name: "trace", value: [UInt8](repeating: 7, count: 100_000))]
+    @Test func deadLetterWithOversizedHeadersIsTruncated() throws {
+        var oversized = BatchWriterTests.deadLetter(10, bytes: 0, key: [1])
+        oversized.value = nil
+        oversized.headers = [RecordHeader(name: "trace", value: [UInt8](repeating: 7, count: 100_000))]
         let part = SealedBatch.Part(
-            shard: 0, genesis: .zero, batch: 1, effects: ByteBuffer(), sections: [], letters: [letter], journal: [9],
-            positions: [(BatchWriterTests.source, 7)])
+            shard: 0, genesis: .zero, batch: 1, effects: ByteBuffer(), sections: [], deadLetters: [oversized],
+            journal: [9],
+            offsets: [(BatchWriterTests.source, 7)])
         let batch = SealedBatch(parts: [part], membership: NoMembership(), versions: [], encoders: [:])
         let (sink, writer) = BatchWriterTests.writer([.refused(tooLarge: [1]), .committed(offsets: [1])])
         #expect(try writer.commit(batch) == [1])
         #expect(writer.truncated == 1)
-        #expect(sink.kept[1].headers.contains { $0.name == "trace" } && sink.kept[1].value == nil)
-        #expect(!sink.kept[3].headers.contains { $0.name == "trace" } && sink.kept[3].value != nil)
+        #expect(sink.recorded[1].headers.contains { $0.name == "trace" } && sink.recorded[1].value == nil)
+        #expect(!sink.recorded[3].headers.contains { $0.name == "trace" } && sink.recorded[3].value != nil)
     }
 
     /// Another transaction would fence the producer that has replaced this one.
-    @Test func aBatchThatWasGivenUpIsNotTriedAgain() {
+    @Test func cancelledBatchIsNotRetried() {
         let (sink, writer) = BatchWriterTests.writer([.refused(tooLarge: [2]), .committed(offsets: [1, 2])])
         #expect(throws: TransportFailure.self) { try writer.commit(BatchWriterTests.batch()) { true } }
-        #expect(sink.kept.count == 6 && sink.outcomes.count == 1)
+        #expect(sink.recorded.count == 6 && sink.outcomes.count == 1)
     }
 
-    @Test func theNextBatchIsWholeAgain() throws {
+    @Test func truncationDoesNotCarryOverToTheNextBatch() throws {
         let (sink, writer) = BatchWriterTests.writer([
             .refused(tooLarge: [2]), .committed(offsets: [1, 2]), .committed(offsets: [3, 4]),
         ])
         _ = try writer.commit(BatchWriterTests.batch())
         #expect(writer.truncated == 1)
         #expect(try writer.commit(BatchWriterTests.batch()) == [3, 4])
-        #expect(writer.truncated == 0 && sink.kept[14].value == sink.kept[2].value)
+        #expect(writer.truncated == 0 && sink.recorded[14].value == sink.recorded[2].value)
     }
 
     /// The client adds partitions to a transaction in sequential requests, each triggered by the first message for a
@@ -124,20 +129,20 @@ private final class NoMembership: Membership {}
         let parts = (0..<3).map { shard in
             SealedBatch.Part(
                 shard: Int32(shard), genesis: .zero, batch: 1, effects: BatchWriterTests.warnings(customers),
-                sections: [(0, .zero)], letters: [], journal: [1], positions: [])
+                sections: [(0, .zero)], deadLetters: [], journal: [1], offsets: [])
         }
         let (sink, writer) = BatchWriterTests.writer([.committed(offsets: [1, 2, 3])])
         _ = try writer.commit(
             SealedBatch(
                 parts: parts, membership: NoMembership(), versions: [],
                 encoders: [.zero: EventEncoder(source: "/rfmd/c/g", rules: rules, version: .zero)]))
-        #expect(writer.events == 300 && sink.kept.count == 303)
-        #expect(Set(sink.kept.prefix(60).map { "\($0.topic) \($0.partition)" }).count == 6)
+        #expect(writer.events == 300 && sink.recorded.count == 303)
+        #expect(Set(sink.recorded.prefix(60).map { "\($0.topic) \($0.partition)" }).count == 6)
         for shard in 0..<3 {
-            let keys = sink.kept.filter { $0.topic == "warnings" && $0.partition == shard }.compactMap(\.key)
+            let keys = sink.recorded.filter { $0.topic == "warnings" && $0.partition == shard }.compactMap(\.key)
             #expect(keys == customers.map { Array($0.utf8) }, "shard \(shard)")
         }
-        #expect(Set(sink.kept.compactMap(\.value)).count == 301, "each event has an id of its own")
+        #expect(Set(sink.recorded.compactMap(\.value)).count == 301, "each event has an id of its own")
     }
 
     private static func warnings(_ customers: [String]) -> ByteBuffer {

@@ -9,56 +9,57 @@ import Testing
 
 @Suite struct CommitterTests {
     /// Runs work synchronously on the caller's thread.
-    private final class SameThread: BackgroundExecutor {
+    private final class SynchronousExecutor: BackgroundExecutor {
         func run(_ work: @escaping @Sendable () -> Void) { work() }
         func end() {}
     }
 
     /// Never runs its work.
-    private final class NoThread: BackgroundExecutor {
+    private final class StalledExecutor: BackgroundExecutor {
         func run(_ work: @escaping @Sendable () -> Void) {}
         func end() {}
     }
 
-    private final class Now: Sendable { let milliseconds = Atomic<Int64>(0) }
+    private final class ManualTime: Sendable { let milliseconds = Atomic<Int64>(0) }
 
     private final class Member: Membership {}
 
-    @Test func theResultIsThereWhileItRests() throws {
-        let sink = KeepingSink()
+    @Test func resultIsAvailableWhileWaitingForMarkers() throws {
+        let sink = RecordingSink()
         let committer = Committer(
             sink: sink, writer: BatchWriter(sink, topics: MemoryCluster.outputs, format: .structured),
-            lane: SameThread(), clock: TrustedClock(), wake: {})
-        var (rests, wasIdle) = (0, false)
+            executor: SynchronousExecutor(), clock: TrustedClock(), wake: {})
+        var (markerWaits, wasIdle) = (0, false)
         var reports: [CommitReport?] = []
-        sink.onRest = {
-            rests += 1
+        sink.onWaitForMarkers = {
+            markerWaits += 1
             reports.append(try? committer.takeReport())
             wasIdle = wasIdle || committer.isIdle
         }
         committer.initialize()
-        #expect(rests == 0, "there was no transaction")
+        #expect(markerWaits == 0, "there was no transaction")
         #expect(try committer.takeReport() == CommitReport())
         for _ in 1...2 {
             #expect(committer.isIdle)
             sink.outcomes = [.committed(offsets: [])]
             committer.commit(SealedBatch(parts: [], membership: Member(), versions: [], encoders: [:]))
         }
-        #expect(rests == 2 && !wasIdle && reports == [CommitReport(), CommitReport()])
-        #expect(!committer.hasBatch)
+        #expect(markerWaits == 2 && !wasIdle && reports == [CommitReport(), CommitReport()])
+        #expect(!committer.hasBatchInFlight)
         #expect(committer.isIdle)
     }
 
     /// A call into the Kafka client can block forever. Time during which the process was paused does not count towards
     /// the timeout.
-    @Test func aBatchThatIsNeverCommittedIsGivenUp() throws {
-        let now = Now()
-        let sink = KeepingSink()
+    @Test func commitThatNeverReturnsTimesOut() throws {
+        let now = ManualTime()
+        let sink = RecordingSink()
         let committer = Committer(
-            sink: sink, writer: BatchWriter(sink, topics: MemoryCluster.outputs, format: .structured), lane: NoThread(),
-            clock: TrustedClock(interval: { now.milliseconds.load(ordering: .relaxed) }), limit: 3_000, wake: {})
+            sink: sink, writer: BatchWriter(sink, topics: MemoryCluster.outputs, format: .structured),
+            executor: StalledExecutor(),
+            clock: TrustedClock(interval: { now.milliseconds.load(ordering: .relaxed) }), timeout: 3_000, wake: {})
         committer.commit(SealedBatch(parts: [], membership: Member(), versions: [], encoders: [:]))
-        #expect(committer.hasBatch)
+        #expect(committer.hasBatchInFlight)
         for _ in 1...4 {
             now.milliseconds.add(60_000, ordering: .relaxed)
             #expect(try committer.takeReport() == nil, "a minute between two checks counts as one second")
@@ -66,6 +67,6 @@ import Testing
         #expect(throws: TransportFailure.abort("the Kafka client did not complete a transaction within 3 s")) {
             _ = try committer.takeReport()
         }
-        #expect(committer.hasBatch)
+        #expect(committer.hasBatchInFlight)
     }
 }

@@ -6,17 +6,17 @@ import Testing
 @Suite struct InputSilenceTests {
     private let partition = TopicPartition(topic: "orders", partition: 0)
 
-    @Test func whoeverDoesNotAnswerForAWhileIsNamedOnce() {
+    @Test func unresponsiveInputIsReportedOnce() {
         var silence = InputSilence()
-        var answer: EndAnswer?
+        var sample: EndOffsetSample?
         func event(_ now: Int64) -> WorkerEvent? {
-            silence.event(of: [partition], at: now, reading: 1_000_000 + now) { _ in answer }
+            silence.event(of: [partition], at: now, wallTime: 1_000_000 + now) { _ in sample }
         }
         #expect(event(0) == nil && event(15_000) == nil)
         #expect(event(15_001) == .inputsSilent([partition], milliseconds: 15_001))
         #expect(event(15_200) == nil)
-        answer = EndAnswer(offset: 7, askedAt: 1_015_300)
-        #expect(event(15_400) == .inputsAnswer)
+        sample = EndOffsetSample(offset: 7, requestedAt: 1_015_300)
+        #expect(event(15_400) == .inputsResponding)
         #expect(event(30_300) == nil)
         // The reported duration is the age of the last response.
         #expect(event(30_301) == .inputsSilent([partition], milliseconds: 15_001))

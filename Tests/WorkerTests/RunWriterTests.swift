@@ -14,7 +14,7 @@ import Worker
         return [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: number * 7_919 % 40_000)
     }
 
-    private static func message(_ number: Int) -> KeepingSink.Kept {
+    private static func message(_ number: Int) -> RecordingSink.RecordedMessage {
         .init(
             topic: number % 3 == 0 ? "a" : "b", partition: Int32(number % 4),
             key: number % 5 == 0 ? nil : [UInt8(truncatingIfNeeded: number)],
@@ -25,59 +25,59 @@ import Worker
     private static func write(_ numbers: Range<Int>, to run: RunWriter) throws {
         for number in numbers {
             let message = message(number)
-            #expect(run.number == number - numbers.lowerBound)
+            #expect(run.nextMessageIndex == number - numbers.lowerBound)
             try run.add(
-                topic: run.topicNumber(message.topic), partition: message.partition, key: message.key,
+                topic: run.topicIndex(message.topic), partition: message.partition, key: message.key,
                 value: value(number),
-                headers: number % 3 == 2 ? run.headersNumber(message.headers) : number % 3,
+                headers: number % 3 == 2 ? run.addHeaders(message.headers) : number % 3,
                 isTracked: message.isTracked)
         }
     }
 
-    @Test func everythingArrivesInOrderThroughLittleMemory() throws {
-        let sink = KeepingSink()
+    @Test func messagesArriveInOrderWithBoundedMemory() throws {
+        let sink = RecordingSink()
         sink.outcomes = [.committed(offsets: [1]), .committed(offsets: [2])]
         let run = RunWriter(sink, shared: [[RunWriterTests.shared]])
         try RunWriterTests.write(0..<2_000, to: run)
-        #expect(sink.kept.count > 1_900, "full runs are flushed before the commit")
+        #expect(sink.recorded.count > 1_900, "full runs are flushed before the commit")
         #expect(try run.commit(.none) == .committed(offsets: [1]))
-        #expect(sink.kept == (0..<2_000).map(RunWriterTests.message))
+        #expect(sink.recorded == (0..<2_000).map(RunWriterTests.message))
         #expect(sink.runBytes.allSatisfy { $0 < 128 << 10 + 40_001 } && sink.runBytes.count > 200)
         // The next transaction's message indexes start at 0 again.
-        run.removeAll()
-        sink.kept = []
+        run.reset()
+        sink.recorded = []
         try RunWriterTests.write(30..<32, to: run)
-        #expect(sink.kept.isEmpty, "a small run is buffered until the commit")
+        #expect(sink.recorded.isEmpty, "a small run is buffered until the commit")
         #expect(try run.commit(.none) == .committed(offsets: [2]))
-        #expect(sink.kept == (30..<32).map(RunWriterTests.message))
+        #expect(sink.recorded == (30..<32).map(RunWriterTests.message))
     }
 
-    @Test func whatWasNotHandedOnIsForgotten() throws {
-        let sink = KeepingSink()
+    @Test func resetDiscardsUnflushedMessages() throws {
+        let sink = RecordingSink()
         sink.outcomes = [.committed(offsets: [])]
         let run = RunWriter(sink, shared: [[RunWriterTests.shared]])
         try RunWriterTests.write(1..<4, to: run)
-        run.removeAll()
+        run.reset()
         #expect(try run.commit(.none) == .committed(offsets: []))
-        #expect(sink.kept.isEmpty)
+        #expect(sink.recorded.isEmpty)
     }
 
-    @Test func manySmallMessagesAreHandedOnByTheirNumber() throws {
-        let sink = KeepingSink()
+    @Test func smallMessagesAreFlushedByCount() throws {
+        let sink = RecordingSink()
         let run = RunWriter(sink)
-        for _ in 0..<10_000 { try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: nil) }
-        #expect(sink.kept.count >= 9_000 && sink.runBytes.count < 100)
+        for _ in 0..<10_000 { try run.add(topic: run.topicIndex("a"), partition: 0, key: nil, value: nil) }
+        #expect(sink.recorded.count >= 9_000 && sink.runBytes.count < 100)
     }
 
-    @Test func theMemoryOfAHugeMessageIsGivenBack() throws {
-        let sink = KeepingSink()
+    @Test func bufferOfAHugeMessageIsReleased() throws {
+        let sink = RecordingSink()
         let run = RunWriter(sink)
         let before = ObjectIdentifier(run.bytes)
-        try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 200 << 10))
+        try run.add(topic: run.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 200 << 10))
         #expect(ObjectIdentifier(run.bytes) == before, "a buffer of normal size is reused")
-        try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 8 << 20))
+        try run.add(topic: run.topicIndex("a"), partition: 0, key: nil, value: [UInt8](repeating: 7, count: 8 << 20))
         let now = run.bytes
-        try run.add(topic: run.topicNumber("a"), partition: 0, key: nil, value: [1])
+        try run.add(topic: run.topicIndex("a"), partition: 0, key: nil, value: [1])
         #expect(run.bytes === now && now.count == 1)
         #expect(sink.runBytes.last == 8 << 20)
     }

@@ -21,38 +21,39 @@ import Testing
 
     /// Applies an event (a click by default) with the given event time, Kafka timestamp and system clock time.
     private static func apply(
-        at occurred: Int64, timestamp: Int64, reading: Int64, _ more: String = "\"type\":\"click\""
+        at occurred: Int64, timestamp: Int64, wallTime: Int64, _ extraFields: String = "\"type\":\"click\""
     ) throws -> Disposition {
         let value = Array(
-            "{\(more),\"event_id\":\"e\",\"customer_id\":\"c\",\"occurred_at\":\"\(CivilTime.text(occurred))\"}"
+            "{\(extraFields),\"event_id\":\"e\",\"customer_id\":\"c\",\"occurred_at\":\"\(CivilTime.text(occurred))\"}"
                 .utf8)
         return try value.withUnsafeBytes { value in
             try Array("c".utf8).withUnsafeBytes { key in
-                try applier().apply(value, RecordContext(input: 0, key: key, timestamp: timestamp, reading: reading))
+                try applier().apply(value, RecordContext(input: 0, key: key, timestamp: timestamp, wallTime: wallTime))
             }
         }
     }
 
-    @Test func aGoodEventIsTakenByAMachineThatIsBehind() throws {
+    @Test func validEventIsAcceptedWhenTheClockIsBehind() throws {
         for behind in [3_600_000, Self.day] {
-            #expect(try Self.apply(at: Self.now, timestamp: Self.now, reading: Self.now - behind) == .accepted)
+            #expect(try Self.apply(at: Self.now, timestamp: Self.now, wallTime: Self.now - behind) == .accepted)
         }
     }
 
-    @Test func whatIsAheadOfItsOwnRecordIsRejected() throws {
+    @Test func eventAheadOfItsKafkaTimestampIsRejected() throws {
         let early = Disposition.rejected(Rejection(.tooFarInFuture, field: "occurred_at"))
-        #expect(try Self.apply(at: Self.now + 600_001, timestamp: Self.now, reading: Self.now) == early)
+        #expect(try Self.apply(at: Self.now + 600_001, timestamp: Self.now, wallTime: Self.now) == early)
         let ahead = Self.now + Self.day + 600_001
         #expect(
-            try Self.apply(at: ahead, timestamp: ahead, reading: Self.now) == early, "the producer's clock is wrong too"
+            try Self.apply(at: ahead, timestamp: ahead, wallTime: Self.now) == early,
+            "the producer's clock is wrong too"
         )
     }
 
     /// An `updated_at` in the future would override every update of that order until then.
-    @Test func anOrderThatWasChangedInTheFutureIsRejected() throws {
+    @Test func orderUpdatedInTheFutureIsRejected() throws {
         func order(updatedAt: Int64) throws -> Disposition {
             try Self.apply(
-                at: Self.now, timestamp: Self.now, reading: Self.now,
+                at: Self.now, timestamp: Self.now, wallTime: Self.now,
                 "\"type\":\"order\",\"order_id\":\"o\",\"amount\":1,\"status\":\"counts\",\"updated_at\":\"\(CivilTime.text(updatedAt))\""
             )
         }
@@ -65,20 +66,20 @@ import Testing
     }
 
     /// The clock is not steady just after start-up, or while a jump is unconfirmed.
-    @Test func aClockIsSteadyWhenItHasBeenSoForAWhile() {
+    @Test func clockBecomesSteadyAfterASettlingPeriod() {
         let time = Mutex((real: Self.now, monotonic: Int64(0)))
-        let clock = TrustedClock(agreement: 30_000, sources: { time.withLock { $0 } })
-        let go = { (milliseconds: Int64, jump: Int64) in
+        let clock = TrustedClock(settleTime: 30_000, sources: { time.withLock { $0 } })
+        let advance = { (milliseconds: Int64, jump: Int64) in
             time.withLock { $0 = ($0.real + milliseconds + jump, $0.monotonic + milliseconds) }
             _ = clock.now()
         }
-        go(59_999, 0)
+        advance(59_999, 0)
         #expect(!clock.isSteady)
-        go(1, 0)
+        advance(1, 0)
         #expect(clock.isSteady)
-        go(1, 3_600_000)
+        advance(1, 3_600_000)
         #expect(!clock.isSteady)
-        go(30_000, 0)
+        advance(30_000, 0)
         #expect(clock.isSteady)
     }
 }

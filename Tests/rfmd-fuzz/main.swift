@@ -30,7 +30,7 @@ case "--words":
     print(target.dictionary, terminator: "")
     exit(0)
 case "--longest":
-    print(target.longest)
+    print(target.maxLength)
     exit(0)
 default: break
 }

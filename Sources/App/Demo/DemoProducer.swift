@@ -3,7 +3,7 @@ import CRDKafka
 import Model
 
 /// Counts of the records sent. The demo uses them for its summary and to wait until rfmd has read everything.
-package struct DemoSent: Equatable, Sendable {
+package struct DemoSentCounts: Equatable, Sendable {
     package var events = 0
     package var purchases = 0
     package var refunds = 0
@@ -13,25 +13,25 @@ package struct DemoSent: Equatable, Sendable {
     /// The number of customers with at least one valid record.
     package var customers = 0
     /// The end offset of each partition.
-    package var ends: [Int64]
+    package var endOffsets: [Int64]
 }
 
 package final class DemoProducer {
     private let topic: String
     private let partitions: Int32
-    private let delivery: Handle.Delivery
-    private let handle: Handle
+    private let delivery: DemoClient.Delivery
+    private let handle: DemoClient
     private var customers: Set<[UInt8]> = []
-    private var counts: DemoSent
+    private var counts: DemoSentCounts
 
     /// Creates a producer for `topic`, which must be empty and have no other producers.
     package init(_ cluster: MockCluster, topic: String, partitions: Int32) throws(DemoFailure) {
         self.topic = topic
         self.partitions = partitions
-        delivery = Handle.Delivery()
-        counts = DemoSent(ends: [Int64](repeating: 0, count: Int(partitions)))
+        delivery = DemoClient.Delivery()
+        counts = DemoSentCounts(endOffsets: [Int64](repeating: 0, count: Int(partitions)))
         // Compression keeps each partition far below the mock cluster's size limits.
-        handle = try Handle(
+        handle = try DemoClient(
             RD_KAFKA_PRODUCER,
             [
                 ("client.id", "rfmd-demo-shop"), ("linger.ms", "20"),
@@ -39,7 +39,7 @@ package final class DemoProducer {
             ], of: cluster, onDelivery: delivery)
     }
 
-    package var sent: DemoSent {
+    package var sent: DemoSentCounts {
         var sent = counts
         sent.customers = customers.count
         return sent
@@ -50,7 +50,7 @@ package final class DemoProducer {
         for record in records {
             let partition = record.partition(of: partitions)
             try produce(record, partition)
-            counts.ends[Int(partition)] += 1
+            counts.endOffsets[Int(partition)] += 1
             counts.events += 1
             switch record.kind {
             case .purchase: counts.purchases += 1

@@ -24,7 +24,7 @@ package final class DemoShop {
     package static let dayMilliseconds: Int64 = 100
 
     package var bootstrap: String { cluster.bootstrap }
-    package var sent: DemoSent { producer.sent }
+    package var sent: DemoSentCounts { producer.sent }
     package var changes: DemoChanges { watcher.changes }
 
     /// Starts the broker and creates all topics. `duration` is in milliseconds. `watched` lists the topics of tier
@@ -62,12 +62,12 @@ package final class DemoShop {
     /// `isCancelled` returns true. Calls `show` with each line to print. All records have been delivered when it
     /// returns.
     package func run(isCancelled: () -> Bool, show: (String) -> Void) throws(DemoFailure) {
-        let began = Clock.milliseconds
+        let startedAt = Clock.milliseconds
         var days: Int64 = 0
         while !isCancelled() && days * DemoShop.dayMilliseconds < duration {
             try producer.send(generator.nextDay())
             days += 1
-            watch(milliseconds: began + days * DemoShop.dayMilliseconds - Clock.milliseconds, show: show)
+            watch(milliseconds: startedAt + days * DemoShop.dayMilliseconds - Clock.milliseconds, show: show)
         }
         try producer.finish()
     }

@@ -12,13 +12,13 @@ package struct DemoChanges: Equatable, Sendable {
 }
 
 package final class DemoWatcher {
-    private let handle: Handle
+    private let handle: DemoClient
     package private(set) var changes = DemoChanges()
-    private var lines = LineBudget()
+    private var limiter = LineRateLimiter()
 
     /// Creates a consumer that reads every partition of `topics` from the beginning.
     package init(_ cluster: MockCluster, topics: [String], partitions: Int32) throws(DemoFailure) {
-        handle = try Handle(
+        handle = try DemoClient(
             RD_KAFKA_CONSUMER,
             [
                 ("client.id", "rfmd-demo-watcher"), ("group.id", "rfmd-demo-watcher"),
@@ -52,7 +52,7 @@ package final class DemoWatcher {
             if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR, let payload = message.pointee.payload {
                 let event = DemoEvent(UnsafeRawBufferPointer(start: payload, count: message.pointee.len))
                 count(event.kind)
-                if let line = event.line, lines.take(event.kind, at: Clock.milliseconds) { shown.append(line) }
+                if let line = event.line, limiter.admit(event.kind, at: Clock.milliseconds) { shown.append(line) }
             }
         } while Clock.milliseconds < end
         return shown
@@ -70,10 +70,10 @@ package final class DemoWatcher {
 }
 
 /// Limits the output to one line per second for each kind of event, so that no kind crowds out the others.
-private struct LineBudget {
+private struct LineRateLimiter {
     private var nextAt: [DemoEvent.Kind: Int64] = [:]
 
-    mutating func take(_ kind: DemoEvent.Kind, at now: Int64) -> Bool {
+    mutating func admit(_ kind: DemoEvent.Kind, at now: Int64) -> Bool {
         if now < nextAt[kind] ?? .min { return false }
         nextAt[kind] = now + 1_000
         return true

@@ -7,8 +7,8 @@ package struct DemoFailure: Error, Equatable, CustomStringConvertible {
 
     init(_ description: String) { self.description = description }
 
-    init(_ code: rd_kafka_resp_err_t, _ what: String) {
-        self.init("\(what): \(String(cString: rd_kafka_err2str(code)))")
+    init(_ code: rd_kafka_resp_err_t, _ operation: String) {
+        self.init("\(operation): \(String(cString: rd_kafka_err2str(code)))")
     }
 }
 
@@ -18,11 +18,11 @@ package final class MockCluster {
     /// The value for `bootstrap.servers`.
     package let bootstrap: String
     /// The client that owns the cluster's thread and log. It does not connect to any broker.
-    private let host: Handle
+    private let host: DemoClient
     private let cluster: OpaquePointer
 
     package init() throws(DemoFailure) {
-        host = try Handle(RD_KAFKA_PRODUCER, [("client.id", "rfmd-demo-broker")])
+        host = try DemoClient(RD_KAFKA_PRODUCER, [("client.id", "rfmd-demo-broker")])
         guard let cluster = rd_kafka_mock_cluster_new(host.pointer, 1),
             let text = rd_kafka_mock_cluster_bootstraps(cluster)
         else {
@@ -44,7 +44,7 @@ package final class MockCluster {
 }
 
 /// Owns a librdkafka client and destroys it on deinit.
-final class Handle {
+final class DemoClient {
     let pointer: OpaquePointer
     private let onDelivery: Delivery?
     /// Keeps the cluster alive for as long as the client, which would log errors if its broker disappeared.
@@ -68,15 +68,15 @@ final class Handle {
         for (name, value) in settings + address + [("log_level", "3")]
         where rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
             rd_kafka_conf_destroy(conf)
-            throw DemoFailure("\(name): \(Handle.text(text))")
+            throw DemoFailure("\(name): \(DemoClient.text(text))")
         }
         if let onDelivery {
             rd_kafka_conf_set_opaque(conf, Unmanaged.passUnretained(onDelivery).toOpaque())
-            rd_kafka_conf_set_dr_msg_cb(conf, Handle.delivered)
+            rd_kafka_conf_set_dr_msg_cb(conf, DemoClient.delivered)
         }
         guard let pointer = rd_kafka_new(type, conf, &text, text.count) else {
             rd_kafka_conf_destroy(conf)
-            throw DemoFailure(Handle.text(text))
+            throw DemoFailure(DemoClient.text(text))
         }
         self.pointer = pointer
         self.onDelivery = onDelivery

@@ -23,21 +23,21 @@ package struct ShopperGenerator: Sendable {
     private struct Shopper: Sendable {
         var name: String
         /// The average number of days between purchases.
-        var gap: Int64
+        var daysBetweenPurchases: Int64
         /// The range of purchase amounts, in major currency units.
         var amount: ClosedRange<Int64>
         /// The percentage of days on which the shopper browses.
-        var curiosity: Int64
-        var arrives: Int64
+        var browsePercent: Int64
+        var arrivalDay: Int64
         /// The day on which the shopper stops buying.
-        var fades: Int64
+        var fadeDay: Int64
         /// The day on which the shopper starts buying again.
-        var returns: Int64
+        var returnDay: Int64
         var nextPurchase: Int64
         var lastOrder: (id: String, amount: Int64)?
     }
 
-    private var dice: ShopperRandom
+    private var random: ShopperRandom
     private var shoppers: [Shopper] = []
     private let start: Int64
     private var day: Int64 = 0
@@ -53,28 +53,30 @@ package struct ShopperGenerator: Sendable {
 
     /// Creates `count` shoppers. `start` is the first simulated midnight, in UTC milliseconds.
     package init(seed: UInt64, shoppers count: Int, start: Int64) {
-        dice = ShopperRandom(seed: seed)
+        random = ShopperRandom(seed: seed)
         self.start = start
         for number in 0..<count {
             let name = "\(ShopperGenerator.names[number % ShopperGenerator.names.count])-\(number + 1)"
-            shoppers.append(ShopperGenerator.shopper(name, &dice))
+            shoppers.append(ShopperGenerator.shopper(name, &random))
         }
     }
 
-    private static func shopper(_ name: String, _ dice: inout ShopperRandom) -> Shopper {
-        let arrives = dice.holds(percent: 60) ? dice.number(0...2) : dice.number(3...60)
+    private static func shopper(_ name: String, _ random: inout ShopperRandom) -> Shopper {
+        let arrivalDay = random.chance(percent: 60) ? random.number(0...2) : random.number(3...60)
         var shopper = Shopper(
-            name: name, gap: 20, amount: 15...80, curiosity: 35, arrives: arrives, fades: .max, returns: .max,
-            nextPurchase: arrives)
-        switch dice.number(1...10) {
-        case 1...3: (shopper.gap, shopper.amount, shopper.curiosity) = (dice.number(2...5), 90...320, 80)
-        case 4...6: (shopper.gap, shopper.amount) = (dice.number(6...12), 40...150)
-        case 7...9: (shopper.gap, shopper.amount) = (dice.number(15...30), 10...60)
+            name: name, daysBetweenPurchases: 20, amount: 15...80, browsePercent: 35, arrivalDay: arrivalDay,
+            fadeDay: .max, returnDay: .max,
+            nextPurchase: arrivalDay)
+        switch random.number(1...10) {
+        case 1...3:
+            (shopper.daysBetweenPurchases, shopper.amount, shopper.browsePercent) = (random.number(2...5), 90...320, 80)
+        case 4...6: (shopper.daysBetweenPurchases, shopper.amount) = (random.number(6...12), 40...150)
+        case 7...9: (shopper.daysBetweenPurchases, shopper.amount) = (random.number(15...30), 10...60)
         default: shopper.nextPurchase = .max
         }
-        if dice.holds(percent: 60) {
-            shopper.fades = arrives + dice.number(12...70)
-            if dice.holds(percent: 50) { shopper.returns = shopper.fades + dice.number(18...50) }
+        if random.chance(percent: 60) {
+            shopper.fadeDay = arrivalDay + random.number(12...70)
+            if random.chance(percent: 50) { shopper.returnDay = shopper.fadeDay + random.number(18...50) }
         }
         return shopper
     }
@@ -82,9 +84,9 @@ package struct ShopperGenerator: Sendable {
     /// Returns all records of the next day, in time order.
     package mutating func nextDay() -> [DemoRecord] {
         var records: [DemoRecord] = []
-        for index in shoppers.indices where shoppers[index].arrives <= day {
-            let isAway = day >= shoppers[index].fades && day < shoppers[index].returns
-            look(index, isAway: isAway, &records)
+        for index in shoppers.indices where shoppers[index].arrivalDay <= day {
+            let isAway = day >= shoppers[index].fadeDay && day < shoppers[index].returnDay
+            browse(index, isAway: isAway, &records)
             if day >= shoppers[index].nextPurchase && !isAway { buy(index, &records) }
         }
         day += 1
@@ -92,47 +94,48 @@ package struct ShopperGenerator: Sendable {
         return records.sorted { $0.occurredAt < $1.occurredAt }
     }
 
-    private mutating func look(_ index: Int, isAway: Bool, _ records: inout [DemoRecord]) {
+    private mutating func browse(_ index: Int, isAway: Bool, _ records: inout [DemoRecord]) {
         let shopper = shoppers[index]
         // Browsing does not stop at once. It dies down within two weeks of the last purchase.
-        let curiosity = isAway ? shopper.curiosity / (2 + (day - shopper.fades) / 3) : shopper.curiosity
-        if !dice.holds(percent: curiosity) { return }
-        for _ in 0..<dice.number(1...3) {
+        let browsePercent = isAway ? shopper.browsePercent / (2 + (day - shopper.fadeDay) / 3) : shopper.browsePercent
+        if !random.chance(percent: browsePercent) { return }
+        for _ in 0..<random.number(1...3) {
             let id = newID()
-            let action = dice.one(of: ShopperGenerator.actions)
-            let product = dice.one(of: ShopperGenerator.products)
+            let action = random.one(of: ShopperGenerator.actions)
+            let product = random.one(of: ShopperGenerator.products)
             records.append(
-                record(.click, shopper.name, id, at: instant(), "\"action\":\"\(action)\",\"product\":\"\(product)\""))
+                record(
+                    .click, shopper.name, id, at: randomTime(), "\"action\":\"\(action)\",\"product\":\"\(product)\""))
         }
     }
 
     private mutating func buy(_ index: Int, _ records: inout [DemoRecord]) {
         let shopper = shoppers[index]
-        let at = instant()
+        let at = randomTime()
         // Occasionally, the previous order is refunded at the time of the next purchase.
-        if let order = shopper.lastOrder, dice.once(in: 15) {
-            let amount = dice.holds(percent: 50) ? ",\"amount\":\"\(ShopperGenerator.money(order.amount / 2))\"" : ""
+        if let order = shopper.lastOrder, random.once(in: 15) {
+            let amount = random.chance(percent: 50) ? ",\"amount\":\"\(ShopperGenerator.money(order.amount / 2))\"" : ""
             records.append(record(.refund, shopper.name, newID(), at: at, "\"order_id\":\"\(order.id)\"\(amount)"))
         }
         let id = newID()
-        let cents = dice.number(shopper.amount) * 100 + dice.number(0...99)
+        let cents = random.number(shopper.amount) * 100 + random.number(0...99)
         let purchase = record(
             .purchase, shopper.name, id, at: at,
             "\"order_id\":\"o-\(id)\",\"amount\":\"\(ShopperGenerator.money(cents))\"")
         records.append(purchase)
-        if dice.once(in: 50) {
-            var again = purchase
-            again.kind = .duplicate
-            records.append(again)
+        if random.once(in: 50) {
+            var duplicate = purchase
+            duplicate.kind = .duplicate
+            records.append(duplicate)
         }
-        if dice.once(in: 120) { records.append(bad(shopper.name, at: at)) }
+        if random.once(in: 120) { records.append(bad(shopper.name, at: at)) }
         shoppers[index].lastOrder = ("o-\(id)", cents)
-        shoppers[index].nextPurchase = day + max(1, shopper.gap + dice.number(-1...1))
+        shoppers[index].nextPurchase = day + max(1, shopper.daysBetweenPurchases + random.number(-1...1))
     }
 
     /// Returns an invalid record, such as a faulty till might send.
     private mutating func bad(_ name: String, at: Int64) -> DemoRecord {
-        switch dice.number(1...3) {
+        switch random.number(1...3) {
         case 1: return record(.bad, name, newID(), at: at, "\"amount\":\"-5.00\"", type: "purchase")
         case 2: return record(.bad, name, newID(), at: at, "\"amount\":\"12.3456\"", type: "purchase")
         default:
@@ -146,8 +149,8 @@ package struct ShopperGenerator: Sendable {
         return "e\(lastEventID)"
     }
 
-    private mutating func instant() -> Int64 {
-        start + day * CivilTime.millisecondsPerDay + dice.number(0...CivilTime.millisecondsPerDay - 1)
+    private mutating func randomTime() -> Int64 {
+        start + day * CivilTime.millisecondsPerDay + random.number(0...CivilTime.millisecondsPerDay - 1)
     }
 
     private func record(

@@ -15,7 +15,7 @@ struct ShopperRandom {
     mutating func once(in times: Int64) -> Bool { number(1...times) == 1 }
 
     /// Returns true with a probability of `percent` in 100.
-    mutating func holds(percent: Int64) -> Bool { number(1...100) <= percent }
+    mutating func chance(percent: Int64) -> Bool { number(1...100) <= percent }
 
     mutating func one<Element>(of elements: [Element]) -> Element {
         elements[Int(number(0...Int64(elements.count - 1)))]

@@ -4,7 +4,7 @@ import Glibc
 import Model
 
 package struct Invocation: Sendable {
-    package var verb: String
+    package var command: String
     /// The value of each option. If an option was given more than once, this is its last value.
     package var values: [String: String] = [:]
     package var repeated: [String: [String]] = [:]
@@ -12,7 +12,7 @@ package struct Invocation: Sendable {
     package var operands: [String] = []
 
     /// The names of all options that were given.
-    package var given: Set<String> { flags.union(values.keys) }
+    package var givenOptions: Set<String> { flags.union(values.keys) }
 
     package func value(_ option: String) -> String? { values[option] }
 
@@ -38,17 +38,17 @@ package enum CommandLineParser {
     package static func parse(_ arguments: [String]) -> ParseResult {
         guard let name = arguments.first else { return .usage(Help.overview) }
         if name == "--help" || name == "-h" { return .help(Help.overview) }
-        if name == "--version" { return .run(Invocation(verb: "version")) }
-        guard let verb = OptionTable.verbs.first(where: { $0.name == name }) else {
+        if name == "--version" { return .run(Invocation(command: "version")) }
+        guard let command = OptionTable.commands.first(where: { $0.name == name }) else {
             let hint =
-                Spelling.nearest(name, among: OptionTable.verbs.map(\.name)).map { "; did you mean '\($0)'?" } ?? ""
+                Spelling.nearest(name, among: OptionTable.commands.map(\.name)).map { "; did you mean '\($0)'?" } ?? ""
             return .usage("rfmd: there is no command '\(name)'\(hint)\nTry 'rfmd help'.\n")
         }
-        return parse(verb, Array(arguments.dropFirst()))
+        return parse(command, Array(arguments.dropFirst()))
     }
 
-    private static func parse(_ verb: CommandSpec, _ arguments: [String]) -> ParseResult {
-        let options = verb.options
+    private static func parse(_ command: CommandSpec, _ arguments: [String]) -> ParseResult {
+        let options = command.options
         // getopt_long would accept abbreviated long options. Check the names first, so that only full names are
         // accepted.
         var isValue = false
@@ -64,15 +64,15 @@ package enum CommandLineParser {
             }
             guard argument.hasPrefix("--") else { continue }
             let name = String(argument.dropFirst(2).prefix { $0 != "=" })
-            if name == "help" { return .help(Help.text(verb)) }
+            if name == "help" { return .help(Help.text(command)) }
             guard let option = options.first(where: { $0.name == name }) else {
                 let hint = Spelling.nearest(name, among: options.map(\.name)).map { "; did you mean '--\($0)'?" } ?? ""
-                return usage(verb, "there is no option '--\(name)'\(hint)")
+                return usage(command, "there is no option '--\(name)'\(hint)")
             }
             isValue = option.argument != nil && !argument.contains("=")
         }
-        var invocation = Invocation(verb: verb.name)
-        var strings: [UnsafeMutablePointer<CChar>?] = (["rfmd " + verb.name] + arguments).map { strdup($0) }
+        var invocation = Invocation(command: command.name)
+        var strings: [UnsafeMutablePointer<CChar>?] = (["rfmd " + command.name] + arguments).map { strdup($0) }
         strings.append(nil)
         var names = options.map { strdup($0.name) }
         defer { for string in strings + names { free(string) } }
@@ -91,11 +91,11 @@ package enum CommandLineParser {
         while true {
             var code = getopt_long(Int32(strings.count - 1), &strings, ":h" + letters.joined(), table, nil)
             if code == -1 { break }
-            if let place = options.firstIndex(where: { $0.letter?.asciiValue.map(Int32.init) == code }) {
-                code = 256 + Int32(place)
+            if let index = options.firstIndex(where: { $0.letter?.asciiValue.map(Int32.init) == code }) {
+                code = 256 + Int32(index)
             }
             switch code {
-            case 104: return .help(Help.text(verb))
+            case 104: return .help(Help.text(command))
             case 256...:
                 let option = options[Int(code) - 256]
                 if option.argument == nil {
@@ -104,32 +104,33 @@ package enum CommandLineParser {
                     invocation.add(String(cString: rfmd_getopt_argument()), of: option.name)
                 }
             case 58:
-                return usage(verb, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' needs a value")
+                return usage(command, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' needs a value")
             default:
-                return usage(verb, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' is not understood")
+                return usage(command, "'\(String(cString: strings[Int(rfmd_getopt_index()) - 1]!))' is not understood")
             }
         }
         invocation.operands = (Int(rfmd_getopt_index())..<strings.count - 1).map { String(cString: strings[$0]!) }
         for option in options where option.isRequired && invocation.values[option.name] == nil {
-            return usage(verb, "'--\(option.name) \(option.argument ?? "")' is required")
+            return usage(command, "'--\(option.name) \(option.argument ?? "")' is required")
         }
-        guard verb.operandCount.contains(invocation.operands.count) else {
+        guard command.operandCount.contains(invocation.operands.count) else {
             return usage(
-                verb,
-                verb.operands.isEmpty
-                    ? "takes no operands, found '\(invocation.operands[0])'" : "expected \(verb.operands)")
+                command,
+                command.operands.isEmpty
+                    ? "takes no operands, found '\(invocation.operands[0])'" : "expected \(command.operands)")
         }
-        if verb.operandIsConfig, let operand = invocation.operands.first {
+        if command.operandIsConfig, let operand = invocation.operands.first {
             if let path = invocation.value("config"), path != operand {
-                return usage(verb, "'\(operand)' and --config '\(path)' name different configurations; give only one")
+                return usage(
+                    command, "'\(operand)' and --config '\(path)' name different configurations; give only one")
             }
             invocation.add(operand, of: "config")
         }
         return .run(invocation)
     }
 
-    private static func usage(_ verb: CommandSpec, _ message: String) -> ParseResult {
-        .usage("rfmd \(verb.name): \(message)\n\(Help.usageLine(verb))Try 'rfmd \(verb.name) --help'.\n")
+    private static func usage(_ command: CommandSpec, _ message: String) -> ParseResult {
+        .usage("rfmd \(command.name): \(message)\n\(Help.usageLine(command))Try 'rfmd \(command.name) --help'.\n")
     }
 
     /// Parses a duration such as `20s`, `2m`, `500ms` or `1h` into milliseconds. Returns nil if the text is invalid.

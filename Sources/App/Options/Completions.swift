@@ -11,7 +11,7 @@ package enum Completions {
         }
     }
 
-    private static var options: [Option] { OptionTable.verbs.flatMap(\.options).filter { $0.argument != nil } }
+    private static var options: [Option] { OptionTable.commands.flatMap(\.options).filter { $0.argument != nil } }
 
     /// Returns the short form of an option, if it has one, and its long form.
     private static func spellings(of option: Option) -> [String] {
@@ -25,11 +25,11 @@ package enum Completions {
 
     private static var bash: String {
         var cases = ""
-        for verb in OptionTable.verbs {
-            let words = (verb.options.flatMap { spellings(of: $0) } + ["--help"]).joined(separator: " ")
-            let operands = verb.operandWords.joined(separator: " ")
-            let files = verb.takesFiles ? "yes" : ""
-            cases += "        \(verb.name)) options=\"\(words)\" operands=\"\(operands)\" files=\(files) ;;\n"
+        for command in OptionTable.commands {
+            let words = (command.options.flatMap { spellings(of: $0) } + ["--help"]).joined(separator: " ")
+            let operands = command.operandWords.joined(separator: " ")
+            let files = command.takesFiles ? "yes" : ""
+            cases += "        \(command.name)) options=\"\(words)\" operands=\"\(operands)\" files=\(files) ;;\n"
         }
         return """
             # bash completion for rfmd
@@ -37,7 +37,7 @@ package enum Completions {
                 local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} options= operands= files=
                 COMPREPLY=()
                 if [ "$COMP_CWORD" -eq 1 ]; then
-                    COMPREPLY=($(compgen -W "\(OptionTable.verbs.map(\.name).joined(separator: " "))" -- "$current"))
+                    COMPREPLY=($(compgen -W "\(OptionTable.commands.map(\.name).joined(separator: " "))" -- "$current"))
                     return
                 fi
                 case $previous in
@@ -59,13 +59,13 @@ package enum Completions {
 
     private static var zsh: String {
         var text = "#compdef rfmd\n_rfmd() {\n    if (( CURRENT == 2 )); then\n        local -a subcommands=(\n"
-        for verb in OptionTable.verbs { text += "            '\(verb.name):\(quoted(verb.summary))'\n" }
+        for command in OptionTable.commands { text += "            '\(command.name):\(quoted(command.summary))'\n" }
         text += "        )\n        _describe command subcommands\n        return\n    fi\n"
         // Drop the program name, so that `_arguments` numbers the command's operands from one.
         text += "    shift words\n    (( CURRENT-- ))\n    case $words[1] in\n"
-        for verb in OptionTable.verbs {
+        for command in OptionTable.commands {
             var arguments: [String] = []
-            for option in verb.options {
+            for option in command.options {
                 let argument = option.argument.map { ":\($0):\(option.takesFile ? "_files" : " ")" } ?? ""
                 let description = "[\(quoted(option.help))]\(argument)"
                 // A value may be attached to a short option (`+`), or follow a long option after an equals sign (`=`).
@@ -75,26 +75,26 @@ package enum Completions {
                 arguments.append("'--\(option.name)\(option.argument == nil ? "" : "=")\(description)'")
             }
             arguments.append("'--help[print help]'")
-            if verb.takesFiles { arguments.append("'*:file:_files'") }
-            if !verb.operandWords.isEmpty {
-                arguments.append("'1:operand:(\(verb.operandWords.joined(separator: " ")))'")
+            if command.takesFiles { arguments.append("'*:file:_files'") }
+            if !command.operandWords.isEmpty {
+                arguments.append("'1:operand:(\(command.operandWords.joined(separator: " ")))'")
             }
-            text += "        \(verb.name)) _arguments \(arguments.joined(separator: " ")) ;;\n"
+            text += "        \(command.name)) _arguments \(arguments.joined(separator: " ")) ;;\n"
         }
         return text + "    esac\n}\n_rfmd \"$@\"\n"
     }
 
     private static var fish: String {
         var text = "# fish completion for rfmd\n"
-        for verb in OptionTable.verbs {
-            let isSeen = "complete -c rfmd -n '__fish_seen_subcommand_from \(verb.name)'"
-            let operands = verb.operandWords.isEmpty ? "" : " -a '\(verb.operandWords.joined(separator: " "))'"
-            text += "complete -c rfmd -n __fish_use_subcommand -f -a \(verb.name) -d '\(quoted(verb.summary))'\n"
-            if !verb.takesFiles { text += "\(isSeen) -f\(operands)\n" }
-            for option in verb.options {
+        for command in OptionTable.commands {
+            let commandPrefix = "complete -c rfmd -n '__fish_seen_subcommand_from \(command.name)'"
+            let operands = command.operandWords.isEmpty ? "" : " -a '\(command.operandWords.joined(separator: " "))'"
+            text += "complete -c rfmd -n __fish_use_subcommand -f -a \(command.name) -d '\(quoted(command.summary))'\n"
+            if !command.takesFiles { text += "\(commandPrefix) -f\(operands)\n" }
+            for option in command.options {
                 let argument = option.argument == nil ? "" : option.takesFile ? " -r -F" : " -x"
                 let short = option.letter.map { " -s \($0)" } ?? ""
-                text += "\(isSeen)\(short) -l \(option.name)\(argument) -d '\(quoted(option.help))'\n"
+                text += "\(commandPrefix)\(short) -l \(option.name)\(argument) -d '\(quoted(option.help))'\n"
             }
         }
         return text

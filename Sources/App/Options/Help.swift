@@ -8,7 +8,7 @@ package enum Help {
         var text = wrapped(
             "rfmd tracks each customer's recency, frequency and monetary value, and emits changes exactly once.")
         text += "\nUsage: rfmd COMMAND [OPTIONS]\n"
-        let nameWidth = OptionTable.verbs.map(\.name.count).max() ?? 0
+        let nameWidth = OptionTable.commands.map(\.name.count).max() ?? 0
         for group in CommandGroup.allCases {
             text += "\n\(group.heading):\n"
             for command in group.commands { text += row(command.name, command.summary, labelWidth: nameWidth) }

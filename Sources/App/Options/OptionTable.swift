@@ -42,7 +42,7 @@ package enum CommandGroup: CaseIterable, Sendable {
     }
 
     /// The commands of this group, in the order of the table.
-    var commands: [CommandSpec] { OptionTable.verbs.filter { $0.group == self } }
+    var commands: [CommandSpec] { OptionTable.commands.filter { $0.group == self } }
 }
 
 package struct CommandSpec: Sendable {
@@ -76,7 +76,7 @@ package struct CommandSpec: Sendable {
 
     /// The words to offer when completing the first operand. It is empty unless that operand is a fixed choice.
     var operandWords: [String] {
-        if operands == "[COMMAND]" { return OptionTable.verbs.map(\.name) }
+        if operands == "[COMMAND]" { return OptionTable.commands.map(\.name) }
         if operands.hasPrefix("[") { return [] }
         let words = operands.prefix { $0 != " " && $0 != "." }
         return takesFiles ? [] : words.split(separator: "|").map(String.init)
@@ -97,7 +97,7 @@ package enum OptionTable {
     private static let state = Option(
         "state", "FILE", help: "query this file, written by 'rfmd replay --state NAME.snapshot', instead of the daemon")
 
-    package static let verbs: [CommandSpec] = [
+    package static let commands: [CommandSpec] = [
         CommandSpec(
             "run", "read events from Kafka and publish changes until SIGTERM", group: .service,
             details: """

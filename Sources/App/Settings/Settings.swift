@@ -30,7 +30,7 @@ package struct Settings: Sendable {
         case firstStart
         case earliest
         /// An RFC 3339 time. The Daemon target parses and validates it.
-        case instant(String, FileLocation)
+        case timestamp(String, FileLocation)
     }
 }
 
@@ -40,7 +40,7 @@ package struct KafkaSettings: Sendable {
     /// The librdkafka properties, as strings.
     package var properties: [(name: String, value: Located<String>)] = []
     /// The systemd credentials that were not read, because this process has no access to them.
-    package var unread: [Located<String>] = []
+    package var unreadCredentials: [Located<String>] = []
 }
 
 package struct InputSettings: Sendable {
@@ -53,7 +53,7 @@ package struct InputSettings: Sendable {
         case constant(Located<String>)
     }
 
-    package var topic = Located("", place: FileLocation(line: 0, column: 0))
+    package var topic = Located("", location: FileLocation(line: 0, column: 0))
     package var format = Format.native
     /// Set if the intake converts this input's records to native events. The properties below apply only to inputs that
     /// shards read directly.
@@ -72,14 +72,14 @@ package struct InputSettings: Sendable {
 }
 
 package struct TimeSettings: Sendable {
-    package var zone = Located("UTC", place: FileLocation(line: 1, column: 1))
+    package var zone = Located("UTC", location: FileLocation(line: 1, column: 1))
     package var usesEventClock = false
     /// How far in the future an event's time may be, in milliseconds.
     package var maxFuture: Int64 = 600_000
 }
 
 package struct MoneySettings: Sendable {
-    package var currency = Located("USD", place: FileLocation(line: 1, column: 1))
+    package var currency = Located("USD", location: FileLocation(line: 1, column: 1))
     package var rates: [(currency: Located<String>, rate: Located<String>)] = []
 }
 
@@ -88,7 +88,7 @@ package struct LadderSettings: Sendable {
         package var name: String
         package var labels: [String: String]
         package var when: Located<String>?
-        package var place: FileLocation
+        package var location: FileLocation
     }
 
     package var name: Located<String>
@@ -121,7 +121,7 @@ package struct LimitSettings: Sendable {
 
 package struct SnapshotSettings: Sendable {
     package var folder = Located(
-        "/var/lib/rfmd/snapshots", place: FileLocation(line: 1, column: 1), key: "snapshots.folder")
+        "/var/lib/rfmd/snapshots", location: FileLocation(line: 1, column: 1), key: "snapshots.folder")
     /// The interval between snapshots, in milliseconds.
     package var every: Int64 = 300_000
     package var keep = 2

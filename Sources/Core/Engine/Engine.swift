@@ -22,7 +22,7 @@ package final class Engine {
     var table: CustomerTable
     var store = EntryStore()
     var wheel = DeadlineWheel()
-    var ahead = Lookahead()
+    var prefetchQueue = Lookahead()
     var headcount = Headcount()
 
     package internal(set) var rules: Ruleset
@@ -39,7 +39,7 @@ package final class Engine {
     /// The foreign currencies of the orders, each with the exchange rate that applied when the order was read.
     var paidRates: [PaidRate] = []
     /// The ordinal of the next customer to prune when the state is low on space (see StateSize).
-    var forgetCursor = 0
+    var pruneCursor = 0
 
     /// The key for hashing order and event ids. It comes from the genesis.
     package let key: UInt64
@@ -60,8 +60,8 @@ package final class Engine {
     package internal(set) var firedDeadlines: UInt64 = 0
 
     /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.
-    private var today = Today.none
-    private var otherDay = Today.none
+    private var today = DaySpan.none
+    private var otherDay = DaySpan.none
     /// Scratch buffers that every decision reuses.
     let windowValues: UnsafeMutablePointer<WindowValues>
     let ladderTexts: UnsafeMutablePointer<Int32>
@@ -69,15 +69,15 @@ package final class Engine {
     var snapshot: SnapshotCursor?
     /// Customers with a lower ordinal belong to the snapshot in progress. It is 0 if there is none.
     var snapshotEnd = 0
-    var restoring: Restoring?
+    var restoring: RestoreState?
 
-    struct Today {
+    struct DaySpan {
         var day: Int64
         var from: Int64
         var ends: Int64
         var goesBack: Bool
 
-        static let none = Today(day: 0, from: 0, ends: 0, goesBack: false)
+        static let none = DaySpan(day: 0, from: 0, ends: 0, goesBack: false)
     }
 
     /// The progress of re-evaluating all customers under a new rules version.
@@ -113,7 +113,7 @@ package final class Engine {
         table.deallocate()
         store.deallocate()
         wheel.deallocate()
-        ahead.deallocate()
+        prefetchQueue.deallocate()
         headcount.deallocate()
         windowValues.deallocate()
         ladderTexts.deallocate()
@@ -131,13 +131,13 @@ package final class Engine {
     }
 
     /// Returns true if a slice that advances the clock to `timestamp` would fire a timer or continue a sweep.
-    package func hasDue(at instant: Int64) -> Bool {
+    package func hasDue(at timestamp: Int64) -> Bool {
         guard let clock else { return false }
         if sweep != nil { return true }
-        wheel.collect(upTo: max(clock, instant), table.rows)
+        wheel.collect(upTo: max(clock, timestamp), table.rows)
         var next = wheel.due.next(from: 0)
         while let ordinal = next {
-            if table.row(ordinal).pointee.due <= max(clock, instant) { return true }
+            if table.row(ordinal).pointee.due <= max(clock, timestamp) { return true }
             next = wheel.due.next(from: ordinal + 1)
         }
         return false
@@ -145,9 +145,9 @@ package final class Engine {
 
     /// Ends a slice. It advances the clock to `timestamp`, but never moves it back, and handles a bounded number of due
     /// timers and sweep steps.
-    package func finishSlice(advancingTo instant: Int64?) {
+    package func finishSlice(advancingTo timestamp: Int64?) {
         guard var clock else { return }
-        if let instant { clock = max(clock, instant) }
+        if let timestamp { clock = max(clock, timestamp) }
         self.clock = clock
         var budget = Limits.deadlinesPerSlice
         continueSweep(&budget)
@@ -190,8 +190,8 @@ package final class Engine {
         catchUpVersion(ordinal, row)
         let due = row.pointee.due
         firedDeadlines += 1
-        let kept = store.open(row)
-        defer { store.close(row, kept) }
+        let savedBlock = store.open(row)
+        defer { store.close(row, savedBlock) }
         decide(ordinal, row, at: due, cause: .deadline, mute: mute(ofDeadline: due), event: nil)
         precondition(row.pointee.due > due, "a deadline must advance when it fires")
     }
@@ -200,22 +200,22 @@ package final class Engine {
 
     /// Returns the local day of `timestamp` and the time at which it ends, from the cache if possible.
     @inline(__always)
-    func day(at instant: Int64) -> Today {
-        if instant >= today.from && instant < today.ends { return today }
-        return newDay(at: instant)
+    func day(at timestamp: Int64) -> DaySpan {
+        if timestamp >= today.from && timestamp < today.ends { return today }
+        return lookUpDay(at: timestamp)
     }
 
-    func forgetDays() { (today, otherDay) = (.none, .none) }
+    func resetDayCache() { (today, otherDay) = (.none, .none) }
 
     @inline(never)
-    private func newDay(at instant: Int64) -> Today {
+    private func lookUpDay(at timestamp: Int64) -> DaySpan {
         swap(&today, &otherDay)
-        if instant >= today.from && instant < today.ends { return today }
+        if timestamp >= today.from && timestamp < today.ends { return today }
         let zone = rules.constants.zone
-        let day = zone.day(of: instant)
-        let next = zone.nextChange(reaching: day + 1, after: instant) ?? .max
-        let back = zone.nextChange(reaching: day, after: instant) ?? .max
-        today = Today(day: day, from: instant, ends: min(next, back), goesBack: back < next)
+        let day = zone.day(of: timestamp)
+        let next = zone.nextChange(reaching: day + 1, after: timestamp) ?? .max
+        let back = zone.nextChange(reaching: day, after: timestamp) ?? .max
+        today = DaySpan(day: day, from: timestamp, ends: min(next, back), goesBack: back < next)
         return today
     }
 }

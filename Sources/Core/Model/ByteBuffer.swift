@@ -26,7 +26,7 @@ public final class ByteBuffer {
     public func removeAll() { used = 0 }
 
     /// Discards everything after the first `count` bytes.
-    public func cut(to count: Int) {
+    public func truncate(to count: Int) {
         precondition(count >= 0 && count <= used)
         used = count
     }
@@ -85,7 +85,7 @@ public final class ByteBuffer {
 
     /// Appends a copy of a range of this buffer.
     @inlinable
-    public func appendAgain(_ range: Range<Int>) {
+    public func appendCopy(_ range: Range<Int>) {
         precondition(range.lowerBound >= 0 && range.upperBound <= count)
         let to = extend(range.count)
         to.copyMemory(from: start + range.lowerBound, byteCount: range.count)
@@ -159,14 +159,14 @@ public final class ByteBuffer {
     }
 
     /// Appends the length in 4 bytes, followed by the bytes.
-    public func appendCounted(_ more: UnsafeRawBufferPointer) {
+    public func appendLengthPrefixed(_ more: UnsafeRawBufferPointer) {
         append(UInt32(more.count))
         append(contentsOf: more)
     }
 
-    public func appendCounted(_ text: String) {
+    public func appendLengthPrefixed(_ text: String) {
         var copy = text
-        copy.withUTF8 { appendCounted(UnsafeRawBufferPointer($0)) }
+        copy.withUTF8 { appendLengthPrefixed(UnsafeRawBufferPointer($0)) }
     }
 
     /// Lets `fill` write up to `limit` bytes at the end. `fill` returns the number of bytes written, and so does this
@@ -223,13 +223,15 @@ public struct ByteReader {
         return UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + length])
     }
 
-    public mutating func readCounted() throws(Damaged) -> UnsafeRawBufferPointer {
+    public mutating func readLengthPrefixed() throws(Damaged) -> UnsafeRawBufferPointer {
         try readBytes(Int(try read(UInt32.self)))
     }
 
-    public mutating func readText() throws(Damaged) -> String {
+    public mutating func readString() throws(Damaged) -> String {
         let start = offset
-        guard let text = String(validating: try readCounted(), as: UTF8.self) else { throw Damaged(offset: start) }
+        guard let text = String(validating: try readLengthPrefixed(), as: UTF8.self) else {
+            throw Damaged(offset: start)
+        }
         return text
     }
 }

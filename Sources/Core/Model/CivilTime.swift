@@ -48,35 +48,36 @@ public enum CivilTime {
     /// It also accepts the ISO 8601 offsets that many programs write: `+0800` (Java) and `+08` (PostgreSQL). Fractions
     /// are truncated to three digits, and second 60 is the first second of the next minute.
     public static func parse(_ text: UnsafeRawBufferPointer, isUTC: Bool = false) -> Int64? {
-        guard text.count != 24 else { return parseUsual(text) ?? parseAny(text, isUTC) }
+        guard text.count != 24 else { return parseCommonForm(text) ?? parseAny(text, isUTC) }
         return parseAny(text, isUTC)
     }
 
     /// The fast path for the most common form, which is UTC with three fractional digits. Returns nil for any other
     /// form, valid or not. `text` must be 24 bytes long.
     @inline(__always)
-    private static func parseUsual(_ text: UnsafeRawBufferPointer) -> Int64? {
+    private static func parseCommonForm(_ text: UnsafeRawBufferPointer) -> Int64? {
         // XOR eight bytes at a time with a template. A digit then leaves 0 to 9, and a matching separator leaves 0.
-        func part(_ at: Int, _ form: UInt64, _ digits: UInt64) -> UInt64? {
-            let bytes = UInt64(littleEndian: text.loadUnaligned(fromByteOffset: at, as: UInt64.self)) ^ form
+        func part(_ at: Int, _ template: UInt64, _ digits: UInt64) -> UInt64? {
+            let bytes = UInt64(littleEndian: text.loadUnaligned(fromByteOffset: at, as: UInt64.self)) ^ template
             let aboveNine = (bytes | (bytes &+ 0x7676_7676_7676_7676)) & 0x8080_8080_8080_8080
             return aboveNine == 0 && bytes & ~digits == 0 ? bytes : nil
         }
-        func two(_ bytes: UInt64, _ at: UInt64) -> Int64 {
+        func twoDigits(_ bytes: UInt64, _ at: UInt64) -> Int64 {
             Int64((bytes >> (8 * at) & 0xFF) * 10 + bytes >> (8 * at + 8) & 0xFF)
         }
         guard let first = part(0, 0x2D30_302D_3030_3030, 0x00FF_FF00_FFFF_FFFF),  // 0000-00-
             let second = part(8, 0x3030_3A30_3054_3030, 0xFFFF_00FF_FF00_FFFF),  // 00T00:00
             let third = part(16, 0x5A30_3030_2E30_303A, 0x00FF_FFFF_00FF_FF00)  // :00.000Z
         else { return nil }
-        return instant(
-            year: two(first, 0) * 100 + two(first, 2), month: two(first, 5), day: two(second, 0),
-            hour: two(second, 3), minute: two(second, 6), second: two(third, 1),
-            milliseconds: two(third, 4) * 10 + Int64(third >> 48 & 0xFF))
+        return timestamp(
+            year: twoDigits(first, 0) * 100 + twoDigits(first, 2), month: twoDigits(first, 5),
+            day: twoDigits(second, 0),
+            hour: twoDigits(second, 3), minute: twoDigits(second, 6), second: twoDigits(third, 1),
+            milliseconds: twoDigits(third, 4) * 10 + Int64(third >> 48 & 0xFF))
     }
 
     @inline(__always)
-    private static func instant(
+    private static func timestamp(
         year: Int64, month: Int64, day: Int64, hour: Int64, minute: Int64, second: Int64, milliseconds: Int64
     ) -> Int64? {
         guard month >= 1, month <= 12, day >= 1, day <= daysInMonth(year: year, month: month),
@@ -138,7 +139,7 @@ public enum CivilTime {
             offset = sign * (hours * 60 + minutes) * 60_000
         }
         guard at == text.count else { return nil }
-        let local = instant(
+        let local = timestamp(
             year: year, month: month, day: day, hour: hour, minute: minute, second: second, milliseconds: milliseconds)
         return local.map { $0 - offset }
     }
@@ -150,19 +151,19 @@ public enum CivilTime {
 
     /// Appends a timestamp as RFC 3339 in UTC with three fractional digits, 24 bytes in all:
     /// `2026-11-23T10:00:00.123Z`.
-    public static func append(_ instant: Int64, to buffer: ByteBuffer) {
-        let days = floorDivide(instant, millisecondsPerDay)
+    public static func append(_ timestamp: Int64, to buffer: ByteBuffer) {
+        let days = floorDivide(timestamp, millisecondsPerDay)
         let date = date(ofDay: days)
-        let remainder = instant % millisecondsPerDay
+        let remainder = timestamp % millisecondsPerDay
         let rest = remainder < 0 ? remainder + millisecondsPerDay : remainder
         if date.year >= 0 && date.year <= 9_999 {
             ByteBuffer.write(UInt64(date.year), digits: 4, to: buffer.extend(4))
         } else {
             buffer.appendDecimal(date.year, digits: 4)
         }
-        let form: StaticString = "-00-00T00:00:00.000Z"
+        let template: StaticString = "-00-00T00:00:00.000Z"
         let to = buffer.extend(20)
-        to.copyMemory(from: form.utf8Start, byteCount: 20)
+        to.copyMemory(from: template.utf8Start, byteCount: 20)
         let (minutes, milliseconds) = UInt64(rest).quotientAndRemainder(dividingBy: 60_000)
         ByteBuffer.write(UInt64(date.month), digits: 2, to: to + 1)
         ByteBuffer.write(UInt64(date.day), digits: 2, to: to + 4)
@@ -172,9 +173,9 @@ public enum CivilTime {
         ByteBuffer.write(milliseconds % 1_000, digits: 3, to: to + 16)
     }
 
-    public static func text(_ instant: Int64) -> String {
+    public static func text(_ timestamp: Int64) -> String {
         let buffer = ByteBuffer(capacity: 32)
-        append(instant, to: buffer)
+        append(timestamp, to: buffer)
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
 }

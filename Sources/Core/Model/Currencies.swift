@@ -4,22 +4,22 @@
 package enum Currencies {
     /// Returns the number of decimal places of a currency, or nil if the code is unknown.
     package static func exponent(_ code: String) -> Int? {
-        if none.contains(code) { return 0 }
-        if three.contains(code) { return 3 }
-        if four.contains(code) { return 4 }
-        return two.contains(code) || formerTwo.contains(code) ? 2 : nil
+        if zeroPlaces.contains(code) { return 0 }
+        if threePlaces.contains(code) { return 3 }
+        if fourPlaces.contains(code) { return 4 }
+        return twoPlaces.contains(code) || withdrawnTwoPlaces.contains(code) ? 2 : nil
     }
 
     private static func set(_ codes: String) -> Set<String> { Set(codes.split(separator: " ").map(String.init)) }
 
-    private static let none = set(
+    private static let zeroPlaces = set(
         """
         BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF \
         ADP BEF BYB BYR ESP GRD ITL LUF MGF PTE ROL TPE TRL
         """)
-    private static let three = set("BHD IQD JOD KWD LYD OMR TND")
-    private static let four = set("CLF UYW")
-    private static let two = set(
+    private static let threePlaces = set("BHD IQD JOD KWD LYD OMR TND")
+    private static let fourPlaces = set("CLF UYW")
+    private static let twoPlaces = set(
         """
         AED AFN ALL AMD AOA ARS AUD AWG AZN BAM BBD BDT BMD BND BOB BOV BRL BSD BTN BWP BYN BZD CAD CDF CHE CHF CHW CNY COP \
         COU CRC CUP CVE CZK DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GEL GHS GIP GMD GTQ GYD HKD HNL HTG HUF IDR ILS INR IRR JMD KES \
@@ -28,7 +28,7 @@ package enum Currencies {
         TWD TZS UAH USD USN UYU UZS VED VES WST XAD XCD XCG YER ZAR ZMW ZWG
         """)
     /// Withdrawn currencies, which still occur in old orders.
-    private static let formerTwo = set(
+    private static let withdrawnTwoPlaces = set(
         """
         AFA ANG ATS AYM AZM BGL BGN CSD CUC CYP DEM EEK FIM FRF GHC GWP HRK IEP LTL LVL MRO MTL MZM NLG RUR SDD SIT SKK SLL SRG STD TMM \
         USS VEB VEF YUM ZMK ZWD ZWL ZWN ZWR

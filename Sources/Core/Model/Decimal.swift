@@ -27,8 +27,8 @@ package struct Decimal: Sendable, Equatable {
         var point: Int?
         // Trailing zeros are dropped, so that 1.50 is read as 1.5 and is not rejected for having too many digits.
         var zeros = 0
-        let most = 18
-        guard text.count > 0, text.count <= most + 1 else { return nil }
+        let maxDigits = 18
+        guard text.count > 0, text.count <= maxDigits + 1 else { return nil }
         for at in text.indices {
             let digit = text[at] &- 0x30
             if digit < 10 {
@@ -42,7 +42,7 @@ package struct Decimal: Sendable, Equatable {
         }
         let whole = point ?? text.count
         let places = point.map { text.count - $0 - 1 } ?? 0
-        guard whole > 0, whole + places <= most, point == nil || places > 0, whole == 1 || text[0] != 0x30 else {
+        guard whole > 0, whole + places <= maxDigits, point == nil || places > 0, whole == 1 || text[0] != 0x30 else {
             return nil
         }
         if value == 0 { zeros = places }
@@ -118,9 +118,9 @@ package struct Decimal: Sendable, Equatable {
         scale -= zeros
         if at < text.count, text[at] == 0x65 || text[at] == 0x45 {
             at += 1
-            var down = false
+            var isNegativeExponent = false
             if at < text.count, text[at] == 0x2B || text[at] == 0x2D {
-                down = text[at] == 0x2D
+                isNegativeExponent = text[at] == 0x2D
                 at += 1
             }
             let digits = at
@@ -130,7 +130,7 @@ package struct Decimal: Sendable, Equatable {
                 at += 1
             }
             guard at > digits else { throw .notANumber }
-            scale += down ? exponent : -exponent
+            scale += isNegativeExponent ? exponent : -exponent
         }
         guard at == text.count else { throw .notANumber }
         if coefficient == 0 && !tooLarge {
@@ -152,7 +152,7 @@ package struct Decimal: Sendable, Equatable {
     }
 
     /// The largest number of decimal places that any currency has.
-    package static let mostPlaces = 4
+    package static let maxPlaces = 4
 
     /// Parses a number of any length, for callers that truncate it anyway. It keeps the first 17 significant digits,
     /// plus one digit that records whether any non-zero digit followed.
@@ -185,16 +185,16 @@ package struct Decimal: Sendable, Equatable {
         }
         if at == text.count { return fraction }
         at += 1
-        let isDown = at < text.count && text[at] == 0x2D
+        let isNegativeExponent = at < text.count && text[at] == 0x2D
         if at < text.count, text[at] == 0x2B || text[at] == 0x2D { at += 1 }
         // A larger exponent makes no difference to callers, and could overflow while it is parsed.
-        let far = 1_000_000
+        let maxExponent = 1_000_000
         var exponent = 0
         while at < text.count {
-            exponent = min(exponent * 10 + Int(text[at] &- 0x30), far)
+            exponent = min(exponent * 10 + Int(text[at] &- 0x30), maxExponent)
             at += 1
         }
-        return max(0, isDown ? fraction + exponent : fraction - exponent)
+        return max(0, isNegativeExponent ? fraction + exponent : fraction - exponent)
     }
 
     /// The reason why a decimal is not a valid amount in a currency.
@@ -243,32 +243,34 @@ package struct Decimal: Sendable, Equatable {
 
     /// The number without the noise of binary floating point. A number with 16 or 17 digits is rounded half to even to
     /// 15. Shorter numbers are always as intended.
-    package var withoutNoise: Decimal {
+    package var withoutFloatNoise: Decimal {
         let fifteen: UInt64 = 1_000_000_000_000_000
         guard coefficient.magnitude >= fifteen, coefficient.magnitude < fifteen * 100 else { return self }
         let places = coefficient.magnitude < fifteen * 10 ? 1 : 2
         let rounded = Int64(Int128(coefficient).dividedHalfToEven(by: places == 1 ? 10 : 100))
-        return Decimal(coefficient: rounded, scale: scale - places).withoutZeros
+        return Decimal(coefficient: rounded, scale: scale - places).withoutTrailingZeros
     }
 
     /// Returns the product, or nil if its coefficient does not fit in 64 bits.
     package func multiplied(by other: Decimal) -> Decimal? {
         let (product, overflow) = coefficient.multipliedReportingOverflow(by: other.coefficient)
-        return overflow ? nil : Decimal(coefficient: product, scale: scale + other.scale).withoutZeros
+        return overflow ? nil : Decimal(coefficient: product, scale: scale + other.scale).withoutTrailingZeros
     }
 
     /// Returns the sum, or nil if its coefficient does not fit in 64 bits.
     package func adding(_ other: Decimal) -> Decimal? {
         let places = max(scale, other.scale)
-        guard let here = Int128.power(ofTen: places - scale), let there = Int128.power(ofTen: places - other.scale),
-            let one = Int128(coefficient).timesExactly(here), let two = Int128(other.coefficient).timesExactly(there),
+        guard let ownFactor = Int128.power(ofTen: places - scale),
+            let otherFactor = Int128.power(ofTen: places - other.scale),
+            let one = Int128(coefficient).timesExactly(ownFactor),
+            let two = Int128(other.coefficient).timesExactly(otherFactor),
             one.magnitude < 1 << 120, two.magnitude < 1 << 120, let coefficient = Int64(exactly: one + two)
         else { return nil }
-        return Decimal(coefficient: coefficient, scale: places).withoutZeros
+        return Decimal(coefficient: coefficient, scale: places).withoutTrailingZeros
     }
 
     /// The same number with no trailing zeros in its coefficient.
-    package var withoutZeros: Decimal {
+    package var withoutTrailingZeros: Decimal {
         if coefficient == 0 { return Decimal(coefficient: 0, scale: 0) }
         var short = self
         while short.coefficient % 10 == 0 {

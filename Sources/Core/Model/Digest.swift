@@ -35,10 +35,10 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
     /// Appends the same digits as `description`.
     public func append(to buffer: ByteBuffer) {
         let to = buffer.extend(32)
-        for place in 0..<4 {
-            let half = place < 2 ? high : low
-            let digits = Digest.hexadecimal(UInt32(truncatingIfNeeded: place % 2 == 0 ? half >> 32 : half))
-            to.storeBytes(of: digits.bigEndian, toByteOffset: place * 8, as: UInt64.self)
+        for index in 0..<4 {
+            let half = index < 2 ? high : low
+            let digits = Digest.hexadecimal(UInt32(truncatingIfNeeded: index % 2 == 0 ? half >> 32 : half))
+            to.storeBytes(of: digits.bigEndian, toByteOffset: index * 8, as: UInt64.self)
         }
     }
 

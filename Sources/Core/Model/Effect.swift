@@ -54,7 +54,7 @@ public struct EffectWindows: RandomAccessCollection {
 // - for a rung change, the distance (see EffectDistance.swift)
 
 /// The byte offsets of the fields of an encoded effect.
-private enum EffectPlaces {
+private enum EffectOffsets {
     static let decidedAt = 4
     static let raisedAt = 12
     static let recency = 20
@@ -68,17 +68,17 @@ extension ByteBuffer {
         from: UnsafeRawBufferPointer, to: UnsafeRawBufferPointer, customer: UnsafeRawBufferPointer,
         event: UnsafeRawBufferPointer
     ) {
-        let texts = name.count + from.count + to.count + customer.count + event.count
-        let length = EffectPlaces.windows + windows.count * 16 + 10 + texts
+        let stringBytes = name.count + from.count + to.count + customer.count + event.count
+        let length = EffectOffsets.windows + windows.count * 16 + 10 + stringBytes
         var at = extend(length)
         at.storeBytes(of: kind.rawValue, as: UInt8.self)
         at.storeBytes(of: cause.rawValue, toByteOffset: 1, as: UInt8.self)
         at.storeBytes(of: rung, toByteOffset: 2, as: UInt8.self)
         at.storeBytes(of: UInt8(windows.count), toByteOffset: 3, as: UInt8.self)
-        at.storeBytes(of: decidedAt.littleEndian, toByteOffset: EffectPlaces.decidedAt, as: Int64.self)
-        at.storeBytes(of: raisedAt.littleEndian, toByteOffset: EffectPlaces.raisedAt, as: Int64.self)
-        at.storeBytes(of: recency.littleEndian, toByteOffset: EffectPlaces.recency, as: Int32.self)
-        at += EffectPlaces.windows
+        at.storeBytes(of: decidedAt.littleEndian, toByteOffset: EffectOffsets.decidedAt, as: Int64.self)
+        at.storeBytes(of: raisedAt.littleEndian, toByteOffset: EffectOffsets.raisedAt, as: Int64.self)
+        at.storeBytes(of: recency.littleEndian, toByteOffset: EffectOffsets.recency, as: Int32.self)
+        at += EffectOffsets.windows
         for window in windows {
             at.storeBytes(of: window.orders.littleEndian, as: Int64.self)
             at.storeBytes(of: window.spend.littleEndian, toByteOffset: 8, as: Int64.self)
@@ -94,12 +94,12 @@ extension ByteBuffer {
 
     /// Writes a length-prefixed string and returns the address after it.
     @inline(__always)
-    private static func write(_ text: UnsafeRawBufferPointer, to place: UnsafeMutableRawPointer)
+    private static func write(_ text: UnsafeRawBufferPointer, to destination: UnsafeMutableRawPointer)
         -> UnsafeMutableRawPointer
     {
-        place.storeBytes(of: UInt16(text.count).littleEndian, as: UInt16.self)
-        if let from = text.baseAddress { (place + 2).copyMemory(from: from, byteCount: text.count) }
-        return place + 2 + text.count
+        destination.storeBytes(of: UInt16(text.count).littleEndian, as: UInt16.self)
+        if let from = text.baseAddress { (destination + 2).copyMemory(from: from, byteCount: text.count) }
+        return destination + 2 + text.count
     }
 }
 
@@ -116,12 +116,14 @@ extension ByteReader {
         let raisedAt: Int64 = try read()
         let recency: Int32 = try read()
         let windows = EffectWindows(bytes: try readBytes(Int(windowCount) * 16))
-        let name = try readShort()
-        let from = try readShort()
+        let name = try readShortString()
+        let from = try readShortString()
         return Effect(
-            kind: kind, cause: cause, name: name, from: from.count == 0 ? nil : from, to: try readShort(), rung: rung,
-            decidedAt: decidedAt, raisedAt: raisedAt, recency: recency < 0 ? nil : recency, customer: try readShort(),
-            event: try readShort(), windows: windows, distance: try readDistance(for: kind))
+            kind: kind, cause: cause, name: name, from: from.count == 0 ? nil : from, to: try readShortString(),
+            rung: rung,
+            decidedAt: decidedAt, raisedAt: raisedAt, recency: recency < 0 ? nil : recency,
+            customer: try readShortString(),
+            event: try readShortString(), windows: windows, distance: try readDistance(for: kind))
     }
 
     @inline(__always)
@@ -133,7 +135,7 @@ extension ByteReader {
     }
 
     @inline(__always)
-    private mutating func readShort() throws(Damaged) -> UnsafeRawBufferPointer {
+    private mutating func readShortString() throws(Damaged) -> UnsafeRawBufferPointer {
         try readBytes(Int(try read(UInt16.self)))
     }
 }

@@ -27,9 +27,9 @@ public struct EffectConditions: RandomAccessCollection {
     public subscript(condition: Int) -> EffectCondition {
         let at = condition * EffectConditions.stride
         let flags = Flags(rawValue: bytes[at])
-        func side(_ flag: Flags, _ place: Int) -> Int64? {
+        func side(_ flag: Flags, _ offset: Int) -> Int64? {
             guard flags.contains(flag) else { return nil }
-            return Int64(littleEndian: bytes.loadUnaligned(fromByteOffset: at + place, as: Int64.self))
+            return Int64(littleEndian: bytes.loadUnaligned(fromByteOffset: at + offset, as: Int64.self))
         }
         return EffectCondition(holds: flags.contains(.holds), value: side(.value, 1), threshold: side(.threshold, 9))
     }

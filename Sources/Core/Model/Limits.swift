@@ -42,11 +42,11 @@ package enum Limits {
     /// pending refunds, and clicks that are kept for deduplication.
     package static let entriesPerCustomer = 8_192
     /// The most rolled-up orders for one customer. It is far below the range of their 32-bit counter.
-    package static let agedOrders: UInt32 = 2_000_000_000
+    package static let rolledUpOrders: UInt32 = 2_000_000_000
     /// The largest sum of one order's lines, in minor units. A line that would exceed it is rejected.
     package static let orderMinorUnits: Int64 = 1 << 55 - 1
     /// How long an order is retained after it was placed and after it was last read, in days of 24 h.
-    package static let ordersKnown = 400
+    package static let orderRetentionDays = 400
     /// The most combinations of currency and exchange rate in one shard. Orders with a further combination are stored
     /// in the base currency.
     package static let paidRates = 8_000
@@ -65,10 +65,10 @@ package enum Limits {
     /// The longest window, in days.
     package static let windowDays = 1_100
     /// The engine treats the longest window as at least this many days, even if the rules only use shorter ones.
-    package static let leastLongestWindow = 90
+    package static let minLongestWindowDays = 90
     package static let windows = 8
     /// The most windows that the current rules and a query may use together.
-    package static let questionWindows = 24
+    package static let queryWindows = 24
     package static let ladders = 4
     package static let rungsPerLadder = 64
     package static let warnings = 16
@@ -101,7 +101,7 @@ package enum Limits {
     /// The greatest age, in ms, at which an input's end offset still lets the records of other inputs proceed without
     /// waiting for that input. End offsets are requested a few times a second, and a leader that does not respond
     /// stalls the shard.
-    package static let endAnswerMilliseconds: Int64 = 3_000
+    package static let endOffsetMaxAgeMilliseconds: Int64 = 3_000
     /// The most slices of one shard in one batch.
     package static let slicesPerBatch = 256
     /// The most records in one batch, over all of its shards.
@@ -113,7 +113,7 @@ package enum Limits {
     package static let batchMilliseconds: Int64 = 1_000
     /// A worker that applies this many records in one loop iteration, over all of its shards, is lagging. At half its
     /// maximum throughput, an iteration has a few hundred.
-    package static let recordsOfFullRound = 4_000
+    package static let recordsPerFullIteration = 4_000
     /// How long after a batch's first slice a lagging worker keeps adding to it even though the committer is idle, in
     /// ms.
     package static let batchGrowMilliseconds: Int64 = 100
@@ -143,7 +143,7 @@ package enum Limits {
     /// memory is reused many times within a transaction, and large enough to keep the brokers busy.
     package static let unconfirmedKilobytes = 16_384
     /// How much larger than its record a dead letter may be, in bytes. The margin is for the headers and the reason.
-    package static let letterMarginBytes = 64 << 10
+    package static let deadLetterMarginBytes = 64 << 10
 
     // Shutdown.
 
@@ -167,7 +167,7 @@ package enum Limits {
     // The process.
 
     /// The lowest acceptable limit on open files. One worker and its broker connections use about 70.
-    package static let leastOpenFiles = 256
+    package static let minOpenFiles = 256
     /// The lowest acceptable limit on address space (`ulimit -v`), in bytes. Threads reserve far more than they touch.
-    package static let leastAddressBytes = 2 << 30
+    package static let minAddressSpaceBytes = 2 << 30
 }

@@ -21,7 +21,7 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
     }
 
     /// False for a rate that no configuration can contain. Such a rate could take amounts out of range.
-    package var isPossible: Bool {
+    package var isValid: Bool {
         currency != 0 && coefficient > 0 && (0...4).contains(exponent) && (-18...18).contains(scale)
     }
 
@@ -30,18 +30,20 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
     package func worth(_ units: Int64, places: Int) -> Int64 {
         let amount = Decimal(coefficient: units, scale: Int(exponent))
         let worth = try? amount.converted(rate: Decimal(coefficient: coefficient, scale: Int(scale)), exponent: places)
-        return (worth ?? (units < 0 ? .min : .max)).asOrderSum
+        return (worth ?? (units < 0 ? .min : .max)).clampedToOrderLimit
     }
 
     /// Converts minor units of the base currency to minor units of this currency, rounded half to even.
     package func units(worth amount: Int64, places: Int) -> Int64 {
         let shift = Int(exponent) + Int(scale) - places
-        let (above, below) = (Int128.power(ofTen: max(0, shift)), Int128.power(ofTen: max(0, -shift)))
-        guard let above, let below, let product = Int128(amount).timesExactly(above),
-            let divisor = Int128(coefficient).timesExactly(below),
+        let (numeratorFactor, denominatorFactor) = (
+            Int128.power(ofTen: max(0, shift)), Int128.power(ofTen: max(0, -shift))
+        )
+        guard let numeratorFactor, let denominatorFactor, let product = Int128(amount).timesExactly(numeratorFactor),
+            let divisor = Int128(coefficient).timesExactly(denominatorFactor),
             let units = Int64(exactly: product.dividedHalfToEven(by: divisor))
         else { return Limits.orderMinorUnits }
-        return units.asOrderSum
+        return units.clampedToOrderLimit
     }
 }
 
@@ -56,7 +58,7 @@ public struct Paid: BitwiseCopyable, Equatable, Sendable {
 
     package static let minor: Int32 = 7
 
-    package init(units: Int64, digits: Int32 = Paid.minor, rate: PaidRate = .ofTheOrder) {
+    package init(units: Int64, digits: Int32 = Paid.minor, rate: PaidRate = .orderCurrency) {
         (self.units, self.digits, self.rate) = (units, digits, rate)
     }
 
@@ -66,21 +68,23 @@ public struct Paid: BitwiseCopyable, Equatable, Sendable {
         let shift = places - Int(digits)
         guard let factor = Int128.power(ofTen: abs(shift)) else { return Limits.orderMinorUnits }
         let exact = shift >= 0 ? Int128(units) * factor : Int128(units).dividedHalfToEven(by: factor)
-        return (Int64(exactly: exact) ?? .max).asOrderSum
+        return (Int64(exactly: exact) ?? .max).clampedToOrderLimit
     }
 }
 
 extension PaidRate {
     /// The placeholder for a refund that names no currency and is therefore in the currency of its order.
-    package static let ofTheOrder = PaidRate(currency: 0, exponent: 0, coefficient: 0, scale: 0)
+    package static let orderCurrency = PaidRate(currency: 0, exponent: 0, coefficient: 0, scale: 0)
 
-    @inline(__always) package var isOfTheOrder: Bool { currency == 0 }
+    @inline(__always) package var isOrderCurrency: Bool { currency == 0 }
 }
 
 extension Int64 {
     /// The value clamped to the largest sum of an order in any currency, so that sums fit in 64 bits after any
     /// conversion.
-    package var asOrderSum: Int64 { Swift.max(-Limits.orderMinorUnits, Swift.min(self, Limits.orderMinorUnits)) }
+    package var clampedToOrderLimit: Int64 {
+        Swift.max(-Limits.orderMinorUnits, Swift.min(self, Limits.orderMinorUnits))
+    }
 }
 
 extension Int128 {
@@ -102,8 +106,8 @@ extension Int128 {
     func dividedHalfToEven(by divisor: Int128) -> Int128 {
         let (quotient, remainder) = quotientAndRemainder(dividingBy: divisor)
         let rest = divisor.magnitude - remainder.magnitude
-        let isAway =
+        let roundsAwayFromZero =
             remainder.magnitude > rest || (remainder.magnitude == rest && quotient % 2 != 0)
-        return quotient + (isAway ? (self < 0 ? -1 : 1) : 0)
+        return quotient + (roundsAwayFromZero ? (self < 0 ? -1 : 1) : 0)
     }
 }

@@ -5,9 +5,9 @@
 package struct UTF16Text {
     private let isBigEndian: Bool
     /// True until the byte order mark, which is not part of the text, has been skipped.
-    private var isAtMark = true
+    private var isAtByteOrderMark = true
     /// The bytes of an incomplete character, which continues in the next chunk.
-    private var rest: [UInt8] = []
+    private var incomplete: [UInt8] = []
 
     /// Returns nil if `beginning` does not start with a UTF-16 byte order mark.
     package init?(_ beginning: UnsafeRawBufferPointer) {
@@ -28,8 +28,8 @@ package struct UTF16Text {
         }
     }
 
-    package mutating func utf8(of piece: UnsafeRawBufferPointer) -> [UInt8] {
-        let bytes = rest + piece
+    package mutating func utf8(of chunk: UnsafeRawBufferPointer) -> [UInt8] {
+        let bytes = incomplete + chunk
         var units: [UInt16] = []
         units.reserveCapacity(bytes.count / 2)
         for at in stride(from: 0, to: bytes.count - 1, by: 2) {
@@ -41,17 +41,17 @@ package struct UTF16Text {
             units.removeLast()
             taken -= 2
         }
-        rest = Array(bytes[taken...])
-        if isAtMark && !units.isEmpty {
+        incomplete = Array(bytes[taken...])
+        if isAtByteOrderMark && !units.isEmpty {
             units.removeFirst()
-            isAtMark = false
+            isAtByteOrderMark = false
         }
         return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 
     /// Ends the input. Returns a replacement character if the last character was incomplete.
     package mutating func end() -> [UInt8] {
-        defer { rest = [] }
-        return rest.isEmpty ? [] : Array("\u{FFFD}".utf8)
+        defer { incomplete = [] }
+        return incomplete.isEmpty ? [] : Array("\u{FFFD}".utf8)
     }
 }

@@ -30,19 +30,21 @@ package final class ZoneTable: Sendable, Equatable {
         one.name == other.name && one.transitions == other.transitions && one.offsets == other.offsets
     }
 
-    package func day(of instant: Int64) -> Int64 { calendar.day(of: instant) }
+    package func day(of timestamp: Int64) -> Int64 { calendar.day(of: timestamp) }
 
     /// Returns the local wall-clock time, in ms since 1970 as if it were UTC.
-    package func local(_ instant: Int64) -> Int64 { instant + offsets[transitions.partitionPoint(after: instant)] }
+    package func local(_ timestamp: Int64) -> Int64 {
+        timestamp + offsets[transitions.partitionPoint(after: timestamp)]
+    }
 
-    package func nextChange(reaching day: Int64, after instant: Int64) -> Int64? {
-        calendar.nextChange(reaching: day, after: instant)
+    package func nextChange(reaching day: Int64, after timestamp: Int64) -> Int64? {
+        calendar.nextChange(reaching: day, after: timestamp)
     }
 
     /// Returns the timestamp of a local wall-clock time, which is given in ms since 1970 as if it were UTC. A time that
     /// occurs twice maps to its first occurrence. A time that is skipped is interpreted with the offset from before the
     /// change.
-    package func instant(ofLocal local: Int64) -> Int64 {
+    package func timestamp(ofLocal local: Int64) -> Int64 {
         // The earlier offset applies until the local time is past the transition under both offsets.
         var (low, high) = (0, transitions.count)
         while low < high {
@@ -87,42 +89,42 @@ package struct ZoneCalendar: BitwiseCopyable, @unchecked Sendable {
     }
 
     /// Returns the number of transitions at or before `timestamp`, which is the index of the offset that applies.
-    private func segment(at instant: Int64) -> Int {
+    private func segment(at timestamp: Int64) -> Int {
         var low = 0
         var high = transitions.count
         while low < high {
             let middle = (low + high) / 2
-            if transitions[middle] <= instant { low = middle + 1 } else { high = middle }
+            if transitions[middle] <= timestamp { low = middle + 1 } else { high = middle }
         }
         return low
     }
 
     /// Returns Day(t), the calendar day of `timestamp`, counted from 1970-01-01.
     @inline(__always)
-    package func day(of instant: Int64) -> Int64 {
-        let offset = transitions.isEmpty ? offsets[0] : offsets[segment(at: instant)]
-        return CivilTime.floorDivide(instant + offset, CivilTime.millisecondsPerDay)
+    package func day(of timestamp: Int64) -> Int64 {
+        let offset = transitions.isEmpty ? offsets[0] : offsets[segment(at: timestamp)]
+        return CivilTime.floorDivide(timestamp + offset, CivilTime.millisecondsPerDay)
     }
 
     /// Returns the first time after `timestamp` at which the value of `Day(t) >= day` changes, or nil if it never does.
     ///
     /// In most zones it changes once for each day. Where clocks are set back across midnight, the day begins twice, and
     /// both beginnings count.
-    package func nextChange(reaching day: Int64, after instant: Int64) -> Int64? {
+    package func nextChange(reaching day: Int64, after timestamp: Int64) -> Int64? {
         let local = day * CivilTime.millisecondsPerDay
-        var segment = transitions.isEmpty ? 0 : self.segment(at: instant)
+        var segment = transitions.isEmpty ? 0 : self.segment(at: timestamp)
         // This is Day(timestamp) >= day, without a division.
-        let holds = instant >= local - offsets[segment]
+        let holds = timestamp >= local - offsets[segment]
         while segment < offsets.count {
             let begins = segment == 0 ? Int64.min : transitions[segment - 1]
             let ends = segment == transitions.count ? Int64.max : transitions[segment]
             let crossing = local - offsets[segment]
             // Within one segment, `Day(t) >= day` is false before `crossing` and true from then on.
             if holds {
-                if begins > instant && begins < crossing { return begins }
+                if begins > timestamp && begins < crossing { return begins }
             } else {
                 let first = max(crossing, begins)
-                if first > instant && first < ends { return first }
+                if first > timestamp && first < ends { return first }
             }
             if begins > local + 2 * CivilTime.millisecondsPerDay { return nil }
             segment += 1

@@ -44,15 +44,15 @@ package enum Presets {
     ) -> (ladders: [LadderSource], warnings: [WarningSource]) {
         var result = preset
         for ladder in ladders {
-            if let same = result.ladders.firstIndex(where: { $0.name == ladder.name }) {
-                result.ladders[same] = ladder
+            if let index = result.ladders.firstIndex(where: { $0.name == ladder.name }) {
+                result.ladders[index] = ladder
             } else {
                 result.ladders.append(ladder)
             }
         }
         for warning in warnings {
-            if let same = result.warnings.firstIndex(where: { $0.name == warning.name }) {
-                result.warnings[same] = warning
+            if let index = result.warnings.firstIndex(where: { $0.name == warning.name }) {
+                result.warnings[index] = warning
             } else {
                 result.warnings.append(warning)
             }

@@ -29,27 +29,27 @@ package final class Query: Sendable {
         fileprivate let rule: CompiledRule
         package let unit: ValueType
         /// If the expression is a ladder, maps the string index of each rung's name to the rung's index in the ladder.
-        private let places: [Int32: Int64]
+        private let rungIndexes: [Int32: Int64]
 
         fileprivate init(_ rule: CompiledRule, _ scope: RuleScope) {
             self.rule = rule
             let root = rule.nodes[rule.code.root]
             unit = root.type
             guard root.type == .text else {
-                places = [:]
+                rungIndexes = [:]
                 return
             }
             let rungs = scope.ladders[Int(root.index)].rungs
-            places = Dictionary(
-                uniqueKeysWithValues: rungs.enumerated().compactMap { place, rung in
-                    scope.texts.firstIndex(of: rung).map { (Int32($0), Int64(place)) }
+            rungIndexes = Dictionary(
+                uniqueKeysWithValues: rungs.enumerated().compactMap { index, rung in
+                    scope.texts.firstIndex(of: rung).map { (Int32($0), Int64(index)) }
                 })
         }
 
         /// Returns the customer's value, or nil if it is absent or out of range.
         package func measure(_ features: Features, _ constants: RuleConstants) -> Int64? {
             let code = rule.code
-            if unit == .text { return places[code.text(code.root, features)] }
+            if unit == .text { return rungIndexes[code.text(code.root, features)] }
             return code.rounded(code.root, scale: unit == .number ? Condition.numberScale : 1, features, constants)
         }
     }
@@ -70,7 +70,7 @@ package final class Query: Sendable {
             windows: rules.windows, halfLives: [Int64(rules.constants.halfLife0), Int64(rules.constants.halfLife1)],
             currencyExponent: rules.currencyExponent,
             ladders: rules.ladders.map { ($0.source.name, $0.source.rungs.map(\.name)) }, texts: rules.texts)
-        scope.question = QueryScope(warnings: rules.warnings.map(\.source.name), history: rules.longestWindow)
+        scope.query = QueryScope(warnings: rules.warnings.map(\.source.name), retentionDays: rules.longestWindow)
         condition = try Query.compile(source.condition, .condition, .condition, &scope)
         let order = try Query.compile(source.order, .value(orLadder: true), .order, &scope)
         let sum = try Query.compile(source.sum, .value(orLadder: false), .sum, &scope)
@@ -92,7 +92,7 @@ package final class Query: Sendable {
     }
 
     private static func compile(
-        _ text: String?, _ expected: Expected, _ part: Part, _ scope: inout RuleScope
+        _ text: String?, _ expected: ExpressionKind, _ part: Part, _ scope: inout RuleScope
     ) throws(Problem) -> CompiledRule? {
         guard let text else { return nil }
         do throws(RuleProblem) { return try CompiledRule(text, as: expected, scope: &scope) } catch {

@@ -93,8 +93,8 @@ package final class Ruleset: Sendable {
     package let currencyExponent: Int
     /// True if a rule reads a feature that a late click may lower, so that such a click can change a decision. The only
     /// such feature is activity_trend.
-    package let readsTrend: Bool
-    /// The length of the longest window in days. It is never less than `Limits.leastLongestWindow`.
+    package let dependsOnClickOrder: Bool
+    /// The length of the longest window in days. It is never less than `Limits.minLongestWindowDays`.
     package let longestWindow: Int
     package let texts: [String]
 
@@ -110,15 +110,17 @@ package final class Ruleset: Sendable {
         var scope = RuleScope(halfLives: halfLives, currencyExponent: currencyExponent)
         let (ladders, warnings, problems) = Ruleset.compile(ladderSources, warningSources, &scope)
         if let first = problems.first { throw first }
-        if scope.windows.isEmpty { scope.windows = [Limits.leastLongestWindow] }
+        if scope.windows.isEmpty { scope.windows = [Limits.minLongestWindowDays] }
         self.ladders = ladders
         self.warnings = warnings
         decisions = DecisionTable(ladders, warnings)
         shared = SharedConstants(zone: zone, windows: scope.windows, halfLives: halfLives)
         constants = shared.constants
         self.currencyExponent = currencyExponent
-        readsTrend = (ladders.flatMap(\.compiled) + warnings.map(\.compiled)).contains { $0.dependsOnClickOrder }
-        longestWindow = max(Limits.leastLongestWindow, scope.windows.max() ?? 0)
+        dependsOnClickOrder = (ladders.flatMap(\.compiled) + warnings.map(\.compiled)).contains {
+            $0.dependsOnClickOrder
+        }
+        longestWindow = max(Limits.minLongestWindowDays, scope.windows.max() ?? 0)
         texts = scope.texts
     }
 
@@ -140,27 +142,27 @@ package final class Ruleset: Sendable {
     ) -> (ladders: [Ladder], warnings: [Warning], problems: [RulesetProblem]) {
         var problems: [RulesetProblem] = []
         var ladders: [Ladder] = []
-        for (number, source) in ladderSources.enumerated() {
-            scope.laterLadders = ladderSources[number...].map(\.name)
+        for (index, source) in ladderSources.enumerated() {
+            scope.laterLadders = ladderSources[index...].map(\.name)
             var compiled: [CompiledRule] = []
             for (rung, rule) in source.rungs.enumerated() {
                 guard let text = rule.rule else { continue }
                 do throws(RuleProblem) { compiled.append(try CompiledRule(text, scope: &scope)) } catch {
-                    problems.append(.rung(ladder: number, rung: rung, error))
+                    problems.append(.rung(ladder: index, rung: rung, error))
                 }
             }
-            let texts = source.rungs.map { scope.number(ofText: $0.name) }
+            let texts = source.rungs.map { scope.index(ofText: $0.name) }
             ladders.append(Ladder(source: source, compiled: compiled, texts: texts))
             scope.ladders.append((source.name, source.rungs.map(\.name)))
         }
         scope.laterLadders = []
         var warnings: [Warning] = []
-        for (number, source) in warningSources.enumerated() {
+        for (index, source) in warningSources.enumerated() {
             do throws(RuleProblem) {
                 let compiled = try CompiledRule(source.rule, scope: &scope)
                 warnings.append(
                     Warning(source: source, compiled: compiled, key: Digest(of: Array(source.name.utf8)).low))
-            } catch { problems.append(.warning(number, error)) }
+            } catch { problems.append(.warning(index, error)) }
         }
         return (ladders, warnings, problems)
     }
@@ -188,17 +190,17 @@ package final class Ruleset: Sendable {
 
     /// Returns the names of the rungs and warnings whose rules read a window longer than `days`. Messages about orders
     /// that are no longer kept list them.
-    package func users(ofWindowsOver days: Int) -> [String] {
-        let long = constants.windows.enumerated().reduce(UInt32(0)) {
+    package func ruleNames(withWindowsLongerThan days: Int) -> [String] {
+        let longWindows = constants.windows.enumerated().reduce(UInt32(0)) {
             $1.element > days ? $0 | 1 << UInt32($1.offset) : $0
         }
         var names: [String] = []
         for ladder in ladders {
-            for (rung, compiled) in ladder.compiled.enumerated() where compiled.windows & long != 0 {
+            for (rung, compiled) in ladder.compiled.enumerated() where compiled.windows & longWindows != 0 {
                 names.append("\(ladder.source.name).\(ladder.source.rungs[rung].name)")
             }
         }
-        for warning in warnings where warning.compiled.windows & long != 0 { names.append(warning.source.name) }
+        for warning in warnings where warning.compiled.windows & longWindows != 0 { names.append(warning.source.name) }
         return names
     }
 }

@@ -20,39 +20,41 @@ package struct ImportChoices: Sendable {
     /// If set, only this sheet of each workbook is read.
     package var sheet: String?
     /// When the files were exported, in ms since 1970. They show each order's state at that time.
-    package var exported: Int64?
+    package var exportTime: Int64?
     /// The time zone for times that specify none.
     package var zone: String?
     package var currency: String?
-    package var dates: DateOrder?
+    package var dateOrder: DateOrder?
     /// The decimal separator: "." or ",".
-    package var decimal: UInt8?
+    package var decimalSeparator: UInt8?
     package var discounts: DiscountForm?
     /// The statuses that count as sales. If any are given, no other status counts.
-    package var sales: [String] = []
+    package var saleStatuses: [String] = []
     /// Whether a customer appears only on their first row, so that an empty cell means the customer above.
     package var isNamedOnce = false
     /// The statuses that do not count as sales. Other statuses keep their known meaning, and unknown ones count.
-    package var otherStatuses: [String] = []
+    package var nonSaleStatuses: [String] = []
 
     package init() {}
 
     /// Returns the column that the user chose for `role`, or nil if they chose none or this table does not have it.
     func column(_ role: Role, in table: Table) -> Int? {
-        guard let wanted = columns[role], !lacks(role) else { return nil }
-        return table.column(named: wanted) ?? (role == .buyer ? halves(in: table)?.given : nil)
+        guard let requested = columns[role], !isDeclaredAbsent(role) else { return nil }
+        return table.column(named: requested) ?? (role == .buyer ? fullNameColumns(in: table)?.given : nil)
     }
 
     /// Returns the two columns of an option such as `--buyer 'First name+Last name'`.
-    func halves(in table: Table) -> (given: Int, family: Int)? {
-        guard let wanted = columns[.buyer], !table.columns.contains(where: { $0.text == wanted }) else { return nil }
-        let parts = wanted.split(separator: "+").map { table.column(named: String($0)) }
+    func fullNameColumns(in table: Table) -> (given: Int, family: Int)? {
+        guard let requested = columns[.buyer], !table.columns.contains(where: { $0.text == requested }) else {
+            return nil
+        }
+        let parts = requested.split(separator: "+").map { table.column(named: String($0)) }
         guard parts.count == 2, let given = parts[0], let family = parts[1] else { return nil }
         return (given, family)
     }
 
     /// Returns whether the user passed `none` for this role.
-    func lacks(_ role: Role) -> Bool { role.isOptional && columns[role]?.lowercased() == "none" }
+    func isDeclaredAbsent(_ role: Role) -> Bool { role.isOptional && columns[role]?.lowercased() == "none" }
 
     /// Filters the tables of each file by `--sheet`.
     func sheets(of files: [[Table]]) throws(Refusal) -> [[Table]] {
@@ -67,14 +69,14 @@ package struct ImportChoices: Sendable {
 
     /// Throws if no table has the column that the user chose for `role`, because the name is then probably mistyped.
     func check(_ role: Role, against tables: [Table]) throws(Refusal) {
-        guard let wanted = columns[role], !lacks(role), let first = tables.first,
+        guard let requested = columns[role], !isDeclaredAbsent(role), let first = tables.first,
             tables.allSatisfy({ column(role, in: $0) == nil })
         else { return }
         var seen: Set = [""]
         let all = tables.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
-        let hint = Spelling.nearest(wanted, among: all).map { "; did you mean '\($0)'?" } ?? ":"
+        let hint = Spelling.nearest(requested, among: all).map { "; did you mean '\($0)'?" } ?? ":"
         let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
         throw Refusal(
-            "\(subject) column '\(wanted)' for --\(role.rawValue)\(hint) There are \(all.joined(separator: ", "))")
+            "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) There are \(all.joined(separator: ", "))")
     }
 }

@@ -15,7 +15,7 @@ package struct RegistryOptions: Sendable {
     }
 
     /// True if the password would cross the network unencrypted. Connections to localhost do not count.
-    package var isOpen: Bool {
+    package var exposesPassword: Bool {
         guard password != nil, RegistryOptions.parts(url, [CURLUPART_SCHEME]) != ["https"] else { return false }
         let host = RegistryOptions.parts(url, [CURLUPART_HOST]).first.flatMap(\.self) ?? ""
         return host != "localhost" && host != "[::1]" && !host.hasPrefix("127.")

@@ -6,16 +6,16 @@ import Model
 /// Fetches each schema once and caches it, because the schema for an id never changes. Not thread-safe.
 package final class SchemaRegistry: SchemaSource {
     /// How long a call waits for a response, in ms. A slower request stays in flight while the caller does other work.
-    private static let mostWait: Int64 = 500
+    private static let maxWait: Int64 = 500
     /// The delay before a failed request is retried, in ms.
-    private static let pause: Int64 = 1_000
+    private static let retryDelay: Int64 = 1_000
     /// How long a "not found" result is cached, in ms. The schema may appear later, for example in a replica of another
     /// registry.
     private static let unknownMilliseconds: Int64 = 60_000
-    private static let schemasKept = 1_000
-    private static let mostReferences = 100
+    private static let maxCachedSchemas = 1_000
+    private static let maxReferences = 100
 
-    private struct NoAnswer: Error {
+    private struct RequestFailure: Error {
         var message: String
     }
 
@@ -27,8 +27,8 @@ package final class SchemaRegistry: SchemaSource {
     private var unknown: [UInt32: Int64] = [:]
     /// The responses by path. A schema with references takes several requests, whose responses are kept until it is
     /// complete.
-    private var answers: [String: (status: Int, body: ByteBuffer)] = [:]
-    private var asked = ""
+    private var responses: [String: (status: Int, body: ByteBuffer)] = [:]
+    private var requestedPath = ""
     private var failure: (message: String, until: Int64)?
     /// True once the server has returned a schema, which proves that the URL is correct.
     private var isRegistry = false
@@ -36,28 +36,28 @@ package final class SchemaRegistry: SchemaSource {
     /// `clock` returns milliseconds and is used only to measure intervals.
     package init(_ options: RegistryOptions, clock: @escaping () -> Int64) {
         (self.options, self.clock) = (options, clock)
-        var client = WebClient.Options(mostBytes: Limits.schemaBytes)
+        var client = WebClient.Options(maxResponseBytes: Limits.schemaBytes)
         (client.username, client.password) = (options.username, options.password)
         client.certificates = options.certificates
         self.client = WebClient(client)
     }
 
-    package func schema(_ id: UInt32) -> SchemaAnswer {
+    package func schema(_ id: UInt32) -> SchemaLookup {
         if let schema = schemas[id] { return .schema(schema) }
         if let until = unknown[id], clock() < until { return .unknown }
-        do throws(NoAnswer) {
-            guard let page = try page("/schemas/ids/\(id)") else {
-                if unknown.count >= SchemaRegistry.schemasKept { unknown.removeAll() }
+        do throws(RequestFailure) {
+            guard let lookup = try lookup("/schemas/ids/\(id)") else {
+                if unknown.count >= SchemaRegistry.maxCachedSchemas { unknown.removeAll() }
                 unknown[id] = clock() + SchemaRegistry.unknownMilliseconds
-                answers.removeAll()
+                responses.removeAll()
                 return .unknown
             }
-            var schema = page.schema
-            var seen: Set<RegistryPage.Reference> = []
-            try collect(page.references, &seen, &schema.references)
-            if schemas.count >= SchemaRegistry.schemasKept { schemas.removeAll() }
+            var schema = lookup.schema
+            var seen: Set<RegistryResponse.Reference> = []
+            try collect(lookup.references, &seen, &schema.references)
+            if schemas.count >= SchemaRegistry.maxCachedSchemas { schemas.removeAll() }
             schemas[id] = schema
-            answers.removeAll()
+            responses.removeAll()
             return .schema(schema)
         } catch { return .unreachable("schema registry \(options.url): \(error.message)") }
     }
@@ -65,14 +65,15 @@ package final class SchemaRegistry: SchemaSource {
     /// Fetches referenced schemas recursively, dependencies first. A missing one is skipped, because the schema parser
     /// reports what is missing.
     private func collect(
-        _ references: [RegistryPage.Reference], _ seen: inout Set<RegistryPage.Reference>, _ texts: inout [String]
-    ) throws(NoAnswer) {
+        _ references: [RegistryResponse.Reference], _ seen: inout Set<RegistryResponse.Reference>,
+        _ texts: inout [String]
+    ) throws(RequestFailure) {
         for reference in references
-        where seen.count < SchemaRegistry.mostReferences && seen.insert(reference).inserted {
+        where seen.count < SchemaRegistry.maxReferences && seen.insert(reference).inserted {
             let path = "/subjects/\(SchemaRegistry.escaped(reference.subject))/versions/\(reference.version)"
-            guard let page = try page(path) else { continue }
-            try collect(page.references, &seen, &texts)
-            texts.append(page.schema.text)
+            guard let lookup = try lookup(path) else { continue }
+            try collect(lookup.references, &seen, &texts)
+            texts.append(lookup.schema.text)
         }
     }
 
@@ -88,50 +89,50 @@ package final class SchemaRegistry: SchemaSource {
     }
 
     /// Fetches and parses a schema. Returns nil if the registry does not have it.
-    private func page(_ path: String) throws(NoAnswer) -> RegistryPage? {
-        let answer = try answer(path)
-        switch answer.status {
+    private func lookup(_ path: String) throws(RequestFailure) -> RegistryResponse? {
+        let response = try response(path)
+        switch response.status {
         case 200:
-            guard let page = RegistryPage(answer.body.bytes) else {
-                throw failed("the response is not a schema: is this the URL of a registry?")
+            guard let lookup = RegistryResponse(response.body.bytes) else {
+                throw recordFailure("the response is not a schema: is this the URL of a registry?")
             }
             isRegistry = true
-            return page
+            return lookup
         case 404:
             // A wrong URL also returns 404, and would cause every record to be rejected. A real registry says in the
             // body what is missing, and a file server that stands in for one at least has the directory.
-            if !isRegistry && !RegistryPage.saysUnknown(answer.body.bytes) {
-                guard try self.answer("/schemas/ids/").status != 404 else {
-                    throw failed("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
+            if !isRegistry && !RegistryResponse.isNotFoundError(response.body.bytes) {
+                guard try self.response("/schemas/ids/").status != 404 else {
+                    throw recordFailure("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)")
                 }
             }
             return nil
-        case 401, 403: throw failed("the username and password were rejected (HTTP status \(answer.status))")
-        default: throw failed("unexpected HTTP status \(answer.status)")
+        case 401, 403: throw recordFailure("the username and password were rejected (HTTP status \(response.status))")
+        default: throw recordFailure("unexpected HTTP status \(response.status)")
         }
     }
 
-    private func answer(_ path: String) throws(NoAnswer) -> (status: Int, body: ByteBuffer) {
+    private func response(_ path: String) throws(RequestFailure) -> (status: Int, body: ByteBuffer) {
         while true {
-            if let answer = answers[path] { return answer }
-            if let failure, clock() < failure.until { throw NoAnswer(message: failure.message) }
+            if let response = responses[path] { return response }
+            if let failure, clock() < failure.until { throw RequestFailure(message: failure.message) }
             // A request for another schema may still be in flight.
-            if !client.isAsking {
-                asked = path
-                client.ask(options.url + path)
+            if !client.isRequestInFlight {
+                requestedPath = path
+                client.start(options.url + path)
             }
-            switch client.wait(SchemaRegistry.mostWait, clock: clock) {
-            case .pending: throw NoAnswer(message: "no response yet")
-            case .failure(let message): throw failed(message)
-            case .answer(let status, let body): answers[asked] = (status, body)
+            switch client.wait(SchemaRegistry.maxWait, clock: clock) {
+            case .pending: throw RequestFailure(message: "no response yet")
+            case .failure(let message): throw recordFailure(message)
+            case .response(let status, let body): responses[requestedPath] = (status, body)
             }
         }
     }
 
     /// Records a failure and discards the responses so far. All requests are repeated after `retryDelay`.
-    private func failed(_ message: String) -> NoAnswer {
-        answers.removeAll()
-        failure = (message, clock() + SchemaRegistry.pause)
-        return NoAnswer(message: message)
+    private func recordFailure(_ message: String) -> RequestFailure {
+        responses.removeAll()
+        failure = (message, clock() + SchemaRegistry.retryDelay)
+        return RequestFailure(message: message)
     }
 }

@@ -9,41 +9,41 @@ final class Compressor {
     /// (docs/development/performance.md).
     private static let level: Int32 = -2
     /// The maximum size of a compressed chunk, in bytes.
-    static let largest = ZSTD_compressBound(Limits.snapshotChunkBytes)
+    static let maxCompressedBytes = ZSTD_compressBound(Limits.snapshotChunkBytes)
     private let context: OpaquePointer
-    private var room: UnsafeMutableRawBufferPointer
+    private var buffer: UnsafeMutableRawBufferPointer
 
     /// Fails if zstd cannot allocate a context.
     init?() {
         guard let context = ZSTD_createCCtx() else { return nil }
         self.context = context
-        room = .allocate(byteCount: 1 << 16, alignment: 16)
+        buffer = .allocate(byteCount: 1 << 16, alignment: 16)
     }
 
     deinit {
         ZSTD_freeCCtx(context)
-        room.deallocate()
+        buffer.deallocate()
     }
 
     /// Returns the compressed chunk with its header, and its digest, or nil if zstd fails. The bytes are valid until
     /// the next call.
     func chunk(_ content: UnsafeRawBufferPointer, index: UInt64) -> (bytes: UnsafeRawBufferPointer, digest: Digest)? {
-        let head = SnapshotFormat.chunkHeadBytes
+        let head = SnapshotFormat.chunkHeaderBytes
         let bound = ZSTD_compressBound(content.count)
-        if head + bound > room.count {
-            room.deallocate()
-            room = .allocate(byteCount: head + bound, alignment: 16)
+        if head + bound > buffer.count {
+            buffer.deallocate()
+            buffer = .allocate(byteCount: head + bound, alignment: 16)
         }
-        let target = UnsafeMutableRawBufferPointer(rebasing: room[head...])
+        let target = UnsafeMutableRawBufferPointer(rebasing: buffer[head...])
         let stored = ZSTD_compressCCtx(
             context, target.baseAddress, target.count, content.baseAddress, content.count, Compressor.level)
         guard ZSTD_isError(stored) == 0 else { return nil }
-        room.storeBytes(of: UInt32(stored).littleEndian, toByteOffset: 16, as: UInt32.self)
-        room.storeBytes(of: UInt32(content.count).littleEndian, toByteOffset: 20, as: UInt32.self)
-        let bytes = UnsafeRawBufferPointer(rebasing: room[..<(head + stored)])
+        buffer.storeBytes(of: UInt32(stored).littleEndian, toByteOffset: 16, as: UInt32.self)
+        buffer.storeBytes(of: UInt32(content.count).littleEndian, toByteOffset: 20, as: UInt32.self)
+        let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<(head + stored)])
         let digest = SnapshotFormat.chunkDigest(bytes, index: index)
-        room.storeBytes(of: digest.high.littleEndian, toByteOffset: 0, as: UInt64.self)
-        room.storeBytes(of: digest.low.littleEndian, toByteOffset: 8, as: UInt64.self)
+        buffer.storeBytes(of: digest.high.littleEndian, toByteOffset: 0, as: UInt64.self)
+        buffer.storeBytes(of: digest.low.littleEndian, toByteOffset: 8, as: UInt64.self)
         return (bytes, digest)
     }
 }
@@ -62,12 +62,13 @@ final class Decompressor {
 
     /// Replaces `content` with the decompressed bytes. Returns false unless `stored` decompresses to exactly `length`
     /// bytes.
-    func unpack(_ stored: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
+    func decompress(_ stored: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
         precondition(length <= Limits.snapshotChunkBytes, "the caller must limit the chunk length")
         content.removeAll()
         // Check before allocating, because a corrupt file may claim any length.
         guard ZSTD_getFrameContentSize(stored.baseAddress, stored.count) == UInt64(length) else { return false }
-        let made = ZSTD_decompressDCtx(context, content.extend(length), length, stored.baseAddress, stored.count)
-        return ZSTD_isError(made) == 0 && made == length
+        let decompressed = ZSTD_decompressDCtx(
+            context, content.extend(length), length, stored.baseAddress, stored.count)
+        return ZSTD_isError(decompressed) == 0 && decompressed == length
     }
 }

@@ -96,9 +96,9 @@ package struct FileCalls: Sendable {
 
 extension SnapshotFailure {
     /// Creates an I/O failure from the errno of the preceding system call.
-    static func failed(_ what: String, _ file: String) -> SnapshotFailure {
+    static func failed(_ description: String, _ file: String) -> SnapshotFailure {
         let code = errno
-        return .io(file: file, reason: "\(what): \(String(cString: strerror(code)))")
+        return .io(file: file, reason: "\(description): \(String(cString: strerror(code)))")
     }
 }
 

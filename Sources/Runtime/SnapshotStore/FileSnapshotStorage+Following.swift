@@ -7,7 +7,7 @@ extension FileSnapshotStorage {
     /// written to `evidence` instead.
     package convenience init(
         following folder: String, evidence: String, calls: FileCalls = .system,
-        lanes: any ExecutorFactory = ThreadExecutorFactory()
+        executors: any ExecutorFactory = ThreadExecutorFactory()
     ) throws(SnapshotFailure) {
         var calls = calls
         calls.makeFolder = { _ in
@@ -15,6 +15,6 @@ extension FileSnapshotStorage {
             return -1
         }
         calls.checkFolder = { _ in 0 }
-        try self.init(folder: folder, evidence: evidence, instance: "follower", calls: calls, lanes: lanes)
+        try self.init(folder: folder, evidence: evidence, instance: "follower", calls: calls, executors: executors)
     }
 }

@@ -12,19 +12,19 @@ package final class FileSnapshotStorage: SnapshotStorage {
     /// Creates the folder if it is missing. `instance` is unique among the running processes of a group, and `writer`
     /// also changes with each restart. Replay mismatch reports go to the same folder, unless `evidence` names another.
     package init(
-        folder: String, evidence: String? = nil, instance: String, writer: String = FileSnapshotStorage.process,
+        folder: String, evidence: String? = nil, instance: String, writer: String = FileSnapshotStorage.processToken,
         calls: FileCalls = .system,
-        lanes: any ExecutorFactory = ThreadExecutorFactory()
+        executors: any ExecutorFactory = ThreadExecutorFactory()
     ) throws(SnapshotFailure) {
         precondition(
             Limits.snapshotChunkBytes >= 2 * Limits.snapshotBufferBytes,
             "a chunk must be able to hold all buffered data")
-        self.folder = try SnapshotFolder(folder, instance: instance, writer: writer, calls: calls, lanes: lanes)
+        self.folder = try SnapshotFolder(folder, instance: instance, writer: writer, calls: calls, executors: executors)
         self.evidence = evidence ?? folder
     }
 
     /// A random id for this process.
-    package static let process = String(UInt64.random(in: 0 ... .max), radix: 16)
+    package static let processToken = String(UInt64.random(in: 0 ... .max), radix: 16)
 
     package func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
         try beginFile(identity)
@@ -57,8 +57,10 @@ package final class FileSnapshotStorage: SnapshotStorage {
     private func examine(_ group: String, _ shard: Int32) throws(SnapshotFailure)
         -> [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)]
     {
-        let part = SnapshotName.part(ofGroup: group)
-        let names = try folder.names().compactMap { SnapshotName($0) }.filter { $0.group == part && $0.shard == shard }
+        let groupPrefix = SnapshotName.prefix(ofGroup: group)
+        let names = try folder.names().compactMap { SnapshotName($0) }.filter {
+            $0.group == groupPrefix && $0.shard == shard
+        }
         let newestFirst = names.sorted { $0.batch == $1.batch ? $0.text < $1.text : $0.batch > $1.batch }
         var found: [(name: SnapshotName, content: Result<SnapshotIdentity, SnapshotFailure>)] = []
         for name in newestFirst {
@@ -90,7 +92,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
         guard file.identity == identity else {
             throw .damaged(file: path, reason: "its journal record differs from the requested one")
         }
-        try SnapshotLoad(file, folder.lanes).run(body)
+        try SnapshotLoader(file, folder.executors).run(body)
     }
 
     package func prune(
@@ -111,26 +113,26 @@ package final class FileSnapshotStorage: SnapshotStorage {
         }
         let kept = current.prefix(keep)
         guard kept.count == keep, let oldest = kept.last?.name.batch else { return nil }
-        var left = oldest
+        var oldestRemaining = oldest
         for (name, content) in found where name.batch < oldest {
-            let isOurs: Bool
+            let isRemovable: Bool
             switch content {
-            case .success: isOurs = true
+            case .success: isRemovable = true
             // Newer snapshots are kept, so an old corrupt one can be deleted.
-            case .failure(.damaged): isOurs = true
+            case .failure(.damaged): isRemovable = true
             // This may be a valid snapshot from a newer rfmd, or one that is temporarily unreadable.
-            case .failure(.tooNew), .failure(.io): isOurs = false
+            case .failure(.tooNew), .failure(.io): isRemovable = false
             }
-            guard isOurs, folder.calls.unlink(folder.file(name.text)) != 0, errno != ENOENT else { continue }
-            if current.contains(where: { $0.name == name }) { left = min(left, name.batch) }
+            guard isRemovable, folder.calls.unlink(folder.file(name.text)) != 0, errno != ENOENT else { continue }
+            if current.contains(where: { $0.name == name }) { oldestRemaining = min(oldestRemaining, name.batch) }
         }
-        return left
+        return oldestRemaining
     }
 
     /// Removes all snapshots of a group, for every shard and genesis, and returns how many there were.
-    package func forget(group: String) throws(SnapshotFailure) -> Int {
-        let ours = SnapshotName.part(ofGroup: group)
-        let names = try folder.names().filter { SnapshotName($0)?.group == ours }
+    package func removeAll(group: String) throws(SnapshotFailure) -> Int {
+        let groupPrefix = SnapshotName.prefix(ofGroup: group)
+        let names = try folder.names().filter { SnapshotName($0)?.group == groupPrefix }
         for name in names where folder.calls.unlink(folder.file(name)) != 0 && errno != ENOENT {
             throw .failed("cannot be removed", folder.file(name))
         }
@@ -138,10 +140,10 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return names.count
     }
 
-    package func keepEvidence(
+    package func saveDiagnostics(
         group: String, shard: Int32, batch: UInt64, bytes: [UInt8]
     ) throws(SnapshotFailure) -> String {
-        let path = "\(evidence)/evidence-\(SnapshotName.part(ofGroup: group))-\(shard)-\(batch)"
+        let path = "\(evidence)/evidence-\(SnapshotName.prefix(ofGroup: group))-\(shard)-\(batch)"
         guard let file = Descriptor(path, O_WRONLY | O_CREAT | O_TRUNC, mode: 0o600, folder.calls) else {
             throw .failed("cannot be created", path)
         }
@@ -165,10 +167,10 @@ package final class FileSnapshotSink: SnapshotSink {
     package var failure: SnapshotFailure? { writer.failure }
     package func write(_ chunk: ByteBuffer) { writer.write(chunk) }
     package func finish() { writer.finish() }
-    package var isDurable: Bool { writer.has(.durable) }
+    package var isDurable: Bool { writer.hasReached(.durable) }
     package var bytes: Int { writer.fileBytes }
     package func publish() { writer.publish() }
-    package var isPublished: Bool { writer.has(.published) }
+    package var isPublished: Bool { writer.hasReached(.published) }
     package func drop() { writer.drop() }
 
     /// Waits until all requested work is done or the snapshot has failed (see `failure`). A worker never calls this,

@@ -11,12 +11,12 @@ package enum SnapshotArchive {
     ) throws(SnapshotFailure) {
         // The temporary folder is next to the target, so that the rename stays within one file system.
         let folder = "\(path).\(getpid()).tmp"
-        let vault = try FileSnapshotStorage(folder: folder, instance: "archive")
+        let storage = try FileSnapshotStorage(folder: folder, instance: "archive")
         defer {
-            vault.waitForWriters()
+            storage.waitForWriters()
             rmdir(folder)
         }
-        let sink = try vault.beginFile(identity)
+        let sink = try storage.beginFile(identity)
         while sink.failure == nil, let chunk = next() {
             while sink.pending > Limits.snapshotBufferBytes && sink.failure == nil { usleep(1_000) }
             sink.write(chunk)
@@ -45,6 +45,6 @@ package enum SnapshotArchive {
             throw .io(file: path, reason: "there is no such file")
         }
         try begin(file.identity)
-        try SnapshotLoad(file, ThreadExecutorFactory()).run(body)
+        try SnapshotLoader(file, ThreadExecutorFactory()).run(body)
     }
 }

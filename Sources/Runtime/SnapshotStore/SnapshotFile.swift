@@ -5,7 +5,7 @@ import Worker
 
 final class SnapshotFile {
     let identity: SnapshotIdentity
-    private let source: PlacedReader
+    private let source: PositionalReader
     private let footer: SnapshotFooter
     /// The byte range of the chunks.
     private let content: Range<Int>
@@ -13,21 +13,23 @@ final class SnapshotFile {
 
     /// Opens the file and verifies its header and footer. Returns nil if the file does not exist.
     init?(_ path: String, _ calls: FileCalls) throws(SnapshotFailure) {
-        guard let source = try PlacedReader(path, calls) else { return nil }
+        guard let source = try PositionalReader(path, calls) else { return nil }
         self.source = source
         let start: Int
         (identity, headerDigest, start) = try SnapshotFile.readHeader(source)
         let end = max(start, source.size - SnapshotFormat.footerBytes)
         let buffer = ByteBuffer(capacity: SnapshotFormat.footerBytes)
         try source.read(end, SnapshotFormat.footerBytes, into: buffer)
-        footer = try source.checked { () throws(Damage) in try SnapshotFooter(buffer.bytes, size: source.size) }
+        footer = try source.checked { () throws(Corruption) in try SnapshotFooter(buffer.bytes, size: source.size) }
         content = start..<end
     }
 
-    private static func readHeader(_ source: PlacedReader) throws(SnapshotFailure) -> (SnapshotIdentity, Digest, Int) {
+    private static func readHeader(_ source: PositionalReader) throws(SnapshotFailure) -> (
+        SnapshotIdentity, Digest, Int
+    ) {
         let buffer = ByteBuffer(capacity: 4_096)
         try source.read(0, SnapshotFormat.headBytes, into: buffer)
-        let prelude = try source.checked { () throws(Damage) in
+        let prelude = try source.checked { () throws(Corruption) in
             try SnapshotFormat.prelude(
                 UnsafeRawBufferPointer(rebasing: buffer.bytes.prefix(SnapshotFormat.preludeBytes)))
         }
@@ -36,32 +38,33 @@ final class SnapshotFile {
         case .newer(let version): throw .tooNew(file: source.path, version: version)
         case .older(let version): throw source.damaged("its format \(version) is older than this rfmd reads", at: 8)
         }
-        let length = PlacedReader.length(buffer, at: SnapshotFormat.preludeBytes)
+        let length = PositionalReader.length(buffer, at: SnapshotFormat.preludeBytes)
         guard length <= Limits.snapshotIdentityBytes else {
             throw source.damaged("the length of the header is out of range", at: SnapshotFormat.preludeBytes)
         }
-        let whole = SnapshotFormat.headBytes + length + SnapshotFormat.digestBytes
-        try source.read(0, whole, into: buffer)
-        let (identity, digest) = try source.checked { () throws(Damage) in try SnapshotFormat.identity(buffer.bytes) }
-        return (identity, digest, whole)
+        let headerBytes = SnapshotFormat.headBytes + length + SnapshotFormat.digestBytes
+        try source.read(0, headerBytes, into: buffer)
+        let (identity, digest) = try source.checked { () throws(Corruption) in try SnapshotFormat.identity(buffer.bytes)
+        }
+        return (identity, digest, headerBytes)
     }
 
     var path: String { source.path }
 
     /// Verifies the checksums of all chunks without decompressing them.
     func verify() throws(SnapshotFailure) {
-        var walk = walk()
+        var chunks = chunks()
         let chunk = ByteBuffer(capacity: 1 << 16)
-        while try walk.next(into: chunk) != nil {}
+        while try chunks.next(into: chunk) != nil {}
     }
 
     /// Returns an iterator that starts at the first chunk.
-    func walk() -> ChunkWalk { ChunkWalk(source, footer, content, headerDigest) }
+    func chunks() -> ChunkIterator { ChunkIterator(source, footer, content, headerDigest) }
 }
 
 /// Iterates over the compressed chunks of a file. Only one thread at a time may use it.
-struct ChunkWalk {
-    private let source: PlacedReader
+struct ChunkIterator {
+    private let source: PositionalReader
     private let footer: SnapshotFooter
     private let end: Int
     private var at: Int
@@ -69,7 +72,7 @@ struct ChunkWalk {
     private var contentBytes: UInt64 = 0
     private var digest: Digest
 
-    init(_ source: PlacedReader, _ footer: SnapshotFooter, _ content: Range<Int>, _ headerDigest: Digest) {
+    init(_ source: PositionalReader, _ footer: SnapshotFooter, _ content: Range<Int>, _ headerDigest: Digest) {
         self.source = source
         self.footer = footer
         at = content.lowerBound
@@ -78,56 +81,56 @@ struct ChunkWalk {
     }
 
     /// Describes a chunk that has been read.
-    struct Found {
+    struct ChunkInfo {
         /// The chunk's offset in the file.
-        var at: Int
+        var offset: Int
         /// The uncompressed length in bytes, according to the chunk header.
         var length: Int
     }
 
     /// Reads the next chunk, including its header, into `chunk` and verifies its digest. After the last chunk, it
     /// checks the totals against the footer and returns nil.
-    mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> Found? {
+    mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> ChunkInfo? {
         if at >= end {
             guard footer.chunks == index, footer.contentBytes == contentBytes, footer.digest == digest else {
                 throw source.damaged("the chunks do not match the footer", at: end)
             }
             return nil
         }
-        let left = end - at
-        guard left >= SnapshotFormat.chunkHeadBytes else { throw source.damaged("a chunk is truncated", at: at) }
-        try source.read(at, SnapshotFormat.chunkHeadBytes, into: chunk)
-        let stored = PlacedReader.length(chunk, at: SnapshotFormat.digestBytes)
+        let remaining = end - at
+        guard remaining >= SnapshotFormat.chunkHeaderBytes else { throw source.damaged("a chunk is truncated", at: at) }
+        try source.read(at, SnapshotFormat.chunkHeaderBytes, into: chunk)
+        let stored = PositionalReader.length(chunk, at: SnapshotFormat.digestBytes)
         // Never allocate more than the rest of the file, or more than the largest possible chunk.
-        guard stored <= min(left - SnapshotFormat.chunkHeadBytes, Compressor.largest) else {
+        guard stored <= min(remaining - SnapshotFormat.chunkHeaderBytes, Compressor.maxCompressedBytes) else {
             throw source.damaged("the length of a chunk is out of range", at: at)
         }
-        try source.read(at, SnapshotFormat.chunkHeadBytes + stored, into: chunk)
-        let expected = Digest(high: PlacedReader.number(chunk, at: 0), low: PlacedReader.number(chunk, at: 8))
+        try source.read(at, SnapshotFormat.chunkHeaderBytes + stored, into: chunk)
+        let expected = Digest(high: PositionalReader.number(chunk, at: 0), low: PositionalReader.number(chunk, at: 8))
         guard expected == SnapshotFormat.chunkDigest(chunk.bytes, index: index) else {
             throw source.damaged("a chunk does not match its checksum", at: at)
         }
-        let found = Found(at: at, length: PlacedReader.length(chunk, at: 20))
+        let info = ChunkInfo(offset: at, length: PositionalReader.length(chunk, at: 20))
         digest = SnapshotFormat.chain(digest, expected)
-        contentBytes += UInt64(found.length)
+        contentBytes += UInt64(info.length)
         index += 1
         at += chunk.count
-        return found
+        return info
     }
 
     /// Decompresses a chunk that `next` has read, and replaces `content` with the result.
-    func unpack(
-        _ chunk: ByteBuffer, _ found: Found, with decompressor: Decompressor, into content: ByteBuffer
+    func decompress(
+        _ chunk: ByteBuffer, _ info: ChunkInfo, with decompressor: Decompressor, into content: ByteBuffer
     ) throws(SnapshotFailure) {
-        let stored = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeadBytes))
-        guard found.length <= Limits.snapshotChunkBytes,
-            decompressor.unpack(stored, length: found.length, into: content)
-        else { throw source.damaged("a chunk cannot be decompressed", at: found.at) }
+        let stored = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeaderBytes))
+        guard info.length <= Limits.snapshotChunkBytes,
+            decompressor.decompress(stored, length: info.length, into: content)
+        else { throw source.damaged("a chunk cannot be decompressed", at: info.offset) }
     }
 }
 
 /// Reads a file at given offsets with pread(2). If the file is truncated meanwhile, a read past the new end fails.
-final class PlacedReader {
+final class PositionalReader {
     let path: String
     let size: Int
     private let descriptor: Descriptor
@@ -174,7 +177,7 @@ final class PlacedReader {
         .damaged(file: path, reason: "\(reason) (byte \(offset) of \(size))")
     }
 
-    func checked<Result>(_ body: () throws(Damage) -> Result) throws(SnapshotFailure) -> Result {
-        do throws(Damage) { return try body() } catch { throw damaged(error.reason, at: error.offset) }
+    func checked<Result>(_ body: () throws(Corruption) -> Result) throws(SnapshotFailure) -> Result {
+        do throws(Corruption) { return try body() } catch { throw damaged(error.reason, at: error.offset) }
     }
 }

@@ -9,7 +9,7 @@ final class SnapshotFolder: @unchecked Sendable {
     let path: String
     let instance: String
     let calls: FileCalls
-    let lanes: any ExecutorFactory
+    let executors: any ExecutorFactory
     /// Identifies this process in the names of its temporary files.
     private let writer: String
 
@@ -17,14 +17,14 @@ final class SnapshotFolder: @unchecked Sendable {
     private var writers = 0
     private var number: UInt64 = 0
 
-    init(_ path: String, instance: String, writer: String, calls: FileCalls, lanes: any ExecutorFactory)
+    init(_ path: String, instance: String, writer: String, calls: FileCalls, executors: any ExecutorFactory)
         throws(SnapshotFailure)
     {
         self.path = path
         self.instance = instance
         self.writer = writer
         self.calls = calls
-        self.lanes = lanes
+        self.executors = executors
         try SnapshotFolder.create(path, calls)
         try SnapshotFolder.check(path, calls)
     }
@@ -131,9 +131,9 @@ final class SnapshotFolder: @unchecked Sendable {
 
     // MARK: Writers
 
-    func writerBegins() { lock.withLock { writers += 1 } }
+    func writerStarted() { lock.withLock { writers += 1 } }
 
-    func writerEnds() {
+    func writerFinished() {
         lock.withLock {
             writers -= 1
             lock.broadcast()

@@ -3,7 +3,7 @@ import Model
 import Worker
 
 /// Describes invalid bytes in a file, and gives their offset.
-struct Damage: Error {
+struct Corruption: Error {
     var reason: String
     var offset: Int
 }
@@ -20,7 +20,7 @@ enum SnapshotFormat {
     static let headBytes = preludeBytes + 4
     static let digestBytes = 16
     /// The size of a chunk header: digest, compressed length and uncompressed length.
-    static let chunkHeadBytes = digestBytes + 8
+    static let chunkHeaderBytes = digestBytes + 8
     static let footerBytes = 64
 
     // In little-endian byte order, these spell "RFMDSNAP" and "RFMDSEND".
@@ -45,10 +45,10 @@ enum SnapshotFormat {
         buffer.append(identity.batch)
         buffer.append(identity.chain)
         buffer.append(identity.shard)
-        buffer.appendCounted(identity.group)
+        buffer.appendLengthPrefixed(identity.group)
         buffer.append(UInt32(identity.topics.count))
-        for topic in identity.topics { buffer.appendCounted(topic) }
-        identity.journalRecord.withUnsafeBytes { buffer.appendCounted($0) }
+        for topic in identity.topics { buffer.appendLengthPrefixed(topic) }
+        identity.journalRecord.withUnsafeBytes { buffer.appendLengthPrefixed($0) }
         let length = buffer.count - headBytes
         guard length <= Limits.snapshotIdentityBytes else { return nil }
         buffer.replace(at: preludeBytes, with: UInt32(length))
@@ -61,7 +61,7 @@ enum SnapshotFormat {
     }
 
     /// Decodes the first `preludeBytes` of a file.
-    static func prelude(_ bytes: UnsafeRawBufferPointer) throws(Damage) -> Prelude {
+    static func prelude(_ bytes: UnsafeRawBufferPointer) throws(Corruption) -> Prelude {
         do throws(ByteReader.Damaged) {
             var reader = ByteReader(bytes)
             let found: UInt64 = try reader.read()
@@ -72,11 +72,11 @@ enum SnapshotFormat {
             if version > SnapshotFormat.version { return .newer(version) }
             if version < SnapshotFormat.oldestVersion { return .older(version) }
             return .current
-        } catch { throw Damage(reason: "this is not the beginning of a snapshot", offset: error.offset) }
+        } catch { throw Corruption(reason: "this is not the beginning of a snapshot", offset: error.offset) }
     }
 
     /// Verifies and decodes a complete header. The caller has already checked its prelude.
-    static func identity(_ header: UnsafeRawBufferPointer) throws(Damage) -> (SnapshotIdentity, digest: Digest) {
+    static func identity(_ header: UnsafeRawBufferPointer) throws(Corruption) -> (SnapshotIdentity, digest: Digest) {
         do throws(ByteReader.Damaged) {
             let covered = UnsafeRawBufferPointer(rebasing: header.dropLast(digestBytes))
             var digestReader = ByteReader(UnsafeRawBufferPointer(rebasing: header.suffix(digestBytes)))
@@ -87,17 +87,17 @@ enum SnapshotFormat {
             let batch: UInt64 = try reader.read()
             let chain = try reader.readDigest()
             let shard: Int32 = try reader.read()
-            let group = try reader.readText()
+            let group = try reader.readString()
             var topics: [String] = []
-            for _ in 0..<(try reader.read(UInt32.self)) { topics.append(try reader.readText()) }
-            let record = [UInt8](try reader.readCounted())
+            for _ in 0..<(try reader.read(UInt32.self)) { topics.append(try reader.readString()) }
+            let record = [UInt8](try reader.readLengthPrefixed())
             guard reader.remaining == 0 else { throw ByteReader.Damaged(offset: reader.offset) }
             return (
                 SnapshotIdentity(
                     group: group, topics: topics, shard: shard, batch: batch, chain: chain, journalRecord: record),
                 digest
             )
-        } catch { throw Damage(reason: "the header is corrupt", offset: error.offset) }
+        } catch { throw Corruption(reason: "the header is corrupt", offset: error.offset) }
     }
 
     // MARK: Chunks
@@ -147,7 +147,7 @@ struct SnapshotFooter: Equatable {
     }
 
     /// Verifies and decodes the footer from the last bytes of a file. `size` is the size of the file.
-    init(_ bytes: UnsafeRawBufferPointer, size: Int) throws(Damage) {
+    init(_ bytes: UnsafeRawBufferPointer, size: Int) throws(Corruption) {
         do throws(ByteReader.Damaged) {
             var reader = ByteReader(bytes)
             let magic: UInt64 = try reader.read()
@@ -161,7 +161,7 @@ struct SnapshotFooter: Equatable {
                 throw ByteReader.Damaged(offset: 0)
             }
         } catch {
-            throw Damage(reason: "the end of the snapshot is missing", offset: size - bytes.count + error.offset)
+            throw Corruption(reason: "the end of the snapshot is missing", offset: size - bytes.count + error.offset)
         }
     }
 }

@@ -13,9 +13,9 @@ struct SnapshotName: Equatable {
     var chain: Digest
 
     init(_ identity: SnapshotIdentity) {
-        group = SnapshotName.part(ofGroup: identity.group)
+        group = SnapshotName.prefix(ofGroup: identity.group)
         let buffer = ByteBuffer()
-        for topic in identity.topics { buffer.appendCounted(topic) }
+        for topic in identity.topics { buffer.appendLengthPrefixed(topic) }
         topics = Digest(of: buffer.bytes).short
         shard = identity.shard
         batch = identity.batch
@@ -44,7 +44,7 @@ struct SnapshotName: Equatable {
 
     /// Returns the GROUP.GROUPDIGEST prefix. The first part is the group's name, shortened and sanitised, for people to
     /// read. The digest distinguishes groups.
-    static func part(ofGroup group: String) -> String {
+    static func prefix(ofGroup group: String) -> String {
         let readable = group.unicodeScalars.prefix(40).map { scalar -> Character in
             let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil)
             return isPlain || scalar == "-" || scalar == "_" ? Character(scalar) : "_"
@@ -74,8 +74,8 @@ struct TemporaryName: Equatable {
 
     static func owner(group: String, instance: String) -> String {
         let buffer = ByteBuffer()
-        buffer.appendCounted(group)
-        buffer.appendCounted(instance)
+        buffer.appendLengthPrefixed(group)
+        buffer.appendLengthPrefixed(instance)
         return Digest(of: buffer.bytes).short
     }
 

@@ -24,12 +24,12 @@ final class SnapshotWriter: @unchecked Sendable {
     }
 
     private let folder: SnapshotFolder
-    private let lane: any BackgroundExecutor
+    private let executor: any BackgroundExecutor
     private let lock = ConditionLock()
     private var queue: [ByteBuffer] = []
     private var pendingBytes = 0
     private var completeBytes = 0
-    private var wanted = Stage.writing
+    private var requested = Stage.writing
     private var reached = Stage.writing
     private var hasBegun = false
     private var isDropped = false
@@ -43,16 +43,16 @@ final class SnapshotWriter: @unchecked Sendable {
     init(_ identity: SnapshotIdentity, in folder: SnapshotFolder) throws(SnapshotFailure) {
         self.folder = folder
         output = try SnapshotOutput(identity, in: folder)
-        folder.writerBegins()
-        lane = folder.lanes.lane("snapshot-writer", .background)
-        lock.withLock { callLane() }
+        folder.writerStarted()
+        executor = folder.executors.makeExecutor("snapshot-writer", .background)
+        lock.withLock { scheduleWork() }
     }
 
     /// Schedules a task unless one is pending or the writer has ended. The caller must hold `lock`.
-    private func callLane() {
+    private func scheduleWork() {
         if isBusy || hasEnded { return }
         isBusy = true
-        lane.run { [self] in work() }
+        executor.run { [self] in work() }
     }
 
     // MARK: Called by the sink
@@ -64,39 +64,39 @@ final class SnapshotWriter: @unchecked Sendable {
 
     var failure: SnapshotFailure? { lock.withLock { firstFailure } }
 
-    func has(_ stage: Stage) -> Bool { lock.withLock { reached >= stage } }
+    func hasReached(_ stage: Stage) -> Bool { lock.withLock { reached >= stage } }
 
     func write(_ chunk: ByteBuffer) {
         lock.withLock {
-            precondition(wanted == .writing, "cannot write a chunk after finish")
+            precondition(requested == .writing, "cannot write a chunk after finish")
             if isDropped || firstFailure != nil { return }
             queue.append(chunk)
             pendingBytes += chunk.count
-            callLane()
+            scheduleWork()
         }
     }
 
-    func finish() { want(.durable) }
+    func finish() { request(.durable) }
 
     func publish() {
-        precondition(failure != nil || has(.durable), "a snapshot must be durable before it is published")
-        want(.published)
+        precondition(failure != nil || hasReached(.durable), "a snapshot must be durable before it is published")
+        request(.published)
     }
 
-    private func want(_ stage: Stage) {
+    private func request(_ stage: Stage) {
         lock.withLock {
-            wanted = max(wanted, stage)
-            callLane()
+            requested = max(requested, stage)
+            scheduleWork()
         }
     }
 
     func drop() {
         lock.withLock {
             // Publishing means that the snapshot's batch is committed, so the file is kept.
-            if wanted == .published { return }
+            if requested == .published { return }
             isDropped = true
             discardQueue()
-            callLane()
+            scheduleWork()
         }
     }
 
@@ -104,7 +104,8 @@ final class SnapshotWriter: @unchecked Sendable {
     func waitUntilDone() {
         lock.withLock {
             // A dropped or published snapshot is done only when the executor has closed the file.
-            while !hasEnded && (isBusy || isDropped || wanted == .published || !queue.isEmpty || reached < wanted) {
+            while !hasEnded && (isBusy || isDropped || requested == .published || !queue.isEmpty || reached < requested)
+            {
                 lock.wait()
             }
         }
@@ -146,7 +147,7 @@ final class SnapshotWriter: @unchecked Sendable {
                 defer { queue = [] }
                 return .write(queue)
             }
-            if wanted > reached { return reached == .writing ? .complete : .publish }
+            if requested > reached { return reached == .writing ? .complete : .publish }
             isBusy = false
             lock.broadcast()
             return nil
@@ -160,8 +161,8 @@ final class SnapshotWriter: @unchecked Sendable {
             isBusy = false
             lock.broadcast()
         }
-        folder.writerEnds()
-        lane.end()
+        folder.writerFinished()
+        executor.end()
     }
 
     private func write(_ chunks: [ByteBuffer]) throws(SnapshotFailure) {

@@ -6,7 +6,7 @@ import Synchronization
 
 /// The state that a worker shares with other threads, which use it to control and observe the worker.
 final class WorkerControl: Sendable {
-    private let stops = Atomic<Bool>(false)
+    private let stopFlag = Atomic<Bool>(false)
     private let recovered = Atomic<Bool>(false)
     /// A reloaded rules version that replaces the configured one. Only workers use it.
     let nextVersion = Mailbox<Version>()
@@ -24,9 +24,9 @@ final class WorkerControl: Sendable {
         set { recovered.store(newValue, ordering: .relaxed) }
     }
 
-    var stopRequested: Bool { stops.load(ordering: .relaxed) }
+    var stopRequested: Bool { stopFlag.load(ordering: .relaxed) }
 
-    func requestStop() { stops.store(true, ordering: .relaxed) }
+    func requestStop() { stopFlag.store(true, ordering: .relaxed) }
 
     /// Sleeps for the given time, or until a stop is requested.
     func pause(_ milliseconds: Int64, _ clock: TrustedClock) {
@@ -46,11 +46,11 @@ package final class Worker: Sendable {
     private let control: WorkerControl
     /// Tells the operator how to reset all state. A journal topic belongs to one consumer group, so a new group also
     /// needs new output topics.
-    static let howToBeginAnew =
+    static let resetInstructions =
         "stop every rfmd of the group, run 'rfmd recount', which deletes all state, and start again; or use a new kafka.group with new "
         + "outputs.topics"
     /// Tells the operator how to continue after data was lost.
-    static let howToAcceptALoss =
+    static let rebuildInstructions =
         "Restore the missing data, or accept the loss: 'rfmd run --rebuild' rebuilds the state from the records that the inputs still "
         + "contain, and does not resend anything that was already sent"
 
@@ -63,9 +63,9 @@ package final class Worker: Sendable {
 
     /// Switches to another rules version without interrupting processing. The effect is the same as restarting with
     /// that version. It must read the same topics and be compatible with the previous one (see `VersionSuccession`).
-    package func take(_ version: Version) {
+    package func reload(_ version: Version) {
         options.withLock { $0.version = version }
-        control.nextVersion.leave(version)
+        control.nextVersion.put(version)
     }
 
     package var status: WorkerStatus { control.board.status }
@@ -77,15 +77,15 @@ package final class Worker: Sendable {
     /// Requests a graceful shutdown. `ending` is set once it is complete.
     package func requestStop() { control.requestStop() }
 
-    package func start() { SystemThread.detached("worker-\(number)") { [self] in live() } }
+    package func start() { SystemThread.detached("worker-\(number)") { [self] in run() } }
 
     /// Runs the worker on the calling thread until it ends.
-    package func live() {
-        var delays = RestartBackoff()
+    package func run() {
+        var backoff = RestartBackoff()
         while true {
-            let began = ports.clock.elapsed()
-            let (failure, heldWork) = oneLife()
-            if let ending = ending(of: failure, heldWork: heldWork) {
+            let startedAt = ports.clock.elapsed()
+            let (failure, hadUncommittedWork) = runSession()
+            if let ending = ending(of: failure, hadUncommittedWork: hadUncommittedWork) {
                 control.board.update { $0.phase = .ended }
                 control.ending.withLock { $0 = ending }
                 return
@@ -93,7 +93,7 @@ package final class Worker: Sendable {
             guard case .transport(let reason)? = failure else {
                 preconditionFailure("only a transport failure can lead to a new session")
             }
-            let delay = delays.next(afterLifeOf: ports.clock.elapsed() - began)
+            let delay = backoff.next(afterSessionOf: ports.clock.elapsed() - startedAt)
             control.board.update {
                 $0.totals.recoveries += 1
                 $0.phase = .starting
@@ -105,7 +105,7 @@ package final class Worker: Sendable {
     }
 
     /// Returns how the worker ends after a session, or nil if it should start another session.
-    private func ending(of failure: WorkerFailure?, heldWork: Bool) -> WorkerEnding? {
+    private func ending(of failure: WorkerFailure?, hadUncommittedWork: Bool) -> WorkerEnding? {
         switch failure {
         case nil: return .stopped
         case .refused(let text)?: return .refused(text)
@@ -119,12 +119,12 @@ package final class Worker: Sendable {
             guard control.stopRequested else { return nil }
             // A stop request during recovery surfaces as a failure. It still counts as a graceful shutdown if no
             // applied work is uncommitted.
-            return heldWork ? .stoppedUncommitted(reason.text) : .stopped
+            return hadUncommittedWork ? .stoppedUncommitted(reason.text) : .stopped
         }
     }
 
-    private func oneLife() -> (failure: WorkerFailure?, heldWork: Bool) {
-        do throws(TransportFailure) { return try WorkerSession(options.withLock { $0 }, ports, control).live() } catch {
+    private func runSession() -> (failure: WorkerFailure?, hadUncommittedWork: Bool) {
+        do throws(TransportFailure) { return try WorkerSession(options.withLock { $0 }, ports, control).run() } catch {
             return (.transport(error), false)
         }
     }

@@ -57,12 +57,12 @@ package struct BatchBounds: Sendable {
     package var records = Limits.recordsPerBatch
     package var effectBytes = Limits.effectBytesPerBatch
     package var milliseconds = Limits.batchMilliseconds
-    package var recordsOfFullRound = Limits.recordsOfFullRound
-    package var growMilliseconds = Limits.batchGrowMilliseconds
+    package var recordsPerFullIteration = Limits.recordsPerFullIteration
+    package var lingerMilliseconds = Limits.batchGrowMilliseconds
     package var commitMilliseconds = Limits.commitMilliseconds
     package var snapshotBufferBytes = Limits.snapshotBufferBytes
     /// The target size of one snapshot chunk.
-    package var snapshotPartBytes = 256 << 10
+    package var snapshotChunkTargetBytes = 256 << 10
 
     package init() {}
 }
@@ -72,8 +72,8 @@ package struct WorkerPorts: Sendable {
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var sink: @Sendable () throws(TransportFailure) -> any TransactionSink
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-    package var lanes: any ExecutorFactory
-    package var vault: any SnapshotStorage
+    package var executors: any ExecutorFactory
+    package var storage: any SnapshotStorage
     package var housekeeper: any Housekeeper
     package var clock: TrustedClock
     /// Generates the id of a new genesis. It never returns the same id twice.
@@ -83,16 +83,16 @@ package struct WorkerPorts: Sendable {
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
         sink: @escaping @Sendable () throws(TransportFailure) -> any TransactionSink,
-        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, lanes: any ExecutorFactory,
-        vault: any SnapshotStorage,
+        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, executors: any ExecutorFactory,
+        storage: any SnapshotStorage,
         housekeeper: any Housekeeper, clock: TrustedClock, randomID: @escaping @Sendable () -> Digest,
         observer: any WorkerObserver
     ) {
         self.source = source
         self.sink = sink
         self.reader = reader
-        self.lanes = lanes
-        self.vault = vault
+        self.executors = executors
+        self.storage = storage
         self.housekeeper = housekeeper
         self.clock = clock
         self.randomID = randomID

@@ -15,15 +15,15 @@ package final class Cockpit: Sendable {
         /// When the cockpit started, in milliseconds.
         package var startedAt: Int64
         /// Returns the wall-clock time in milliseconds.
-        package var now: @Sendable () -> Int64 = { TrustedClock.machine().real }
+        package var now: @Sendable () -> Int64 = { TrustedClock.systemClocks().real }
         /// Compiles the rules of a configuration, or returns all of its errors.
-        package var rules: @Sendable ([UInt8]) -> Result<VersionSuccession.Rulebook, Refusal>
+        package var rules: @Sendable ([UInt8]) -> Result<VersionSuccession.CompiledVersion, Failure>
         /// Fetches the end offsets of the given ladders' topics, the warnings topic and the journal from the brokers.
-        package var ends: Ends
+        package var fetchEndOffsets: EndOffsetFetcher
 
-        package typealias Ends = @Sendable (_ ladders: [String]) -> Result<TopicEnds, Refusal>
+        package typealias EndOffsetFetcher = @Sendable (_ ladders: [String]) -> Result<TopicEndOffsets, Failure>
 
-        package struct Refusal: Error {
+        package struct Failure: Error {
             package var text: String
 
             package init(text: String) { self.text = text }
@@ -32,52 +32,55 @@ package final class Cockpit: Sendable {
         /// Returns the status of the daemon on this machine. It is nil if there is no way to get that status.
         package var daemon: (@Sendable () -> DaemonReport)?
         /// Called for each exported list with the user's name, the query and the number of customers.
-        package var exported: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
+        package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
 
         package init(
             customerLink: String? = nil, followUp: String? = nil, version: String, startedAt: Int64,
-            rules: @escaping @Sendable ([UInt8]) -> Result<VersionSuccession.Rulebook, Refusal>, ends: @escaping Ends
+            rules: @escaping @Sendable ([UInt8]) -> Result<VersionSuccession.CompiledVersion, Failure>,
+            fetchEndOffsets: @escaping EndOffsetFetcher
         ) {
             (self.customerLink, self.followUp) = (customerLink, followUp)
-            (self.version, self.startedAt, self.rules, self.ends) = (version, startedAt, rules, ends)
+            (self.version, self.startedAt, self.rules, self.fetchEndOffsets) = (
+                version, startedAt, rules, fetchEndOffsets
+            )
         }
     }
 
     let shards: FollowedShards
     let options: Options
-    let figures: CustomerAggregatesCache
-    private let keeper: Keeper
-    let ticks: FollowUpStore?
-    let lists = KeptAnswers<CustomerList>()
-    let followUps = KeptAnswers<FollowUpList>()
-    let effects = KeptAnswers<FollowUpEffect?>(moment: 600_000)
+    let aggregatesCache: CustomerAggregatesCache
+    private let historyHolder: HistoryHolder
+    let followUpStore: FollowUpStore?
+    let customerListCache = ResultCache<CustomerList>()
+    let followUpCache = ResultCache<FollowUpList>()
+    let effectCache = ResultCache<FollowUpEffect?>(freshAge: 600_000)
 
-    package init(_ shards: FollowedShards, _ options: Options, ticks: FollowUpStore? = nil) {
-        (self.shards, self.options, self.ticks) = (shards, options, ticks)
-        let keeper = Keeper()
-        figures = CustomerAggregatesCache(shards, followUp: options.followUp) { census in
-            keeper.past.withLock { $0 }?.keep(census)
+    package init(_ shards: FollowedShards, _ options: Options, followUpStore: FollowUpStore? = nil) {
+        (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
+        let historyHolder = HistoryHolder()
+        aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUp) { aggregates in
+            historyHolder.history.withLock { $0 }?.save(aggregates)
         }
-        self.keeper = keeper
+        self.historyHolder = historyHolder
     }
 
     /// Handles a request from this process, which needs no session.
-    package func answer(_ request: HTTPRequest) -> HTTPResponse { dispatch(request, over: .inProcess) }
+    package func handle(_ request: HTTPRequest) -> HTTPResponse { dispatch(request, over: .inProcess) }
 
     /// Holds the history, which becomes available after the cockpit has started.
-    private final class Keeper: Sendable {
-        let past = Mutex<HistoryQueries?>(nil)
+    private final class HistoryHolder: Sendable {
+        let history = Mutex<HistoryQueries?>(nil)
     }
 
-    package var past: HistoryQueries? {
-        get { keeper.past.withLock { $0 } }
-        set { keeper.past.withLock { $0 = newValue } }
+    package var history: HistoryQueries? {
+        get { historyHolder.history.withLock { $0 } }
+        set { historyHolder.history.withLock { $0 = newValue } }
     }
 
     /// Saves the daily aggregates when they are due, even if no user requests them. Call it once a second.
-    package func keepDays() {
-        guard let past, past.isDue else { return }
-        figures.refresh()
+    package func saveDailyAggregatesIfDue() {
+        guard let history, history.isDue else { return }
+        aggregatesCache.refresh()
     }
 
     func json<Failure: Error>(_ body: (JSONWriter) throws(Failure) -> Void) throws(Failure) -> HTTPResponse {
@@ -85,6 +88,6 @@ package final class Cockpit: Sendable {
         var failure: Failure?
         json.object { do throws(Failure) { try body(json) } catch { failure = error } }
         if let failure { throw failure }
-        return HTTPResponse(200, .whole(json.out.array), type: RowFormat.json.type)
+        return HTTPResponse(200, .whole(json.out.array), type: RowFormat.json.contentType)
     }
 }

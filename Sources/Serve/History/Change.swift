@@ -37,8 +37,8 @@ package struct Change: Sendable, Equatable {
 }
 
 /// The data read from Kafka together with the offsets reached. Both are written in one transaction.
-package struct Chapter: Sendable {
-    package struct Place: Hashable, Sendable {
+package struct HistoryBatch: Sendable {
+    package struct Partition: Hashable, Sendable {
         package var topic: String
         package var partition: Int32
 
@@ -57,15 +57,15 @@ package struct Chapter: Sendable {
     /// The number of records in each hour, and the time of the last one.
     package var hours: [Hour: (count: Int64, last: Int64)] = [:]
     /// The next offset to read in each partition.
-    package var positions: [Place: Int64] = [:]
+    package var offsets: [Partition: Int64] = [:]
 
     package init() {}
 
-    package var isEmpty: Bool { positions.isEmpty }
+    package var isEmpty: Bool { offsets.isEmpty }
 
-    package mutating func count(_ name: String, isReason: Bool, at instant: Int64) {
-        let hour = Hour(number: instant / 3_600_000, name: name, isReason: isReason)
+    package mutating func count(_ name: String, isReason: Bool, at time: Int64) {
+        let hour = Hour(number: time / 3_600_000, name: name, isReason: isReason)
         let known = hours[hour] ?? (0, 0)
-        hours[hour] = (known.count + 1, max(known.last, instant))
+        hours[hour] = (known.count + 1, max(known.last, time))
     }
 }

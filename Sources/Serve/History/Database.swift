@@ -60,27 +60,27 @@ package final class Database {
     }
 
     /// Executes one or more statements that have no parameters.
-    package func execute(_ text: String) throws(DatabaseFailure) {
-        let code = sqlite3_exec(pointer, text, nil, nil, nil)
+    package func execute(_ sql: String) throws(DatabaseFailure) {
+        let code = sqlite3_exec(pointer, sql, nil, nil, nil)
         if code != SQLITE_OK { throw failure(code) }
     }
 
     /// Runs one statement with `values` bound to its `?` parameters, and calls `body` for each result row.
     package func run(
-        _ text: String, _ values: Value..., body: (Row) -> Void = { _ in }
+        _ sql: String, _ values: Value..., body: (Row) -> Void = { _ in }
     ) throws(DatabaseFailure) {
-        try run(text, all: values, body: body)
+        try run(sql, all: values, body: body)
     }
 
     package func run(
-        _ text: String, all values: [Value], body: (Row) -> Void = { _ in }
+        _ sql: String, all values: [Value], body: (Row) -> Void = { _ in }
     ) throws(DatabaseFailure) {
-        let statement = try prepared(text)
+        let statement = try prepared(sql)
         defer {
             sqlite3_reset(statement)
             sqlite3_clear_bindings(statement)
         }
-        for (place, value) in values.enumerated() { bind(value, at: Int32(place + 1), of: statement) }
+        for (index, value) in values.enumerated() { bind(value, at: Int32(index + 1), of: statement) }
         while true {
             let code = sqlite3_step(statement)
             if code == SQLITE_DONE { return }
@@ -90,34 +90,34 @@ package final class Database {
     }
 
     /// Runs a query and returns the first column of its first row. Returns nil if there is no row or the value is NULL.
-    package func number(_ text: String, _ values: Value...) throws(DatabaseFailure) -> Int64? {
-        let statement = try prepared(text)
+    package func number(_ sql: String, _ values: Value...) throws(DatabaseFailure) -> Int64? {
+        let statement = try prepared(sql)
         defer {
             sqlite3_reset(statement)
             sqlite3_clear_bindings(statement)
         }
-        for (place, value) in values.enumerated() { bind(value, at: Int32(place + 1), of: statement) }
+        for (index, value) in values.enumerated() { bind(value, at: Int32(index + 1), of: statement) }
         let code = sqlite3_step(statement)
         if code == SQLITE_DONE { return nil }
         if code != SQLITE_ROW { throw failure(code) }
         return sqlite3_column_type(statement, 0) == SQLITE_NULL ? nil : sqlite3_column_int64(statement, 0)
     }
 
-    private func prepared(_ text: String) throws(DatabaseFailure) -> OpaquePointer {
-        if let known = statements[text] { return known }
+    private func prepared(_ sql: String) throws(DatabaseFailure) -> OpaquePointer {
+        if let known = statements[sql] { return known }
         var statement: OpaquePointer?
-        let code = sqlite3_prepare_v2(pointer, text, -1, &statement, nil)
+        let code = sqlite3_prepare_v2(pointer, sql, -1, &statement, nil)
         guard let statement, code == SQLITE_OK else { throw failure(code) }
-        statements[text] = statement
+        statements[sql] = statement
         return statement
     }
 
-    private func bind(_ value: Value, at place: Int32, of statement: OpaquePointer) {
+    private func bind(_ value: Value, at index: Int32, of statement: OpaquePointer) {
         switch value {
-        case .number(let number): sqlite3_bind_int64(statement, place, number)
-        case .text(let text): _ = rfmd_sqlite_bind_text(statement, place, text, Int32(text.utf8.count))
-        case .bytes(let bytes): _ = rfmd_sqlite_bind_bytes(statement, place, bytes, Int32(bytes.count))
-        case .none: sqlite3_bind_null(statement, place)
+        case .number(let number): sqlite3_bind_int64(statement, index, number)
+        case .text(let text): _ = rfmd_sqlite_bind_text(statement, index, text, Int32(text.utf8.count))
+        case .bytes(let bytes): _ = rfmd_sqlite_bind_bytes(statement, index, bytes, Int32(bytes.count))
+        case .none: sqlite3_bind_null(statement, index)
         }
     }
 
@@ -138,7 +138,7 @@ package final class Database {
 
     /// Creates the tables in `schema` if the file is new, and rejects a file with a newer schema version. `purpose`
     /// names the file's contents in that error.
-    package func prepare(_ schema: String, version: Int64, purpose: String) throws(DatabaseFailure) {
+    package func prepareSchema(_ schema: String, version: Int64, purpose: String) throws(DatabaseFailure) {
         let found = try number("PRAGMA user_version") ?? 0
         if found > version {
             throw DatabaseFailure(

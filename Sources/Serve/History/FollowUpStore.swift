@@ -19,7 +19,7 @@ package struct FollowUpMark: Sendable, Equatable {
 package final class FollowUpStore: Sendable {
     private struct State {
         let database: Database
-        var ticks: [[UInt8]: [FollowUpMark]] = [:]
+        var marks: [[UInt8]: [FollowUpMark]] = [:]
     }
 
     private let state: Mutex<State>
@@ -32,26 +32,26 @@ package final class FollowUpStore: Sendable {
         let database = try Database(path)
         // Each mark is synced to disk before the user gets a confirmation.
         try database.execute("PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL")
-        try database.prepare(FollowUpStore.schema, version: 1, purpose: "follow-up marks")
-        var ticks: [[UInt8]: [FollowUpMark]] = [:]
+        try database.prepareSchema(FollowUpStore.schema, version: 1, purpose: "follow-up marks")
+        var marks: [[UInt8]: [FollowUpMark]] = [:]
         try database.run("SELECT customer, reason, episode, by, at FROM ticks ORDER BY at") { row in
             let by = row.text(3)
-            ticks[row.bytes(0), default: []].append(
+            marks[row.bytes(0), default: []].append(
                 FollowUpMark(reason: row.text(1), episode: row.number(2), by: by.isEmpty ? nil : by, at: row.number(4)))
         }
-        state = Mutex(State(database: database, ticks: ticks))
+        state = Mutex(State(database: database, marks: marks))
     }
 
     /// The marks of each customer, oldest first.
-    package var ticks: [[UInt8]: [FollowUpMark]] { state.withLock { $0.ticks } }
+    package var marks: [[UInt8]: [FollowUpMark]] { state.withLock { $0.marks } }
 
-    package func add(_ tick: FollowUpMark, of customer: [UInt8]) throws(DatabaseFailure) {
+    package func add(_ mark: FollowUpMark, of customer: [UInt8]) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.run(
-                "INSERT OR REPLACE INTO ticks VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(tick.reason),
-                .number(tick.episode), tick.by.map { .text($0) } ?? .none, .number(tick.at))
-            state.ticks[customer, default: []].removeAll { $0.reason == tick.reason && $0.episode == tick.episode }
-            state.ticks[customer, default: []].append(tick)
+                "INSERT OR REPLACE INTO ticks VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.reason),
+                .number(mark.episode), mark.by.map { .text($0) } ?? .none, .number(mark.at))
+            state.marks[customer, default: []].removeAll { $0.reason == mark.reason && $0.episode == mark.episode }
+            state.marks[customer, default: []].append(mark)
         }
     }
 
@@ -61,7 +61,7 @@ package final class FollowUpStore: Sendable {
             try state.database.run(
                 "DELETE FROM ticks WHERE customer = ? AND reason = ? AND episode = ?", .bytes(customer), .text(reason),
                 .number(episode))
-            state.ticks[customer]?.removeAll { $0.reason == reason && $0.episode == episode }
+            state.marks[customer]?.removeAll { $0.reason == reason && $0.episode == episode }
         }
     }
 }

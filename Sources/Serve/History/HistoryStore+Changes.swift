@@ -14,7 +14,7 @@ extension HistoryStore {
     }
 
     /// A change as queries return it, without its day and its rules version.
-    package struct Told: Sendable, Equatable {
+    package struct StoredChange: Sendable, Equatable {
         package var at: Int64
         package var customer: [UInt8]
         package var kind: Change.Kind
@@ -25,34 +25,34 @@ extension HistoryStore {
     }
 
     /// Returns the changes that match `filter`, newest first.
-    package func changes(_ filter: Filter, limit: Int) throws(DatabaseFailure) -> [Told] {
-        var wanted: [String] = []
+    package func changes(_ filter: Filter, limit: Int) throws(DatabaseFailure) -> [StoredChange] {
+        var clauses: [String] = []
         var values: [Database.Value] = []
-        func want(_ condition: String, _ value: Database.Value) {
-            wanted.append(condition)
+        func addClause(_ condition: String, _ value: Database.Value) {
+            clauses.append(condition)
             values.append(value)
         }
         if let customer = filter.customer {
-            want("customer = (SELECT id FROM customers WHERE name = ?)", .bytes(customer))
+            addClause("customer = (SELECT id FROM customers WHERE name = ?)", .bytes(customer))
         }
         for (column, word) in [("subject", filter.ladder ?? filter.warning), ("from", filter.from), ("to", filter.to)] {
-            if let word { want("changes.\"\(column)\" = (SELECT id FROM words WHERE word = ?)", .text(word)) }
+            if let word { addClause("changes.\"\(column)\" = (SELECT id FROM words WHERE word = ?)", .text(word)) }
         }
-        if filter.ladder != nil { wanted.append("kind = 0") }
-        if filter.warning != nil { wanted.append("kind > 0") }
-        let condition = wanted.isEmpty ? "" : "WHERE \(wanted.joined(separator: " AND "))"
+        if filter.ladder != nil { clauses.append("kind = 0") }
+        if filter.warning != nil { clauses.append("kind > 0") }
+        let condition = clauses.isEmpty ? "" : "WHERE \(clauses.joined(separator: " AND "))"
         values.append(.number(Int64(limit)))
-        let question = """
+        let sql = """
             SELECT at, name, kind, s.word, f.word, t.word, cause FROM changes JOIN customers ON customers.id = customer
             JOIN words s ON s.id = subject LEFT JOIN words f ON f.id = "from" LEFT JOIN words t ON t.id = "to"
             \(condition) ORDER BY at DESC, number DESC LIMIT ?
             """
         return try state.withLock { state throws(DatabaseFailure) in
-            var found: [Told] = []
-            try state.database.run(question, all: values) { row in
+            var found: [StoredChange] = []
+            try state.database.run(sql, all: values) { row in
                 let (from, to) = (row.text(4), row.text(5))
                 found.append(
-                    Told(
+                    StoredChange(
                         at: row.number(0), customer: row.bytes(1), kind: Change.Kind(rawValue: row.number(2)) ?? .rung,
                         subject: row.text(3), from: from.isEmpty ? nil : from, to: to.isEmpty ? nil : to,
                         cause: Change.Cause(rawValue: row.number(6)) ?? .event))
@@ -62,7 +62,7 @@ extension HistoryStore {
     }
 
     /// Returns the customer and the time of each warning raised in the period, newest first.
-    package func warned(
+    package func raisedWarnings(
         from first: Int64, to last: Int64, limit: Int
     ) throws(DatabaseFailure) -> [(customer: [UInt8], at: Int64)] {
         try state.withLock { state throws(DatabaseFailure) in
@@ -98,8 +98,8 @@ extension HistoryStore {
         on ladder: String, after: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Move: Int] {
         try state.withLock { state throws(DatabaseFailure) in
-            var counts: [Net: Int] = [:]
-            for net in try state.net(ladder, after: after, until: until).values { counts[net, default: 0] += 1 }
+            var counts: [NetMove: Int] = [:]
+            for net in try state.netMoves(ladder, after: after, until: until).values { counts[net, default: 0] += 1 }
             let names = try state.database.names()
             var moves: [Move: Int] = [:]
             for (net, count) in counts where net.from != net.to {
@@ -125,10 +125,10 @@ extension HistoryStore {
     ) throws(DatabaseFailure) -> [[UInt8]] {
         try state.withLock { state throws(DatabaseFailure) in
             var first: Int64 = 0
-            if case .rung(let name) = from { first = try state.number(of: name) }
-            let last = try state.number(of: to)
+            if case .rung(let name) = from { first = try state.id(of: name) }
+            let last = try state.id(of: to)
             var found: [[UInt8]] = []
-            for (customer, net) in try state.net(ladder, after: after, until: .max) where net.from != net.to {
+            for (customer, net) in try state.netMoves(ladder, after: after, until: .max) where net.from != net.to {
                 let isFrom =
                     switch from {
                     case .anywhere: true
@@ -165,7 +165,7 @@ extension HistoryStore {
         on ladder: String, of rung: String, after: Int64, until: Int64, sign: Int64
     ) throws(DatabaseFailure) -> Int {
         try state.withLock { state throws(DatabaseFailure) in
-            let (subject, place) = (try state.number(of: ladder), try state.number(of: rung))
+            let (subject, rungID) = (try state.id(of: ladder), try state.id(of: rung))
             let count = try state.database.number(
                 """
                 SELECT count(*) FROM (SELECT customer FROM changes
@@ -173,30 +173,30 @@ extension HistoryStore {
                 AND customer NOT IN (SELECT customer FROM changes
                     WHERE at > ?1 AND at <= ?2 AND kind = 0 AND subject = ?3 AND "from" = 0)
                 GROUP BY customer HAVING sum(("to" = ?4) - ("from" = ?4)) = ?5)
-                """, .number(after), .number(until), .number(subject), .number(place), .number(sign))
+                """, .number(after), .number(until), .number(subject), .number(rungID), .number(sign))
             return Int(count ?? 0)
         }
     }
 }
 
 /// The ids of the first and the last rung of a move.
-private struct Net: Hashable {
+private struct NetMove: Hashable {
     var from: Int64
     var to: Int64
 }
 
 extension HistoryStore.State {
     /// Returns the rungs before and after the period for each customer who changed on a ladder during it.
-    fileprivate mutating func net(
+    fileprivate mutating func netMoves(
         _ ladder: String, after: Int64, until: Int64
-    ) throws(DatabaseFailure) -> [Int64: Net] {
-        var moves: [Int64: Net] = [:]
+    ) throws(DatabaseFailure) -> [Int64: NetMove] {
+        var moves: [Int64: NetMove] = [:]
         try database.run(
             """
             SELECT customer, "from", "to" FROM changes WHERE at > ? AND at <= ? AND kind = 0 AND subject = ? ORDER BY at, number
-            """, .number(after), .number(until), .number(try number(of: ladder))
+            """, .number(after), .number(until), .number(try id(of: ladder))
         ) { row in
-            moves[row.number(0), default: Net(from: row.number(1), to: 0)].to = row.number(2)
+            moves[row.number(0), default: NetMove(from: row.number(1), to: 0)].to = row.number(2)
         }
         return moves
     }

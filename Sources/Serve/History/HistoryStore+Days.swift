@@ -7,29 +7,29 @@ extension HistoryStore {
 
     /// Fills in the rung counts of each missing day from `first` up to the day before `today`. It starts from `counts`,
     /// the counts at the start of `today`, and works backwards by undoing each day's moves.
-    package func complete(
-        _ ladder: String, back first: Int64, from today: Int64, _ counts: Counts
+    package func fillInRungCounts(
+        _ ladder: String, backTo first: Int64, from today: Int64, _ counts: Counts
     ) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
-            let subject = try state.number(of: ladder)
+            let subject = try state.id(of: ladder)
             let database = state.database
             var known: Set<Int64> = []
             try database.run(
                 "SELECT DISTINCT day FROM standing WHERE ladder = ? AND day >= ?", .number(subject), .number(first)
             ) { known.insert($0.number(0)) }
             guard first < today, (first..<today).contains(where: { !known.contains($0) }) else { return }
-            var numbers: [Int64: Int64] = [:]
-            for (rung, count) in counts { numbers[try state.number(of: rung)] = count }
+            var countsByRungID: [Int64: Int64] = [:]
+            for (rung, count) in counts { countsByRungID[try state.id(of: rung)] = count }
             try database.transaction { () throws(DatabaseFailure) in
                 for day in (first..<today).reversed() {
                     if known.contains(day) {
-                        numbers = [:]
+                        countsByRungID = [:]
                         try database.run(
                             "SELECT rung, customers FROM standing WHERE ladder = ? AND day = ?", .number(subject),
                             .number(day)
-                        ) { numbers[$0.number(0)] = $0.number(1) }
+                        ) { countsByRungID[$0.number(0)] = $0.number(1) }
                     } else {
-                        for (rung, count) in numbers {
+                        for (rung, count) in countsByRungID {
                             try database.run(
                                 "INSERT INTO standing VALUES (?, ?, ?, ?)", .number(day), .number(subject),
                                 .number(rung), .number(max(0, count)))
@@ -39,8 +39,8 @@ extension HistoryStore {
                         "SELECT \"from\", \"to\", customers FROM flows WHERE day = ? AND ladder = ?", .number(day),
                         .number(subject)
                     ) { row in
-                        if row.number(0) != 0 { numbers[row.number(0), default: 0] += row.number(2) }
-                        numbers[row.number(1), default: 0] -= row.number(2)
+                        if row.number(0) != 0 { countsByRungID[row.number(0), default: 0] += row.number(2) }
+                        countsByRungID[row.number(1), default: 0] -= row.number(2)
                     }
                 }
             }
@@ -55,7 +55,7 @@ extension HistoryStore {
                 """
                 SELECT f.word, t.word, sum(customers) FROM flows LEFT JOIN words f ON f.id = "from" JOIN words t ON t.id = "to"
                 WHERE ladder = ? AND day >= ? GROUP BY "from", "to"
-                """, .number(try state.number(of: ladder)), .number(day)
+                """, .number(try state.id(of: ladder)), .number(day)
             ) { row in
                 let from = row.text(0)
                 flows[Move(from: from.isEmpty ? nil : from, to: row.text(1))] = row.number(2)
@@ -65,9 +65,9 @@ extension HistoryStore {
     }
 
     /// Returns the rung counts at the end of each of `days`. Days without stored counts are omitted.
-    package func standing(on ladder: String, _ days: [Int64]) throws(DatabaseFailure) -> [Int64: Counts] {
+    package func rungCounts(on ladder: String, _ days: [Int64]) throws(DatabaseFailure) -> [Int64: Counts] {
         try state.withLock { state throws(DatabaseFailure) in
-            let subject = try state.number(of: ladder)
+            let subject = try state.id(of: ladder)
             var found: [Int64: Counts] = [:]
             for day in days {
                 try state.database.run(
@@ -81,7 +81,7 @@ extension HistoryStore {
     }
 
     /// Returns the first day that has rung counts.
-    package func firstStanding(on ladder: String) throws(DatabaseFailure) -> Int64? {
+    package func firstDayWithRungCounts(on ladder: String) throws(DatabaseFailure) -> Int64? {
         try first("SELECT min(day) FROM standing WHERE ladder = ?", ladder)
     }
 
@@ -90,16 +90,16 @@ extension HistoryStore {
         try first("SELECT min(day) FROM flows WHERE ladder = ?", ladder)
     }
 
-    private func first(_ question: String, _ ladder: String) throws(DatabaseFailure) -> Int64? {
+    private func first(_ sql: String, _ ladder: String) throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in
-            try state.database.number(question, .number(try state.number(of: ladder)))
+            try state.database.number(sql, .number(try state.id(of: ladder)))
         }
     }
 
     // MARK: Other aggregates
 
     /// Stores values of the series `name` by day, overwriting any existing values for those days.
-    package func set(_ name: String, _ values: [Int64: Int64]) throws(DatabaseFailure) {
+    package func setDailyValues(_ name: String, _ values: [Int64: Int64]) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             let database = state.database
             try database.transaction { () throws(DatabaseFailure) in
@@ -111,7 +111,9 @@ extension HistoryStore {
         }
     }
 
-    package func figures(_ name: String, from first: Int64, to last: Int64) throws(DatabaseFailure) -> [Int64: Int64] {
+    package func dailyValues(_ name: String, from first: Int64, to last: Int64) throws(DatabaseFailure) -> [Int64:
+        Int64]
+    {
         try state.withLock { state throws(DatabaseFailure) in
             var found: [Int64: Int64] = [:]
             try state.database.run(
@@ -168,7 +170,7 @@ extension HistoryStore {
     /// Returns record counts by output topic, or dead letter counts by reason if `areReasons` is true. Times are in
     /// milliseconds, and the whole hour that contains `time` is included.
     package func traffic(
-        areReasons: Bool, since instant: Int64, until: Int64 = .max
+        areReasons: Bool, since time: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Traffic] {
         try state.withLock { state throws(DatabaseFailure) in
             var found: [Traffic] = []
@@ -176,7 +178,7 @@ extension HistoryStore {
                 """
                 SELECT name, sum(count), max(last) FROM hours WHERE is_reason = ? AND hour >= ? AND hour < ? GROUP BY name
                 ORDER BY sum(count) DESC
-                """, .number(areReasons ? 1 : 0), .number(instant / 3_600_000), .number(until / 3_600_000)
+                """, .number(areReasons ? 1 : 0), .number(time / 3_600_000), .number(until / 3_600_000)
             ) { found.append(Traffic(name: $0.text(0), count: $0.number(1), last: $0.number(2))) }
             return found
         }

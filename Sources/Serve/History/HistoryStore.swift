@@ -16,13 +16,13 @@ package final class HistoryStore: Sendable {
         let database: Database
         var words: [String: Int64] = [:]
         /// The sequence number of the next change. It distinguishes and orders changes that have the same time.
-        var next: Int64 = 0
+        var nextSequence: Int64 = 0
     }
 
     let state: Mutex<State>
     package let limits: Limits
 
-    private static let version: Int64 = 1
+    private static let schemaVersion: Int64 = 1
     // `standing` holds the number of customers on each rung at the end of a day. `flows` holds the number of moves
     // between each pair of rungs on a day. In `flows`, rung 0 means no rung, which marks a new customer.
     private static let schema = """
@@ -50,11 +50,11 @@ package final class HistoryStore: Sendable {
         do throws(DatabaseFailure) { database = try HistoryStore.open(path) } catch {
             guard error.isDamaged else { throw error }
             rename(path, "\(path).damaged")
-            for ending in ["-wal", "-shm"] { unlink(path + ending) }
+            for suffix in ["-wal", "-shm"] { unlink(path + suffix) }
             database = try HistoryStore.open(path)
         }
-        let next = try database.number("SELECT value FROM facts WHERE name = 'next'") ?? 0
-        state = Mutex(State(database: database, next: next))
+        let nextSequence = try database.number("SELECT value FROM facts WHERE name = 'next'") ?? 0
+        state = Mutex(State(database: database, nextSequence: nextSequence))
     }
 
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {
@@ -62,29 +62,29 @@ package final class HistoryStore: Sendable {
         try database.execute("PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
         // Checkpoint only every 64 MiB. Each checkpoint waits for the disk, and also stalls other writers to that disk.
         try database.execute("PRAGMA wal_autocheckpoint = 16384")
-        try database.prepare(schema, version: version, purpose: "history tables")
+        try database.prepareSchema(schema, version: schemaVersion, purpose: "history tables")
         return database
     }
 
     // MARK: Writing
 
     /// Returns the next offset to read in each partition.
-    package func positions() throws(DatabaseFailure) -> [Chapter.Place: Int64] {
+    package func offsets() throws(DatabaseFailure) -> [HistoryBatch.Partition: Int64] {
         try state.withLock { state throws(DatabaseFailure) in
-            var positions: [Chapter.Place: Int64] = [:]
+            var offsets: [HistoryBatch.Partition: Int64] = [:]
             try state.database.run("SELECT topic, partition, next FROM positions") {
-                positions[Chapter.Place($0.text(0), Int32($0.number(1)))] = $0.number(2)
+                offsets[HistoryBatch.Partition($0.text(0), Int32($0.number(1)))] = $0.number(2)
             }
-            return positions
+            return offsets
         }
     }
 
-    package func write(_ chapter: Chapter) throws(DatabaseFailure) {
+    package func write(_ batch: HistoryBatch) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             let before = state
             do throws(DatabaseFailure) {
                 try state.database.execute("BEGIN IMMEDIATE")
-                try state.write(chapter)
+                try state.write(batch)
                 try state.database.execute("COMMIT")
             } catch {
                 try? state.database.execute("ROLLBACK")
@@ -102,17 +102,17 @@ package final class HistoryStore: Sendable {
         try state.withLock { state throws(DatabaseFailure) in
             let database = state.database
             var first = today - limits.days
-            var went = try database.forget(before: startOf(first))
+            var hasDeleted = try database.deleteChanges(before: startOf(first))
             try database.run("DELETE FROM hours WHERE hour < ?", .number(startOf(today - 60) / 3_600_000))
             while try database.usedBytes() > limits.bytes, first < today {
                 first += 1
-                if try database.forget(before: startOf(first)) { went = true }
+                if try database.deleteChanges(before: startOf(first)) { hasDeleted = true }
             }
-            if went {
+            if hasDeleted {
                 try database.run("DELETE FROM customers WHERE id NOT IN (SELECT customer FROM changes)")
                 try database.execute("PRAGMA incremental_vacuum")
             }
-            return went
+            return hasDeleted
         }
     }
 }
@@ -124,27 +124,27 @@ extension Database {
     }
 
     /// Deletes the changes before `time`. Returns true if there were any.
-    fileprivate func forget(before instant: Int64) throws(DatabaseFailure) -> Bool {
-        guard let oldest = try number("SELECT at FROM changes ORDER BY at LIMIT 1"), oldest < instant else {
+    fileprivate func deleteChanges(before time: Int64) throws(DatabaseFailure) -> Bool {
+        guard let oldest = try number("SELECT at FROM changes ORDER BY at LIMIT 1"), oldest < time else {
             return false
         }
-        try run("DELETE FROM changes WHERE at < ?", .number(instant))
+        try run("DELETE FROM changes WHERE at < ?", .number(time))
         return true
     }
 }
 
 extension HistoryStore.State {
     /// Returns the id that represents a name in the tables, and assigns one if necessary. Returns 0 for nil.
-    mutating func number(of word: String?) throws(DatabaseFailure) -> Int64 {
+    mutating func id(of word: String?) throws(DatabaseFailure) -> Int64 {
         guard let word else { return 0 }
         if let known = words[word] { return known }
         try database.run("INSERT OR IGNORE INTO words (word) VALUES (?)", .text(word))
-        let number = try database.number("SELECT id FROM words WHERE word = ?", .text(word)) ?? 0
-        words[word] = number
-        return number
+        let id = try database.number("SELECT id FROM words WHERE word = ?", .text(word)) ?? 0
+        words[word] = id
+        return id
     }
 
-    private func number(ofCustomer name: [UInt8]) throws(DatabaseFailure) -> Int64 {
+    private func id(ofCustomer name: [UInt8]) throws(DatabaseFailure) -> Int64 {
         if let known = try database.number("SELECT id FROM customers WHERE name = ?", .bytes(name)) { return known }
         return try database.number("INSERT INTO customers (name) VALUES (?) RETURNING id", .bytes(name)) ?? 0
     }
@@ -156,17 +156,17 @@ extension HistoryStore.State {
         var to: Int64
     }
 
-    fileprivate mutating func write(_ chapter: Chapter) throws(DatabaseFailure) {
+    fileprivate mutating func write(_ batch: HistoryBatch) throws(DatabaseFailure) {
         var flows: [Flow: Int64] = [:]
         var versions: [String: (at: Int64, customers: Int64)] = [:]
-        for change in chapter.changes {
-            let subject = try number(of: change.subject)
-            let (from, to) = (try number(of: change.from), try number(of: change.to))
+        for change in batch.changes {
+            let subject = try id(of: change.subject)
+            let (from, to) = (try id(of: change.from), try id(of: change.to))
             try database.run(
-                "INSERT INTO changes VALUES (?, ?, ?, ?, ?, ?, ?, ?)", .number(change.at), .number(next),
+                "INSERT INTO changes VALUES (?, ?, ?, ?, ?, ?, ?, ?)", .number(change.at), .number(nextSequence),
                 .number(change.kind.rawValue), .number(subject), .number(from), .number(to),
-                .number(change.cause.rawValue), .number(try number(ofCustomer: change.customer)))
-            next += 1
+                .number(change.cause.rawValue), .number(try id(ofCustomer: change.customer)))
+            nextSequence += 1
             let moved: Int64
             switch change.kind {
             case .rung:
@@ -178,12 +178,12 @@ extension HistoryStore.State {
             let known = versions[change.version] ?? (change.at, 0)
             versions[change.version] = (min(known.at, change.at), known.customers + moved)
         }
-        for (version, seen) in versions {
+        for (rulesVersion, seen) in versions {
             try database.run(
                 """
                 INSERT INTO versions VALUES (?, ?, ?)
                 ON CONFLICT DO UPDATE SET at = min(at, excluded.at), customers = customers + excluded.customers
-                """, .text(version), .number(seen.at), .number(seen.customers))
+                """, .text(rulesVersion), .number(seen.at), .number(seen.customers))
         }
         for (flow, count) in flows {
             try database.run(
@@ -192,7 +192,7 @@ extension HistoryStore.State {
                 ON CONFLICT DO UPDATE SET customers = customers + excluded.customers
                 """, .number(flow.day), .number(flow.ladder), .number(flow.from), .number(flow.to), .number(count))
         }
-        for (hour, seen) in chapter.hours {
+        for (hour, seen) in batch.hours {
             try database.run(
                 """
                 INSERT INTO hours VALUES (?, ?, ?, ?, ?)
@@ -200,11 +200,11 @@ extension HistoryStore.State {
                 """, .number(hour.number), .text(hour.name), .number(hour.isReason ? 1 : 0), .number(seen.count),
                 .number(seen.last))
         }
-        for (place, position) in chapter.positions {
+        for (partition, offset) in batch.offsets {
             try database.run(
-                "INSERT OR REPLACE INTO positions VALUES (?, ?, ?)", .text(place.topic),
-                .number(Int64(place.partition)), .number(position))
+                "INSERT OR REPLACE INTO positions VALUES (?, ?, ?)", .text(partition.topic),
+                .number(Int64(partition.partition)), .number(offset))
         }
-        try database.run("INSERT OR REPLACE INTO facts VALUES ('next', ?)", .number(next))
+        try database.run("INSERT OR REPLACE INTO facts VALUES ('next', ?)", .number(nextSequence))
     }
 }

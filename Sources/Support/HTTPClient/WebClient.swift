@@ -12,102 +12,102 @@ package final class WebClient {
         /// The path of a Unix socket through which to reach a server on this machine.
         package var socket: String?
         /// The maximum size of a response body.
-        package var mostBytes: Int
+        package var maxResponseBytes: Int
         /// The timeout for a request, from its start to the last byte of the response.
-        package var mostMilliseconds = 10_000
+        package var timeoutMilliseconds = 10_000
 
-        package init(mostBytes: Int) { self.mostBytes = mostBytes }
+        package init(maxResponseBytes: Int) { self.maxResponseBytes = maxResponseBytes }
     }
 
     package enum Outcome {
         /// The request is still in flight.
         case pending
-        case answer(status: Int, body: ByteBuffer)
+        case response(status: Int, body: ByteBuffer)
         /// The request failed without a response, for the given reason.
         case failure(String)
     }
 
     /// The timeout for establishing a connection.
-    private static let mostConnectMilliseconds = 5_000
+    private static let connectTimeoutMilliseconds = 5_000
 
-    private let questions: UnsafeMutableRawPointer
-    private let question: UnsafeMutableRawPointer
-    private let problem: UnsafeMutablePointer<CChar>
-    private let answer: Answer
+    private let multiHandle: UnsafeMutableRawPointer
+    private let easyHandle: UnsafeMutableRawPointer
+    private let errorBuffer: UnsafeMutablePointer<CChar>
+    private let response: PartialResponse
     /// The body of the current request. It is kept here because libcurl does not copy it.
-    private var sent = ByteBuffer()
-    package private(set) var isAsking = false
+    private var requestBody = ByteBuffer()
+    package private(set) var isRequestInFlight = false
 
     /// The part of a response that has been received so far.
-    private final class Answer {
-        let mostBytes: Int
+    private final class PartialResponse {
+        let maxResponseBytes: Int
         var body = ByteBuffer()
         var isTooLong = false
 
-        init(mostBytes: Int) { self.mostBytes = mostBytes }
+        init(maxResponseBytes: Int) { self.maxResponseBytes = maxResponseBytes }
     }
 
     package init(_ options: Options) {
-        answer = Answer(mostBytes: options.mostBytes)
-        guard let questions = curl_multi_init(), let question = curl_easy_init() else {
+        response = PartialResponse(maxResponseBytes: options.maxResponseBytes)
+        guard let multiHandle = curl_multi_init(), let easyHandle = curl_easy_init() else {
             preconditionFailure("out of memory")
         }
-        (self.questions, self.question) = (questions, question)
-        problem = .allocate(capacity: Int(CURL_ERROR_SIZE))
-        problem.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
-        rfmd_curl_set_pointer(question, CURLOPT_ERRORBUFFER, problem)
-        rfmd_curl_set_text(question, CURLOPT_PROTOCOLS_STR, "http,https")
+        (self.multiHandle, self.easyHandle) = (multiHandle, easyHandle)
+        errorBuffer = .allocate(capacity: Int(CURL_ERROR_SIZE))
+        errorBuffer.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
+        rfmd_curl_set_pointer(easyHandle, CURLOPT_ERRORBUFFER, errorBuffer)
+        rfmd_curl_set_text(easyHandle, CURLOPT_PROTOCOLS_STR, "http,https")
         // Use no proxy. Broker connections use none either, and proxy variables in a shell's environment are not meant
         // for a service.
-        rfmd_curl_set_text(question, CURLOPT_PROXY, "")
-        rfmd_curl_set_long(question, CURLOPT_NOSIGNAL, 1)
+        rfmd_curl_set_text(easyHandle, CURLOPT_PROXY, "")
+        rfmd_curl_set_long(easyHandle, CURLOPT_NOSIGNAL, 1)
         // Without this option, ending a request would wait for a pending DNS lookup.
-        rfmd_curl_set_long(question, CURLOPT_QUICK_EXIT, 1)
-        rfmd_curl_set_long(question, CURLOPT_TIMEOUT_MS, options.mostMilliseconds)
-        rfmd_curl_set_long(question, CURLOPT_CONNECTTIMEOUT_MS, WebClient.mostConnectMilliseconds)
-        rfmd_curl_set_text(question, CURLOPT_USERAGENT, "rfmd")
-        if let path = options.socket { rfmd_curl_set_text(question, CURLOPT_UNIX_SOCKET_PATH, path) }
-        if let path = options.certificates { rfmd_curl_set_text(question, CURLOPT_CAINFO, path) }
+        rfmd_curl_set_long(easyHandle, CURLOPT_QUICK_EXIT, 1)
+        rfmd_curl_set_long(easyHandle, CURLOPT_TIMEOUT_MS, options.timeoutMilliseconds)
+        rfmd_curl_set_long(easyHandle, CURLOPT_CONNECTTIMEOUT_MS, WebClient.connectTimeoutMilliseconds)
+        rfmd_curl_set_text(easyHandle, CURLOPT_USERAGENT, "rfmd")
+        if let path = options.socket { rfmd_curl_set_text(easyHandle, CURLOPT_UNIX_SOCKET_PATH, path) }
+        if let path = options.certificates { rfmd_curl_set_text(easyHandle, CURLOPT_CAINFO, path) }
         if let username = options.username {
-            rfmd_curl_set_text(question, CURLOPT_USERNAME, username)
-            rfmd_curl_set_text(question, CURLOPT_PASSWORD, options.password ?? "")
+            rfmd_curl_set_text(easyHandle, CURLOPT_USERNAME, username)
+            rfmd_curl_set_text(easyHandle, CURLOPT_PASSWORD, options.password ?? "")
         }
-        let take: rfmd_curl_taker = { bytes, one, count, receiver in
+        let onData: rfmd_curl_taker = { bytes, size, count, receiver in
             guard let receiver, let bytes else { return 0 }
-            let answer = Unmanaged<Answer>.fromOpaque(receiver).takeUnretainedValue()
-            answer.isTooLong = answer.body.count + one * count > answer.mostBytes
+            let response = Unmanaged<PartialResponse>.fromOpaque(receiver).takeUnretainedValue()
+            response.isTooLong = response.body.count + size * count > response.maxResponseBytes
             // Returning fewer bytes than were offered makes libcurl abort the request.
-            if answer.isTooLong { return 0 }
-            answer.body.append(contentsOf: UnsafeRawBufferPointer(start: bytes, count: one * count))
-            return one * count
+            if response.isTooLong { return 0 }
+            response.body.append(contentsOf: UnsafeRawBufferPointer(start: bytes, count: size * count))
+            return size * count
         }
-        rfmd_curl_set_taker(question, take, Unmanaged.passUnretained(answer).toOpaque())
+        rfmd_curl_set_taker(easyHandle, onData, Unmanaged.passUnretained(response).toOpaque())
     }
 
     deinit {
-        if isAsking { curl_multi_remove_handle(questions, question) }
-        curl_easy_cleanup(question)
-        curl_multi_cleanup(questions)
-        problem.deallocate()
+        if isRequestInFlight { curl_multi_remove_handle(multiHandle, easyHandle) }
+        curl_easy_cleanup(easyHandle)
+        curl_multi_cleanup(multiHandle)
+        errorBuffer.deallocate()
     }
 
     /// Starts a request. It is a POST if there is a `body`, and a GET otherwise.
-    package func ask(_ url: String, post body: [UInt8]? = nil) {
-        precondition(!isAsking, "only one request can be in flight at a time")
-        (answer.body, answer.isTooLong) = (ByteBuffer(), false)
-        problem[0] = 0
-        rfmd_curl_set_text(question, CURLOPT_URL, url)
+    package func start(_ url: String, post body: [UInt8]? = nil) {
+        precondition(!isRequestInFlight, "only one request can be in flight at a time")
+        (response.body, response.isTooLong) = (ByteBuffer(), false)
+        errorBuffer[0] = 0
+        rfmd_curl_set_text(easyHandle, CURLOPT_URL, url)
         if let body {
-            sent = ByteBuffer(capacity: body.count + 1)
-            sent.append(contentsOf: body)
-            rfmd_curl_set_long(question, CURLOPT_POSTFIELDSIZE, body.count)
+            requestBody = ByteBuffer(capacity: body.count + 1)
+            requestBody.append(contentsOf: body)
+            rfmd_curl_set_long(easyHandle, CURLOPT_POSTFIELDSIZE, body.count)
             rfmd_curl_set_pointer(
-                question, CURLOPT_POSTFIELDS, UnsafeMutableRawPointer(mutating: sent.bytes.baseAddress))
+                easyHandle, CURLOPT_POSTFIELDS, UnsafeMutableRawPointer(mutating: requestBody.bytes.baseAddress))
         } else {
-            rfmd_curl_set_long(question, CURLOPT_HTTPGET, 1)
+            rfmd_curl_set_long(easyHandle, CURLOPT_HTTPGET, 1)
         }
-        curl_multi_add_handle(questions, question)
-        isAsking = true
+        curl_multi_add_handle(multiHandle, easyHandle)
+        isRequestInFlight = true
     }
 
     /// Waits at most `milliseconds` for the response.
@@ -115,28 +115,28 @@ package final class WebClient {
         let end = clock() + milliseconds
         while true {
             var running: CInt = 0
-            let code = curl_multi_perform(questions, &running)
+            let code = curl_multi_perform(multiHandle, &running)
             if code != CURLM_OK { return finish(.failure(String(cString: curl_multi_strerror(code)))) }
-            var left: CInt = 0
-            while let message = curl_multi_info_read(questions, &left) {
+            var queuedMessages: CInt = 0
+            while let message = curl_multi_info_read(multiHandle, &queuedMessages) {
                 if message.pointee.msg == CURLMSG_DONE { return finish(outcome(message.pointee.data.result)) }
             }
-            let rest = end - clock()
-            if rest <= 0 { return .pending }
-            curl_multi_poll(questions, nil, 0, CInt(clamping: rest), nil)
+            let remaining = end - clock()
+            if remaining <= 0 { return .pending }
+            curl_multi_poll(multiHandle, nil, 0, CInt(clamping: remaining), nil)
         }
     }
 
     private func finish(_ outcome: Outcome) -> Outcome {
-        curl_multi_remove_handle(questions, question)
-        isAsking = false
+        curl_multi_remove_handle(multiHandle, easyHandle)
+        isRequestInFlight = false
         return outcome
     }
 
     private func outcome(_ code: CURLcode) -> Outcome {
-        if code == CURLE_OK { return .answer(status: rfmd_curl_status(question), body: answer.body) }
-        if answer.isTooLong { return .failure("the response is longer than \(answer.mostBytes) bytes") }
-        return .failure(String(cString: problem[0] == 0 ? curl_easy_strerror(code) : UnsafePointer(problem)))
+        if code == CURLE_OK { return .response(status: rfmd_curl_status(easyHandle), body: response.body) }
+        if response.isTooLong { return .failure("the response is longer than \(response.maxResponseBytes) bytes") }
+        return .failure(String(cString: errorBuffer[0] == 0 ? curl_easy_strerror(code) : UnsafePointer(errorBuffer)))
     }
 }
 
@@ -149,14 +149,14 @@ extension WebClient {
     }
 
     /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime.
-    package static func answer(
+    package static func response(
         to url: String, post body: [UInt8]? = nil, _ options: Options, clock: () -> Int64
     ) throws(Failure) -> (status: Int, body: [UInt8]) {
         let client = WebClient(options)
-        client.ask(url, post: body)
+        client.start(url, post: body)
         // The request's own timeout expires a second before this wait does.
-        switch client.wait(Int64(options.mostMilliseconds) + 1_000, clock: clock) {
-        case .answer(let status, let body): return (status, body.array)
+        switch client.wait(Int64(options.timeoutMilliseconds) + 1_000, clock: clock) {
+        case .response(let status, let body): return (status, body.array)
         case .failure(let text): throw Failure(text: text)
         case .pending: throw Failure(text: "the request timed out")
         }

@@ -13,7 +13,7 @@ package struct HTTPRequest: Sendable {
     package var headers: [String: String] = [:]
     package var body: [UInt8] = []
     /// Returns whether the client has disconnected. It may only be called until the response has been sent.
-    package var isGone: @Sendable () -> Bool = { false }
+    package var isDisconnected: @Sendable () -> Bool = { false }
 
     package init(_ path: String, _ parameters: [String: String] = [:], post body: [UInt8]? = nil) {
         (self.path, self.parameters) = (path, parameters)
@@ -22,20 +22,20 @@ package struct HTTPRequest: Sendable {
 
     /// POLLRDHUP, which means that the peer has stopped sending. Linux supports it, but the Glibc module does not
     /// export it.
-    private static let hungUp: Int16 = 0x2000
-    private static let heeded = ["cookie", "host", "origin", "accept-language", "x-forwarded-proto"]
+    private static let peerHangUp: Int16 = 0x2000
+    private static let usedHeaders = ["cookie", "host", "origin", "accept-language", "x-forwarded-proto"]
 
     init(_ connection: OpaquePointer, _ method: String, path: String, body: [UInt8]) {
         (self.method, self.path, self.body) = (method, path, body)
         parameters = HTTPRequest.parameters(connection)
-        for name in HTTPRequest.heeded {
+        for name in HTTPRequest.usedHeaders {
             if let value = MHD_lookup_connection_value(connection, .HEADER_KIND, name) {
                 headers[name] = String(cString: value)
             }
         }
         let socket = rfmd_http_socket(connection)
-        isGone = {
-            var state = pollfd(fd: socket, events: HTTPRequest.hungUp, revents: 0)
+        isDisconnected = {
+            var state = pollfd(fd: socket, events: HTTPRequest.peerHangUp, revents: 0)
             return poll(&state, 1, 0) > 0
         }
     }

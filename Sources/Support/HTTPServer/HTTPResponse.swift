@@ -13,7 +13,7 @@ package struct HTTPResponse: Sendable {
         case bytes([UInt8])
         case end
         /// Aborts the response, so that the client can see that it is incomplete.
-        case broken
+        case aborted
     }
 
     package var status: UInt32
@@ -35,7 +35,7 @@ package struct HTTPResponse: Sendable {
     }
 
     /// The state of a streamed body, including the unsent rest of the current part.
-    private final class Parts {
+    private final class PartStream {
         let next: @Sendable () -> Part
         var rest: ArraySlice<UInt8> = []
 
@@ -54,7 +54,7 @@ package struct HTTPResponse: Sendable {
     // MHD_CONTENT_READER_END_OF_STREAM and MHD_CONTENT_READER_END_WITH_ERROR. Swift cannot import these macros, because
     // they contain casts.
     private static let endOfStream = -1
-    private static let brokenStream = -2
+    private static let endWithError = -2
 
     private func response() -> OpaquePointer? {
         switch body {
@@ -64,28 +64,28 @@ package struct HTTPResponse: Sendable {
                     $0.count, UnsafeMutableRawPointer(mutating: $0.baseAddress), .RESPMEM_MUST_COPY)
             }
         case .parts(let next):
-            let reader: MHD_ContentReaderCallback = { parts, _, buffer, most in
-                guard let parts, let buffer else { return HTTPResponse.brokenStream }
-                let parted = Unmanaged<Parts>.fromOpaque(parts).takeUnretainedValue()
-                if parted.rest.isEmpty {
-                    switch parted.next() {
-                    case .bytes(let bytes): parted.rest = bytes[...]
+            let reader: MHD_ContentReaderCallback = { parts, _, buffer, capacity in
+                guard let parts, let buffer else { return HTTPResponse.endWithError }
+                let stream = Unmanaged<PartStream>.fromOpaque(parts).takeUnretainedValue()
+                if stream.rest.isEmpty {
+                    switch stream.next() {
+                    case .bytes(let bytes): stream.rest = bytes[...]
                     case .end: return HTTPResponse.endOfStream
-                    case .broken: return HTTPResponse.brokenStream
+                    case .aborted: return HTTPResponse.endWithError
                     }
                 }
-                let taken = parted.rest.prefix(most)
-                taken.withUnsafeBytes {
+                let chunk = stream.rest.prefix(capacity)
+                chunk.withUnsafeBytes {
                     if let from = $0.baseAddress {
                         UnsafeMutableRawPointer(buffer).copyMemory(from: from, byteCount: $0.count)
                     }
                 }
-                parted.rest = parted.rest.dropFirst(taken.count)
-                return taken.count
+                stream.rest = stream.rest.dropFirst(chunk.count)
+                return chunk.count
             }
             return MHD_create_response_from_callback(
-                UInt64.max, 64 << 10, reader, Unmanaged.passRetained(Parts(next)).toOpaque(),
-                { parts in if let parts { Unmanaged<Parts>.fromOpaque(parts).release() } })
+                UInt64.max, 64 << 10, reader, Unmanaged.passRetained(PartStream(next)).toOpaque(),
+                { parts in if let parts { Unmanaged<PartStream>.fromOpaque(parts).release() } })
         }
     }
 }

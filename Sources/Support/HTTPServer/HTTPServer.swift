@@ -6,32 +6,32 @@ package final class HTTPServer: Sendable {
     package struct Options: Sendable {
         /// Whether each connection gets its own thread, which allows slow responses. Otherwise one thread handles all
         /// requests.
-        package var answersMayLast = false
+        package var usesThreadPerConnection = false
         /// Whether POST is accepted. GET and HEAD always are.
         package var acceptsPosts = false
 
-        package init(answersMayLast: Bool = false, acceptsPosts: Bool = false) {
-            (self.answersMayLast, self.acceptsPosts) = (answersMayLast, acceptsPosts)
+        package init(usesThreadPerConnection: Bool = false, acceptsPosts: Bool = false) {
+            (self.usesThreadPerConnection, self.acceptsPosts) = (usesThreadPerConnection, acceptsPosts)
         }
     }
 
     /// The state that the C callbacks need. It lives as long as libmicrohttpd's threads.
     private final class Context: Sendable {
         let options: Options
-        let answer: @Sendable (HTTPRequest) -> HTTPResponse
+        let handler: @Sendable (HTTPRequest) -> HTTPResponse
 
-        init(_ options: Options, _ answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse) {
-            (self.options, self.answer) = (options, answer)
+        init(_ options: Options, _ handler: @escaping @Sendable (HTTPRequest) -> HTTPResponse) {
+            (self.options, self.handler) = (options, handler)
         }
     }
 
     /// The part of a request body that has been received so far.
-    private final class Body {
+    private final class RequestBody {
         var bytes: [UInt8] = []
         var isTooLong = false
     }
 
-    private static let mostBodyBytes = 2 << 20
+    private static let maxBodyBytes = 2 << 20
 
     private let context: Context
     private nonisolated(unsafe) let daemon: OpaquePointer
@@ -42,9 +42,9 @@ package final class HTTPServer: Sendable {
     /// if the address cannot be bound.
     package init(
         at listen: ListenAddress, _ options: Options = Options(),
-        answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse
+        handler: @escaping @Sendable (HTTPRequest) -> HTTPResponse
     ) throws(HTTPFailure) {
-        let context = Context(options, answer)
+        let context = Context(options, handler)
         guard let daemon = listen.withSocketAddress({ HTTPServer.start($0, socket: -1, context) }) else {
             throw HTTPServer.lastFailure()
         }
@@ -54,9 +54,9 @@ package final class HTTPServer: Sendable {
 
     /// Starts a server on a Unix socket at `path`. Only the process's user and group can open the socket.
     package init(
-        socket path: String, _ options: Options = Options(), answer: @escaping @Sendable (HTTPRequest) -> HTTPResponse
+        socket path: String, _ options: Options = Options(), handler: @escaping @Sendable (HTTPRequest) -> HTTPResponse
     ) throws(HTTPFailure) {
-        let context = Context(options, answer)
+        let context = Context(options, handler)
         let socket = try LocalSocket.listen(at: path)
         guard let daemon = HTTPServer.start(nil, socket: socket, context) else {
             let failure = HTTPServer.lastFailure()
@@ -74,7 +74,7 @@ package final class HTTPServer: Sendable {
     {
         errno = 0
         return rfmd_http_start(
-            address, socket, context.options.answersMayLast ? 1 : 0, callback, ended,
+            address, socket, context.options.usesThreadPerConnection ? 1 : 0, callback, onCompleted,
             Unmanaged.passUnretained(context).toOpaque())
     }
 
@@ -82,23 +82,24 @@ package final class HTTPServer: Sendable {
         HTTPFailure(text: String(cString: strerror(errno == 0 ? EADDRNOTAVAIL : errno)))
     }
 
-    private static let callback: MHD_AccessHandlerCallback = { pointer, connection, url, method, _, data, size, seen in
-        guard let pointer, let connection, let url, let method, let size, let seen else { return .NO }
+    private static let callback: MHD_AccessHandlerCallback = {
+        pointer, connection, url, method, _, data, size, requestState in
+        guard let pointer, let connection, let url, let method, let size, let requestState else { return .NO }
         let context = Unmanaged<Context>.fromOpaque(pointer).takeUnretainedValue()
-        let verb = String(cString: method)
-        guard ["GET", "HEAD"].contains(verb) || verb == "POST" && context.options.acceptsPosts else {
+        let methodName = String(cString: method)
+        guard ["GET", "HEAD"].contains(methodName) || methodName == "POST" && context.options.acceptsPosts else {
             let allowed = context.options.acceptsPosts ? "GET, HEAD, POST" : "GET, HEAD"
             return HTTPResponse(405, "only \(allowed) are allowed\n", headers: [("Allow", allowed)]).send(
                 to: connection)
         }
         // The first call for a request happens when its headers have arrived, before any of the body.
-        guard let known = seen.pointee else {
-            seen.pointee = Unmanaged.passRetained(Body()).toOpaque()
+        guard let bodyPointer = requestState.pointee else {
+            requestState.pointee = Unmanaged.passRetained(RequestBody()).toOpaque()
             return .YES
         }
-        let body = Unmanaged<Body>.fromOpaque(known).takeUnretainedValue()
+        let body = Unmanaged<RequestBody>.fromOpaque(bodyPointer).takeUnretainedValue()
         if size.pointee > 0 {
-            if body.bytes.count + size.pointee > mostBodyBytes { body.isTooLong = true }
+            if body.bytes.count + size.pointee > maxBodyBytes { body.isTooLong = true }
             if let data, !body.isTooLong {
                 body.bytes.append(contentsOf: UnsafeRawBufferPointer(start: data, count: size.pointee))
             }
@@ -106,16 +107,16 @@ package final class HTTPServer: Sendable {
             return .YES
         }
         if body.isTooLong {
-            return HTTPResponse(413, "more than \(mostBodyBytes) bytes were sent\n").send(to: connection)
+            return HTTPResponse(413, "more than \(maxBodyBytes) bytes were sent\n").send(to: connection)
         }
-        let question = HTTPRequest(connection, verb, path: String(cString: url), body: body.bytes)
-        return context.answer(question).send(to: connection)
+        let request = HTTPRequest(connection, methodName, path: String(cString: url), body: body.bytes)
+        return context.handler(request).send(to: connection)
     }
 
-    private static let ended: MHD_RequestCompletedCallback = { _, _, seen, _ in
-        guard let seen, let known = seen.pointee else { return }
-        Unmanaged<Body>.fromOpaque(known).release()
-        seen.pointee = nil
+    private static let onCompleted: MHD_RequestCompletedCallback = { _, _, requestState, _ in
+        guard let requestState, let bodyPointer = requestState.pointee else { return }
+        Unmanaged<RequestBody>.fromOpaque(bodyPointer).release()
+        requestState.pointee = nil
     }
 }
 

@@ -5,13 +5,13 @@ package enum LocalSocket {
     /// Returns a socket that listens at `path`. Throws if another process accepts connections there. Otherwise an
     /// existing socket file is stale, and is replaced.
     static func listen(at path: String) throws(HTTPFailure) -> Int32 {
-        if isAnswered(path) { throw HTTPFailure(text: "another process listens at \(path)") }
+        if isListening(path) { throw HTTPFailure(text: "another process listens at \(path)") }
         unlink(path)
         let socket = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        let before = umask(0o117)
+        let previousMask = umask(0o117)
         let isBound = socket >= 0 && withAddress(path) { bind(socket, $0, $1) } == 0
         let reason = errno
-        umask(before)
+        umask(previousMask)
         guard isBound, Glibc.listen(socket, 16) == 0 else {
             if socket >= 0 { close(socket) }
             throw HTTPFailure(text: "\(path): \(String(cString: strerror(isBound ? errno : reason)))")
@@ -20,13 +20,13 @@ package enum LocalSocket {
     }
 
     /// Returns whether a process accepts connections at `path`.
-    package static func isAnswered(_ path: String) -> Bool { whyNoAnswer(path) == 0 }
+    package static func isListening(_ path: String) -> Bool { connectError(path) == 0 }
 
     /// Returns whether this user lacks permission to connect to `path`. A process may or may not be listening there.
-    package static func isForbidden(_ path: String) -> Bool { whyNoAnswer(path) == EACCES }
+    package static func isForbidden(_ path: String) -> Bool { connectError(path) == EACCES }
 
     /// Tries to connect to `path`, and returns errno, or 0 on success.
-    private static func whyNoAnswer(_ path: String) -> Int32 {
+    private static func connectError(_ path: String) -> Int32 {
         let socket = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard socket >= 0 else { return errno }
         defer { close(socket) }
@@ -39,12 +39,12 @@ package enum LocalSocket {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         let bytes = Array(path.utf8)
-        let isShort = withUnsafeMutableBytes(of: &address.sun_path) { name in
+        let fits = withUnsafeMutableBytes(of: &address.sun_path) { name in
             if bytes.count >= name.count { return false }
             name.copyBytes(from: bytes)
             return true
         }
-        guard isShort else {
+        guard fits else {
             errno = ENAMETOOLONG
             return -1
         }

@@ -50,8 +50,8 @@ package final class LocalMailbox {
 
     /// Returns the next message, or nil if none arrives within the timeout.
     package func next(milliseconds: Int32) -> String? {
-        var wanted = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-        guard poll(&wanted, 1, milliseconds) > 0 else { return nil }
+        var pollRequest = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        guard poll(&pollRequest, 1, milliseconds) > 0 else { return nil }
         var bytes = [UInt8](repeating: 0, count: 1 << 16)
         let count = recv(descriptor, &bytes, bytes.count, Int32(MSG_DONTWAIT))
         return count < 0 ? nil : String(decoding: bytes.prefix(count), as: UTF8.self)

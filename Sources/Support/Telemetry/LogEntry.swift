@@ -7,25 +7,25 @@ package struct LogEntry: Sendable {
     package var message: String
     package var fields: [(name: String, value: String)]
     /// Milliseconds since the Unix epoch.
-    package var at: Int64
+    package var timestamp: Int64
     package var file: String
     package var line: Int
 
     package init(
-        level: LogLevel, code: LogCode, message: String, fields: [(name: String, value: String)], at: Int64,
+        level: LogLevel, code: LogCode, message: String, fields: [(name: String, value: String)], timestamp: Int64,
         file: String = "", line: Int = 0
     ) {
         self.level = level
         self.code = code
         self.message = message
         self.fields = fields
-        self.at = at
+        self.timestamp = timestamp
         self.file = file
         self.line = line
     }
 
     /// Adds the number of repeats that were suppressed before this entry.
-    mutating func note(suppressed count: Int) {
+    mutating func annotate(suppressed count: Int) {
         if count > 0 { fields.append((name: "suppressed", value: String(count))) }
     }
 
@@ -33,8 +33,8 @@ package struct LogEntry: Sendable {
     package func line(_ format: LogFormat) -> String {
         switch format {
         case .json: return json
-        case .priority, .journal: return "<\(level.rawValue)>\(sentence)\n"
-        case .text: return "\(CivilTime.text(at)) \(level.label) \(sentence)\n"
+        case .priority, .journal: return "<\(level.rawValue)>\(messageWithFields)\n"
+        case .text: return "\(CivilTime.text(timestamp)) \(level.label) \(messageWithFields)\n"
         }
     }
 
@@ -50,7 +50,7 @@ package struct LogEntry: Sendable {
     }
 
     /// The message, followed by its fields in logfmt.
-    private var sentence: String {
+    private var messageWithFields: String {
         outputFields.reduce(LogEntry.escaped(message, quotes: false)) {
             "\($0) \($1.name)=\(LogEntry.logfmt($1.value))"
         }
@@ -58,7 +58,7 @@ package struct LogEntry: Sendable {
 
     private var json: String {
         var text =
-            "{\"time\":\"\(CivilTime.text(at))\",\"level\":\"\(level)\",\"message\":\"\(LogEntry.escaped(message, quotes: true))\""
+            "{\"time\":\"\(CivilTime.text(timestamp))\",\"level\":\"\(level)\",\"message\":\"\(LogEntry.escaped(message, quotes: true))\""
         for (name, value) in outputFields {
             // A field with a reserved name would appear twice in the object, and parsers keep the last one.
             let key = ["time", "level", "message"].contains(name) ? "field_\(name)" : name
@@ -71,7 +71,7 @@ package struct LogEntry: Sendable {
     /// frames fields by length.
     package var journalFields: [[UInt8]] {
         var all = [
-            "MESSAGE=\(sentence)", "PRIORITY=\(level.rawValue)", "SYSLOG_IDENTIFIER=rfmd",
+            "MESSAGE=\(messageWithFields)", "PRIORITY=\(level.rawValue)", "SYSLOG_IDENTIFIER=rfmd",
             "MESSAGE_ID=\(code.messageID(text: message))",
         ]
         if !file.isEmpty { all += ["CODE_FILE=\(file)", "CODE_LINE=\(line)"] }
@@ -94,7 +94,7 @@ package struct LogEntry: Sendable {
         let isPlain =
             !value.isEmpty
             && value.unicodeScalars.allSatisfy {
-                $0 != " " && $0 != "=" && $0 != "\"" && $0 != "\\" && !$0.steersTerminal
+                $0 != " " && $0 != "=" && $0 != "\"" && $0 != "\\" && !$0.isTerminalControl
             }
         return isPlain ? value : "\"\(escaped(value, quotes: true))\""
     }
@@ -109,7 +109,7 @@ package struct LogEntry: Sendable {
             case "\t": result += "\\t"
             case "\"" where quotes: result += "\\\""
             case "\\" where quotes: result += "\\\\"
-            case _ where scalar.steersTerminal:
+            case _ where scalar.isTerminalControl:
                 for unit in String(scalar).utf16 {
                     let digits = String(unit, radix: 16)
                     result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits

@@ -29,7 +29,7 @@ package final class Logger: Sendable {
     /// The minimum time between two lines of a repeated message, in milliseconds.
     package static let repeatInterval: Int64 = 10_000
     /// The number of messages tracked for suppression. Beyond it, the least recently logged one is evicted.
-    static let rememberedMessages = 256
+    static let maxTrackedMessages = 256
 
     private let format: LogFormat
     private let minimum: LogLevel
@@ -38,10 +38,10 @@ package final class Logger: Sendable {
     private let repeats = Mutex<[String: Repeat]>([:])
 
     private struct Repeat {
-        var toldAt: Int64
+        var loggedAt: Int64
         var suppressed: Int
         /// The most recently suppressed entry.
-        var held: LogEntry?
+        var lastSuppressed: LogEntry?
     }
 
     package init(
@@ -63,28 +63,28 @@ package final class Logger: Sendable {
         if level < minimum { return }
         var entry = LogEntry(
             level: level, code: code, message: message, fields: fields.map { (name: $0.0, value: $0.1) },
-            at: clock.wall(), file: file, line: line)
+            timestamp: clock.wall(), file: file, line: line)
         if level >= .warning {
-            guard let suppressed = take(id ?? message, entry) else { return }
-            entry.note(suppressed: suppressed)
+            guard let suppressed = admit(id ?? message, entry) else { return }
+            entry.annotate(suppressed: suppressed)
         }
         write(entry)
     }
 
     /// Writes the last suppressed entry of each message, so that suppression cannot hide why the process exits.
     package func flush() {
-        let held = repeats.withLock { repeats in
-            let held = repeats.values.compactMap { repeated in
-                repeated.held.map { (entry: $0, suppressed: repeated.suppressed - 1) }
+        let pending = repeats.withLock { repeats in
+            let pending = repeats.values.compactMap { repeated in
+                repeated.lastSuppressed.map { (entry: $0, suppressed: repeated.suppressed - 1) }
             }
             for id in repeats.keys {
-                repeats[id]?.held = nil
+                repeats[id]?.lastSuppressed = nil
                 repeats[id]?.suppressed = 0
             }
-            return held
+            return pending
         }
-        for (var entry, suppressed) in held.sorted(by: { $0.entry.at < $1.entry.at }) {
-            entry.note(suppressed: suppressed)
+        for (var entry, suppressed) in pending.sorted(by: { $0.entry.timestamp < $1.entry.timestamp }) {
+            entry.annotate(suppressed: suppressed)
             write(entry)
         }
     }
@@ -121,22 +121,22 @@ package final class Logger: Sendable {
 
     /// Returns the number of repeats of `id` that were suppressed since it was last written, or nil if `entry` must be
     /// suppressed too.
-    private func take(_ id: String, _ entry: LogEntry) -> Int? {
+    private func admit(_ id: String, _ entry: LogEntry) -> Int? {
         let now = clock.monotonic()
         return repeats.withLock { repeats in
             if let known = repeats[id] {
-                if now - known.toldAt < Logger.repeatInterval {
+                if now - known.loggedAt < Logger.repeatInterval {
                     repeats[id]?.suppressed += 1
-                    repeats[id]?.held = entry
+                    repeats[id]?.lastSuppressed = entry
                     return nil
                 }
-            } else if repeats.count >= Logger.rememberedMessages,
-                let oldest = repeats.min(by: { $0.value.toldAt < $1.value.toldAt })
+            } else if repeats.count >= Logger.maxTrackedMessages,
+                let oldest = repeats.min(by: { $0.value.loggedAt < $1.value.loggedAt })
             {
                 repeats[oldest.key] = nil
             }
             let suppressed = repeats[id]?.suppressed ?? 0
-            repeats[id] = Repeat(toldAt: now, suppressed: 0)
+            repeats[id] = Repeat(loggedAt: now, suppressed: 0)
             return suppressed
         }
     }
@@ -158,10 +158,10 @@ package final class Logger: Sendable {
     private func sendToJournal(_ fields: [[UInt8]]) -> Bool {
         let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: fields.reduce(0) { $0 + $1.count }, alignment: 1)
         defer { bytes.deallocate() }
-        var at = 0
+        var offset = 0
         let vectors = fields.map { field in
-            defer { at += field.count }
-            let part = UnsafeMutableRawBufferPointer(rebasing: bytes[at..<at + field.count])
+            defer { offset += field.count }
+            let part = UnsafeMutableRawBufferPointer(rebasing: bytes[offset..<offset + field.count])
             part.copyBytes(from: field)
             return iovec(iov_base: part.baseAddress, iov_len: field.count)
         }

@@ -6,7 +6,7 @@ package struct MetricsText: Sendable {
         case gauge
     }
 
-    package static let type = "text/plain; version=0.0.4; charset=utf-8"
+    package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
     package private(set) var text = ""
 
     package init() {}

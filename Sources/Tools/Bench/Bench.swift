@@ -7,7 +7,7 @@ package struct Bench {
         case latency, asked
 
         /// Whether the benchmark needs a Kafka broker.
-        package var isOfKafka: Bool { [.endToEnd, .latency, .asked].contains(self) }
+        package var needsBroker: Bool { [.endToEnd, .latency, .asked].contains(self) }
     }
 
     private let customers: Int
@@ -25,11 +25,11 @@ package struct Bench {
     }
 
     /// Runs the benchmarks in order and passes the measurements of each to `report`. Throws if a benchmark fails.
-    package func measure(_ parts: [Part], tell: ([Figure]) -> Void) throws(Problem) {
+    package func measure(_ parts: [Part], report: ([BenchMeasurement]) -> Void) throws(Problem) {
         for part in parts {
             // The snapshot benchmark also runs the restore and reports both results.
             if part == .restore && parts.contains(.snapshot) { continue }
-            do throws(BenchFailure) { tell(try figures(part, parts)) } catch {
+            do throws(BenchFailure) { report(try run(part, parts)) } catch {
                 throw Problem(text: "\(part.rawValue): \(error.message)")
             }
         }
@@ -39,7 +39,7 @@ package struct Bench {
         package var text: String
     }
 
-    private func figures(_ part: Part, _ parts: [Part]) throws(BenchFailure) -> [Figure] {
+    private func run(_ part: Part, _ parts: [Part]) throws(BenchFailure) -> [BenchMeasurement] {
         switch part {
         case .engine: return EngineBench.measure(customers: customers, events: events)
         case .decode: return DecodeBench.measure(records: events)
@@ -54,7 +54,7 @@ package struct Bench {
                 .measure()
         case .latency, .asked:
             return try LatencyBench(
-                rate: rate, events: events, isAsked: part == .asked, try BenchBroker(bootstrap: bootstrap)
+                rate: rate, events: events, queriesCockpit: part == .asked, try BenchBroker(bootstrap: bootstrap)
             ).measure()
         }
     }

@@ -42,12 +42,12 @@ struct Workload: Sendable {
             let step = max(1, orderDays * CivilTime.millisecondsPerDay / Int64(mixedFrom + 1))
             return Event(isPurchase: true, customer: number % customers, time: Workload.start + step * Int64(number))
         }
-        var dice = SplitMix64(seed: UInt64(number))
-        let chance = dice.next()
-        let begins = Workload.start + mixedDay * CivilTime.millisecondsPerDay
+        var generator = SplitMix64(seed: UInt64(number))
+        let random = generator.next()
+        let mixedStart = Workload.start + mixedDay * CivilTime.millisecondsPerDay
         return Event(
-            isPurchase: chance & 7 == 0, customer: Int(((chance >> 32) &* UInt64(customers)) >> 32),
-            time: begins + CivilTime.millisecondsPerDay * Int64(number - mixedFrom) / Int64(max(1, mixed)))
+            isPurchase: random & 7 == 0, customer: Int(((random >> 32) &* UInt64(customers)) >> 32),
+            time: mixedStart + CivilTime.millisecondsPerDay * Int64(number - mixedFrom) / Int64(max(1, mixed)))
     }
 }
 
@@ -70,47 +70,51 @@ final class RecordWriter {
     }
 
     /// The byte range of the customer id within a record.
-    static let idRange = (place(of: "\"customer_id\":\"")..<place(of: "\"customer_id\":\"") + Workload.idBytes)
+    static let idRange =
+        (fieldOffset(of: "\"customer_id\":\"")..<fieldOffset(of: "\"customer_id\":\"") + Workload.idBytes)
 
-    private static func place(of key: String) -> Int {
+    private static func fieldOffset(of key: String) -> Int {
         let (text, key) = (Array(text.utf8), Array(key.utf8))
-        guard let at = text.indices.first(where: { text[$0...].starts(with: key) }) else {
+        guard let index = text.indices.first(where: { text[$0...].starts(with: key) }) else {
             preconditionFailure("the template does not contain \(key)")
         }
-        return at + key.count
+        return index + key.count
     }
 
-    private static let places = (
-        kind: place(of: "\"type\":\""), event: place(of: "\"event_id\":\""), customer: place(of: "\"customer_id\":\""),
-        order: place(of: "\"order_id\":\""), time: place(of: "\"occurred_at\":\""), amount: place(of: "\"amount\":\"")
+    private static let fieldOffsets = (
+        kind: fieldOffset(of: "\"type\":\""), event: fieldOffset(of: "\"event_id\":\""),
+        customer: fieldOffset(of: "\"customer_id\":\""),
+        order: fieldOffset(of: "\"order_id\":\""), time: fieldOffset(of: "\"occurred_at\":\""),
+        amount: fieldOffset(of: "\"amount\":\"")
     )
 
     func write(_ event: Workload.Event, number: Int, to record: UnsafeMutableRawPointer) {
         record.copyMemory(from: template, byteCount: Workload.recordBytes)
-        let places = RecordWriter.places
+        let fieldOffsets = RecordWriter.fieldOffsets
         if !event.isPurchase {
             // "click" is shorter than "purchase", so spaces after the comma fill the remaining bytes.
             let word: StaticString = "click\",   "
-            (record + places.kind).copyMemory(from: word.utf8Start, byteCount: 10)
+            (record + fieldOffsets.kind).copyMemory(from: word.utf8Start, byteCount: 10)
         }
-        RecordWriter.digits(number, 15, record + places.event + 1)
-        RecordWriter.digits(event.customer, 15, record + places.customer + 1)
-        RecordWriter.digits(number, 15, record + places.order + 1)
-        RecordWriter.digits(100 + number & 0x7F, 3, record + places.amount)
+        RecordWriter.digits(number, 15, record + fieldOffsets.event + 1)
+        RecordWriter.digits(event.customer, 15, record + fieldOffsets.customer + 1)
+        RecordWriter.digits(number, 15, record + fieldOffsets.order + 1)
+        RecordWriter.digits(100 + number & 0x7F, 3, record + fieldOffsets.amount)
         let time = CivilTime.floorDivide(event.time, 1_000)
         if time != second {
             second = time
             secondText = Array(CivilTime.text(time * 1_000).utf8)
         }
-        (record + places.time).copyMemory(from: secondText, byteCount: secondText.count)
-        RecordWriter.digits(Int(event.time - time * 1_000), 3, record + places.time + 20)
+        (record + fieldOffsets.time).copyMemory(from: secondText, byteCount: secondText.count)
+        RecordWriter.digits(Int(event.time - time * 1_000), 3, record + fieldOffsets.time + 20)
     }
 
     @inline(__always)
-    private static func digits(_ number: Int, _ count: Int, _ at: UnsafeMutableRawPointer) {
+    private static func digits(_ number: Int, _ count: Int, _ destination: UnsafeMutableRawPointer) {
         var rest = UInt64(number)
-        for place in stride(from: count - 1, through: 0, by: -1) {
-            at.storeBytes(of: UInt8(0x30) + UInt8(truncatingIfNeeded: rest % 10), toByteOffset: place, as: UInt8.self)
+        for index in stride(from: count - 1, through: 0, by: -1) {
+            destination.storeBytes(
+                of: UInt8(0x30) + UInt8(truncatingIfNeeded: rest % 10), toByteOffset: index, as: UInt8.self)
             rest /= 10
         }
     }

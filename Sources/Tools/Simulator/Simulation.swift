@@ -8,19 +8,19 @@ import Worker
 public struct Outcome: Sendable {
     public var seed: UInt64
     /// The violations that were found. It is empty if every invariant held.
-    public var problems: [String]
+    public var violations: [String]
     /// The digest of the trace.
     public var digest: String
     public var statistics: Statistics
 
-    public var passed: Bool { problems.isEmpty }
+    public var passed: Bool { violations.isEmpty }
 }
 
 public enum Simulation {
     /// The limits on the steps of a run, and on the time after the last fault in ms. A run that exceeds them has failed
     /// to catch up.
-    private static let mostSteps = 600_000
-    private static let mostQuietMilliseconds: Int64 = 240_000
+    private static let maxSteps = 600_000
+    private static let maxCatchUpMilliseconds: Int64 = 240_000
 
     /// Makes the allocator keep freed memory for the next run. Call this before running many seeds.
     public static func keepMemory() { rfmd_keep_memory() }
@@ -28,23 +28,23 @@ public enum Simulation {
     /// Runs a seed, and passes each line of the trace to `show`.
     public static func run(_ seed: UInt64, mutation: Mutation? = nil, show: ((String) -> Void)? = nil) -> Outcome {
         var options = Options(seed: seed)
-        if mutation?.isOfIntake ?? SourceOptions.areDrawn(seed) {
+        if mutation?.needsIntake ?? SourceOptions.isEnabled(seed) {
             options.topics[options.topics.count - 1] = World.outputs.events
             if SeededRandom(seed, 17).one(in: 3) { options.faults.append(.registryAway) }
             if SeededRandom(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
         }
-        mutation?.focus(&options)
+        mutation?.bias(&options)
         let world = World(options, mutation: mutation, show: show)
-        world.trace.note(world.schedule.now, "seed \(seed): \(world.options)")
-        if options.hasIntake { world.trace.note(world.schedule.now, "the intake reads \(world.sourceOptions)") }
-        let run = Run(world, hasCockpit: mutation?.isOfFollower ?? SimulatedCockpit.isDrawn(seed))
-        run.go()
-        world.trace.chain()
+        world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
+        if options.hasIntake { world.trace.record(world.scheduler.now, "the intake reads \(world.sourceOptions)") }
+        let run = Run(world, hasCockpit: mutation?.needsFollower ?? SimulatedCockpit.isEnabled(seed))
+        run.execute()
+        world.trace.updateDigest()
         var statistics = world.statistics
         statistics.seeds = 1
-        statistics.steps = world.schedule.steps
+        statistics.steps = world.scheduler.steps
         let outcome = Outcome(
-            seed: seed, problems: world.problems, digest: world.trace.digest.description, statistics: statistics)
+            seed: seed, violations: world.violations, digest: world.trace.digest.description, statistics: statistics)
         run.dispose()
         return outcome
     }
@@ -52,117 +52,119 @@ public enum Simulation {
     private final class Run {
         let world: World
         let workload: Workload
-        let faults: Faults
+        let faults: FaultInjector
         private let cockpit: SimulatedCockpit?
-        private let began: Int64
-        private static let silentMilliseconds: Int64 = 6_000
+        private let startedAt: Int64
+        private static let idleMilliseconds: Int64 = 6_000
 
         init(_ world: World, hasCockpit: Bool) {
             self.world = world
-            began = world.schedule.now
-            workload = Workload(world, dice: SeededRandom(world.options.seed, 6))
-            faults = Faults(world, dice: SeededRandom(world.options.seed, 7))
+            startedAt = world.scheduler.now
+            workload = Workload(world, random: SeededRandom(world.options.seed, 6))
+            faults = FaultInjector(world, random: SeededRandom(world.options.seed, 7))
             cockpit = hasCockpit ? SimulatedCockpit(world) : nil
         }
 
-        private var schedule: Schedule { world.schedule }
+        private var scheduler: Scheduler { world.scheduler }
 
         /// Runs the scheduler until `isDone`, which is polled periodically, returns true. Returns false if a limit is
         /// reached or a violation is reported first.
-        private func goOn(until limit: Int64, _ isDone: () -> Bool) -> Bool {
-            while schedule.now < limit && schedule.steps < mostSteps && world.problems.isEmpty {
-                for _ in 0..<32 where !schedule.step() { return isDone() }
+        private func runScheduler(until limit: Int64, _ isDone: () -> Bool) -> Bool {
+            while scheduler.now < limit && scheduler.steps < maxSteps && world.violations.isEmpty {
+                for _ in 0..<32 where !scheduler.step() { return isDone() }
                 if isDone() { return true }
             }
             return false
         }
 
-        func go() {
-            _ = goOn(until: began + world.options.chaosMilliseconds) { false }
+        func execute() {
+            _ = runScheduler(until: startedAt + world.options.chaosMilliseconds) { false }
             faults.heal()
             cockpit?.heal()
-            let healed = schedule.now
-            _ = goOn(until: healed + schedule.dice.int64(0...4_000)) { false }
+            let healedAt = scheduler.now
+            _ = runScheduler(until: healedAt + scheduler.random.int64(0...4_000)) { false }
             workload.stop()
-            let limit = healed + mostQuietMilliseconds
-            let caughtUp = goOn(until: limit) { faults.hasRefused || !faults.mustRefuse && isCaughtUp }
+            let limit = healedAt + maxCatchUpMilliseconds
+            let caughtUp = runScheduler(until: limit) { faults.hasRefused || !faults.mustRefuse && isCaughtUp }
             if faults.hasRefused { return finish(refused: true) }
             if !caughtUp {
-                return report("not caught up \(schedule.now - healed) ms after the last fault: \(standing)")
+                return report("not caught up \(scheduler.now - healedAt) ms after the last fault: \(progressSummary)")
             }
-            guard beSilent(until: limit + 120_000) else { return }
+            guard runIdlePeriod(until: limit + 120_000) else { return }
             // After an idle period, recovery must not need any record from the inputs.
-            if faults.keepsSnapshots && schedule.dice.one(in: 2) {
-                let limit = schedule.now + 240_000
+            if faults.keepsSnapshots && scheduler.random.one(in: 2) {
+                let limit = scheduler.now + 240_000
                 // A process can recover from a kill only if a snapshot fell due during the idle period.
-                if world.options.snapshotEvery > Run.silentMilliseconds || schedule.dice.one(in: 2) {
+                if world.options.snapshotEvery > Run.idleMilliseconds || scheduler.random.one(in: 2) {
                     faults.stopUntilInputsAreEmpty()
-                    if !goOn(until: limit, { faults.allAreDead }) {
+                    if !runScheduler(until: limit, { faults.allAreDead }) {
                         return report("no graceful shutdown after an idle period")
                     }
                 }
-                faults.forgetInputs()
+                faults.emptyInputs()
                 cockpit?.kill()
-                if !goOn(until: limit, { isCaughtUp }) {
-                    return report("did not recover after the inputs were emptied following an idle period: \(standing)")
+                if !runScheduler(until: limit, { isCaughtUp }) {
+                    return report(
+                        "did not recover after the inputs were emptied following an idle period: \(progressSummary)")
                 }
-                guard beSilent(until: limit + 120_000) else { return }
+                guard runIdlePeriod(until: limit + 120_000) else { return }
             }
-            guard isFollowed() else { return }
-            let silent = schedule.now
+            guard waitForCockpit() else { return }
+            let idleEndedAt = scheduler.now
             faults.stopAll()
-            if !goOn(until: silent + 120_000, { faults.allAreDead }) {
-                return report("no graceful shutdown within \(schedule.now - silent) ms")
+            if !runScheduler(until: idleEndedAt + 120_000, { faults.allAreDead }) {
+                return report("no graceful shutdown within \(scheduler.now - idleEndedAt) ms")
             }
-            guard isFollowed() else { return }
-            finish(refused: false, silent: silent)
+            guard waitForCockpit() else { return }
+            finish(refused: false, idleEndedAt: idleEndedAt)
         }
 
         /// Runs an idle period, during which timers must fire without any input. A worker may only now discover that it
         /// was fenced while it was paused, and start a new session. In that case the idle period is repeated. Returns
         /// false if the run has ended.
-        private func beSilent(until limit: Int64) -> Bool {
-            var began: Int64
-            var silences = 0
+        private func runIdlePeriod(until limit: Int64) -> Bool {
+            var startedAt: Int64
+            var idlePeriods = 0
             repeat {
-                silences += 1
-                began = schedule.now
-                _ = goOn(until: began + world.options.agreement + Run.silentMilliseconds) { false }
-                let isStill = goOn(until: limit) { faults.hasRefused || isCaughtUp }
+                idlePeriods += 1
+                startedAt = scheduler.now
+                _ = runScheduler(until: startedAt + world.options.agreement + Run.idleMilliseconds) { false }
+                let hasSettled = runScheduler(until: limit) { faults.hasRefused || isCaughtUp }
                 if faults.hasRefused {
                     finish(refused: true)
                     return false
                 }
-                if !isStill {
-                    report("not caught up after an idle period: \(standing)")
+                if !hasSettled {
+                    report("not caught up after an idle period: \(progressSummary)")
                     return false
                 }
-            } while world.lastTrouble > began && silences < 4
+            } while world.lastDisruption > startedAt && idlePeriods < 4
             return true
         }
 
         /// Waits for the cockpit to reach the last batch of every journal, unless a snapshot was destroyed. Returns
         /// false if the run has ended.
-        private func isFollowed() -> Bool {
-            guard let cockpit, world.disk.wipes == 0, world.disk.rotten == 0 else { return true }
-            let began = schedule.now
-            if goOn(until: began + 120_000, { cockpit.hasSeenAll }) { return true }
-            report("the cockpit did not catch up within \(schedule.now - began) ms: \(cockpit.standing)")
+        private func waitForCockpit() -> Bool {
+            guard let cockpit, world.disk.wipes == 0, world.disk.flippedBits == 0 else { return true }
+            let startedAt = scheduler.now
+            if runScheduler(until: startedAt + 120_000, { cockpit.hasCaughtUp }) { return true }
+            report("the cockpit did not catch up within \(scheduler.now - startedAt) ms: \(cockpit.progressSummary)")
             return false
         }
 
-        private func report(_ problem: String) { if world.problems.isEmpty { world.report(problem) } }
+        private func report(_ violation: String) { if world.violations.isEmpty { world.report(violation) } }
 
-        private func finish(refused: Bool, silent: Int64 = .min) {
-            world.statistics.milliseconds = schedule.now - began
-            if !world.problems.isEmpty { return }
+        private func finish(refused: Bool, idleEndedAt: Int64 = .min) {
+            world.statistics.milliseconds = scheduler.now - startedAt
+            if !world.violations.isEmpty { return }
             // Let the brokers write the outstanding transaction markers.
-            let until = schedule.now + 10_000
+            let until = scheduler.now + 10_000
             for process in faults.processes where !process.isDead { process.kill() }
             cockpit?.end()
-            while schedule.now < until && schedule.step() {}
+            while scheduler.now < until && scheduler.step() {}
             Auditor(
-                world, isWhole: !refused, inputs: faults.inputs, silent: silent, sights: cockpit?.sights ?? []
+                world, isComplete: !refused, inputs: faults.inputs, idleEndedAt: idleEndedAt,
+                observations: cockpit?.observations ?? []
             ).run()
         }
 
@@ -175,27 +177,29 @@ public enum Simulation {
         /// True if all processes are running and have recovered, and every committed record has been consumed and its
         /// offset committed.
         private var isCaughtUp: Bool {
-            if workload.open > 0 || !faults.allRun { return false }
+            if workload.openTransactions > 0 || !faults.allAreRunning { return false }
             return (!faults.inputs.contains(World.outputs.events) || world.hasReadSources)
-                && inputs.allSatisfy { log in log.next(from: max(log.start, position(log.partition) ?? 0)) == nil }
+                && inputs.allSatisfy { log in
+                    log.nextCommittedOffset(from: max(log.start, committedOffset(log.partition) ?? 0)) == nil
+                }
         }
 
         /// Returns the group's committed offset, or the offset in the journal if the committed one has expired.
-        private func position(_ partition: TopicPartition) -> Int64? {
-            if let position = world.cluster.group.committed[partition] { return position }
+        private func committedOffset(_ partition: TopicPartition) -> Int64? {
+            if let committedOffset = world.cluster.group.committed[partition] { return committedOffset }
             let journal = world.cluster.log(
                 TopicPartition(topic: World.outputs.journal, partition: partition.partition))
             guard let last = journal.entries.last(where: { $0.isVisible })?.value, let record = JournalRecord(last)
             else { return nil }
-            return record.positions[partition.topic]
+            return record.offsets[partition.topic]
         }
 
-        private var standing: String {
+        private var progressSummary: String {
             let sources = world.sourcePartitions.map {
-                "\($0) \(world.position(ofSource: $0)) of \(world.cluster.log($0).stable)"
+                "\($0) \(world.committedOffset(ofSource: $0)) of \(world.cluster.log($0).lastStableOffset)"
             }
             let read = inputs.map {
-                "\($0.partition) \(world.cluster.group.committed[$0.partition] ?? -1) of \($0.start)...\($0.stable)/\($0.end)"
+                "\($0.partition) \(world.cluster.group.committed[$0.partition] ?? -1) of \($0.start)...\($0.lastStableOffset)/\($0.end)"
             }
             let phases = faults.processes.map {
                 "\($0.name) \($0.isDead ? "dead" : $0.workers.map { $0.status.phase.rawValue }.description)"

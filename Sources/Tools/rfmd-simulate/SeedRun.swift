@@ -7,9 +7,9 @@ import Synchronization
 enum SeedRun {
     private static let seedsPerPart: UInt64 = 100
     /// The prefix of the line in which a child process reports its failure count and statistics.
-    private static let mark = "#part"
+    private static let resultPrefix = "#part"
 
-    static func howToRepeat(_ seed: UInt64, _ mutation: Mutation?) -> String {
+    static func reproductionHint(_ seed: UInt64, _ mutation: Mutation?) -> String {
         "repeat it by 'make simulate SEED=\(seed)\(mutation.map { " MUTATION=\($0.rawValue)" } ?? "")'"
     }
 
@@ -19,17 +19,17 @@ enum SeedRun {
         var failed = 0
         var statistics = Statistics()
         for seed in options.first..<options.first + options.count {
-            Trap.note(seed, options.mutation)
+            TrapHandler.setCurrentSeed(seed, options.mutation)
             let outcome = Simulation.run(seed, mutation: options.mutation)
             statistics.add(outcome.statistics)
             if outcome.passed { continue }
             failed += 1
-            for problem in outcome.problems { print("seed \(seed): \(problem)") }
-            print("seed \(seed): \(howToRepeat(seed, options.mutation))")
+            for violation in outcome.violations { print("seed \(seed): \(violation)") }
+            print("seed \(seed): \(reproductionHint(seed, options.mutation))")
             // Flush now, so that this output is not lost if a later seed traps.
             fflush(nil)
         }
-        print(([mark, String(failed)] + statistics.numbers.map { String($0) }).joined(separator: " "))
+        print(([resultPrefix, String(failed)] + statistics.numbers.map { String($0) }).joined(separator: " "))
         return failed == 0 ? 0 : 1
     }
 
@@ -38,7 +38,7 @@ enum SeedRun {
     private struct Progress {
         var next: UInt64
         /// The remaining seeds of the parts that were ended by a trap.
-        var left: [Range<UInt64>] = []
+        var pendingParts: [Range<UInt64>] = []
         var failed = 0
         var statistics = Statistics()
         var problem: String?
@@ -58,7 +58,7 @@ enum SeedRun {
 
         private func nextPart() -> Range<UInt64>? {
             progress.withLock { progress in
-                if let part = progress.left.popLast() { return part }
+                if let part = progress.pendingParts.popLast() { return part }
                 let end = options.first + options.count
                 if progress.next >= end || progress.problem != nil { return nil }
                 let part = progress.next..<min(end, progress.next + seedsPerPart)
@@ -73,22 +73,22 @@ enum SeedRun {
                     progress.withLock { $0.problem = "cannot start a child process" }
                     return
                 }
-                take(output, part)
+                collect(output, part)
             }
         }
 
-        private func take(_ output: String, _ part: Range<UInt64>) {
+        private func collect(_ output: String, _ part: Range<UInt64>) {
             var lines = output.split(separator: "\n", omittingEmptySubsequences: false)[...]
             if lines.last == "" { lines.removeLast() }
             var numbers = lines.last.map { $0.split(separator: " ") } ?? []
-            let isWhole = numbers.first.map { $0 == mark } ?? false
-            if isWhole { lines.removeLast() }
+            let isComplete = numbers.first.map { $0 == resultPrefix } ?? false
+            if isComplete { lines.removeLast() }
             numbers.removeFirst(min(1, numbers.count))
             let parsed = numbers.compactMap { Int($0) }
             progress.withLock { progress in
                 for line in lines { print(line) }
                 fflush(nil)
-                if isWhole, let statistics = Statistics(numbers: Array(parsed.dropFirst())) {
+                if isComplete, let statistics = Statistics(numbers: Array(parsed.dropFirst())) {
                     progress.failed += parsed[0]
                     progress.statistics.add(statistics)
                     return
@@ -102,7 +102,7 @@ enum SeedRun {
                         "the child process for the seeds from \(part.lowerBound) onwards exited without a result"
                     return
                 }
-                if trapped + 1 < part.upperBound { progress.left.append(trapped + 1..<part.upperBound) }
+                if trapped + 1 < part.upperBound { progress.pendingParts.append(trapped + 1..<part.upperBound) }
             }
         }
 
@@ -127,24 +127,24 @@ enum SeedRun {
     /// Starts this program with the given arguments. Returns the child's process id and a file descriptor for its
     /// output.
     private static func spawn(_ arguments: [String]) -> (pid_t, Int32)? {
-        var ends: [Int32] = [-1, -1]
-        guard pipe(&ends) == 0 else { return nil }
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        defer { close(ends[1]) }
+        var pipeEnds: [Int32] = [-1, -1]
+        guard pipe(&pipeEnds) == 0 else { return nil }
+        for end in pipeEnds { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        defer { close(pipeEnds[1]) }
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO)
-        var words = arguments.map { strdup($0) } + [nil]
-        defer { for word in words { free(word) } }
+        posix_spawn_file_actions_adddup2(&actions, pipeEnds[1], STDOUT_FILENO)
+        var argv = arguments.map { strdup($0) } + [nil]
+        defer { for word in argv { free(word) } }
         var child = pid_t()
-        if posix_spawn(&child, "/proc/self/exe", &actions, nil, &words, environ) == 0 { return (child, ends[0]) }
-        close(ends[0])
+        if posix_spawn(&child, "/proc/self/exe", &actions, nil, &argv, environ) == 0 { return (child, pipeEnds[0]) }
+        close(pipeEnds[0])
         return nil
     }
 
     static func runAll(_ options: SimulateOptions) -> Int32 {
-        let began = seconds()
+        let startedAt = seconds()
         let shared = Shared(options)
         let threads = (0..<options.jobs).map { _ in
             var thread = pthread_t()
@@ -164,10 +164,10 @@ enum SeedRun {
             print("rfmd-simulate: \(problem)")
             return 1
         }
-        let took = seconds() - began
-        print(statistics.text)
-        let tenths = Int(Double(options.count) / max(took, 0.001) * 10)
-        print("\(Int(took * 10) / 10) s, \(tenths / 10).\(tenths % 10) seeds a second")
+        let elapsed = seconds() - startedAt
+        print(statistics.summary)
+        let tenths = Int(Double(options.count) / max(elapsed, 0.001) * 10)
+        print("\(Int(elapsed * 10) / 10) s, \(tenths / 10).\(tenths % 10) seeds a second")
         print("\(options.count - UInt64(failed)) passed, \(failed) failed")
         return failed == 0 ? 0 : 1
     }

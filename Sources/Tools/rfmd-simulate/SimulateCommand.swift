@@ -6,7 +6,7 @@ import Simulator
 struct SimulateOptions {
     var first: UInt64 = 1
     var count: UInt64 = 100
-    var single: UInt64?
+    var singleSeed: UInt64?
     var mutation: Mutation?
     var findsMutations = false
     var showsOnlyDigest = false
@@ -33,11 +33,11 @@ enum SimulateCommand {
             case "--mutations": options.findsMutations = true
             case "--part": options.isPart = true
             default:
-                guard let value = rest.popFirst(), set(option, value, &options) else { return wrong(option) }
+                guard let value = rest.popFirst(), set(option, value, &options) else { return usageError(option) }
             }
         }
-        Trap.watch()
-        if let single = options.single { return runOne(single, options) }
+        TrapHandler.install()
+        if let singleSeed = options.singleSeed { return runOne(singleSeed, options) }
         if options.findsMutations { return findMutations(options) }
         return options.isPart ? SeedRun.runPart(options) : SeedRun.runAll(options)
     }
@@ -46,7 +46,7 @@ enum SimulateCommand {
         switch (option, UInt64(value)) {
         case ("--first", let number?): options.first = number
         case ("--seeds", let number?): options.count = number
-        case ("--seed", let number?): options.single = number
+        case ("--seed", let number?): options.singleSeed = number
         case ("--jobs", let number?) where number > 0 && number < 1_000: options.jobs = Int(number)
         case ("--mutation", _):
             guard let known = Mutation(rawValue: value) else { return false }
@@ -56,18 +56,18 @@ enum SimulateCommand {
         return true
     }
 
-    private static func wrong(_ what: String) -> Int32 {
-        let text = Array("rfmd-simulate: unknown option, or missing or invalid value: '\(what)'\n\(usage)".utf8)
+    private static func usageError(_ argument: String) -> Int32 {
+        let text = Array("rfmd-simulate: unknown option, or missing or invalid value: '\(argument)'\n\(usage)".utf8)
         write(STDERR_FILENO, text, text.count)
         return 64
     }
 
     private static func runOne(_ seed: UInt64, _ options: SimulateOptions) -> Int32 {
-        Trap.note(seed, options.mutation)
+        TrapHandler.setCurrentSeed(seed, options.mutation)
         let show: ((String) -> Void)? = options.showsOnlyDigest ? nil : { print($0) }
         let outcome = Simulation.run(seed, mutation: options.mutation, show: show)
-        print("seed \(seed): digest \(outcome.digest), \(outcome.statistics.text)")
-        for problem in outcome.problems { print("seed \(seed): \(problem)") }
+        print("seed \(seed): digest \(outcome.digest), \(outcome.statistics.summary)")
+        for violation in outcome.violations { print("seed \(seed): \(violation)") }
         print(outcome.passed ? "1 passed, 0 failed" : "0 passed, 1 failed")
         return outcome.passed ? 0 : 1
     }
@@ -78,12 +78,12 @@ enum SimulateCommand {
         for mutation in Mutation.allCases {
             var found: Outcome?
             for seed in options.first..<options.first + options.count where found == nil {
-                Trap.note(seed, mutation)
+                TrapHandler.setCurrentSeed(seed, mutation)
                 let outcome = Simulation.run(seed, mutation: mutation)
                 if !outcome.passed { found = outcome }
             }
             if let found {
-                print("\(mutation.rawValue): seed \(found.seed): \(found.problems.first?.prefix(160) ?? "")")
+                print("\(mutation.rawValue): seed \(found.seed): \(found.violations.first?.prefix(160) ?? "")")
             } else {
                 print("\(mutation.rawValue): not found in \(options.count) seeds")
                 missed += 1
@@ -95,28 +95,28 @@ enum SimulateCommand {
 }
 
 /// A failed precondition traps and ends the process. This signal handler prints the seed that was running.
-enum Trap {
+enum TrapHandler {
     // These are written before a run and read by the signal handler, on the same thread.
     nonisolated(unsafe) private static let text = UnsafeMutablePointer<CChar>.allocate(capacity: 128)
     nonisolated(unsafe) private static var length = 0
 
-    static func watch() {
+    static func install() {
         // The parent may have left signals blocked. A trap whose signal is blocked would end the process without
         // running the handler.
-        var none = sigset_t()
-        sigemptyset(&none)
-        sigprocmask(SIG_SETMASK, &none, nil)
+        var emptySet = sigset_t()
+        sigemptyset(&emptySet)
+        sigprocmask(SIG_SETMASK, &emptySet, nil)
         for number in [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGABRT] {
             signal(number) { number in
-                write(STDOUT_FILENO, Trap.text, Trap.length)
+                write(STDOUT_FILENO, TrapHandler.text, TrapHandler.length)
                 signal(number, SIG_DFL)
                 raise(number)
             }
         }
     }
 
-    static func note(_ seed: UInt64, _ mutation: Mutation?) {
-        let line = "seed \(seed): trapped; \(SeedRun.howToRepeat(seed, mutation))\n"
+    static func setCurrentSeed(_ seed: UInt64, _ mutation: Mutation?) {
+        let line = "seed \(seed): trapped; \(SeedRun.reproductionHint(seed, mutation))\n"
         length = 0
         for byte in line.utf8.prefix(127) {
             text[length] = CChar(bitPattern: byte)

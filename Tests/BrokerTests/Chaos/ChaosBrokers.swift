@@ -15,50 +15,50 @@ enum BrokerFault: String, CaseIterable {
 final class ChaosBrokers: @unchecked Sendable {
     private let cluster: TestCluster
     private let network: Network?
-    private let record: ChaosRecord
+    private let report: ChaosReport
     private let topics: [(name: String, partitions: Int32)]
-    private var dice: RandomSource
+    private var random: RandomSource
 
     init(
-        _ cluster: TestCluster, _ network: Network?, _ record: ChaosRecord,
-        topics: [(name: String, partitions: Int32)], dice: RandomSource
+        _ cluster: TestCluster, _ network: Network?, _ report: ChaosReport,
+        topics: [(name: String, partitions: Int32)], random: RandomSource
     ) {
-        (self.cluster, self.network, self.record, self.topics, self.dice) = (cluster, network, record, topics, dice)
+        (self.cluster, self.network, self.report, self.topics, self.random) = (cluster, network, report, topics, random)
     }
 
-    func suffer(until isOver: () -> Bool) throws {
+    func injectFaults(until isOver: () -> Bool) throws {
         while !isOver() {
-            pause(Double(dice.int(500...4_000)) / 1_000, isOver)
+            pause(Double(random.int(500...4_000)) / 1_000, isOver)
             if isOver() { return }
-            try strike(dice.pick(BrokerFault.allCases), dice.int(0...(cluster.count - 1)), isOver)
+            try inject(random.pick(BrokerFault.allCases), random.int(0...(cluster.count - 1)), isOver)
             try cluster.awaitInSync(seconds: 240)
         }
     }
 
-    private func strike(_ fault: BrokerFault, _ broker: Int, _ isOver: () -> Bool) throws {
+    private func inject(_ fault: BrokerFault, _ broker: Int, _ isOver: () -> Bool) throws {
         if network == nil, fault == .cut || fault == .slow { return }
-        record.note("\(fault.rawValue) (\(broker + 1))")
-        record.count(fault.rawValue)
+        report.note("\(fault.rawValue) (\(broker + 1))")
+        report.count(fault.rawValue)
         switch fault {
         case .kill, .restart:
             try cluster.stop(broker, with: fault == .kill ? SIGKILL : SIGTERM)
-            pause(Double(dice.int(0...6)), isOver)
+            pause(Double(random.int(0...6)), isOver)
             try cluster.start()
         case .freeze:
             // The broker's controller session expires after 9 s, so it is sometimes declared dead.
             cluster.signal(broker, SIGSTOP)
-            pause(Double(dice.int(1...14)), isOver)
+            pause(Double(random.int(1...14)), isOver)
             cluster.signal(broker, SIGCONT)
         case .leaders: try moveLeaders()
         case .cut:
             network?.set(TestCluster.host(broker), Network.Quality(isCut: true))
-            pause(Double(dice.int(1...14)), isOver)
+            pause(Double(random.int(1...14)), isOver)
             network?.set(TestCluster.host(broker), Network.Quality())
         case .slow:
             let quality = Network.Quality(
-                delayMilliseconds: Int64(dice.int(5...150)), lossPercent: UInt64(dice.int(0...8)))
+                delayMilliseconds: Int64(random.int(5...150)), lossPercent: UInt64(random.int(0...8)))
             network?.set(TestCluster.host(broker), quality)
-            pause(Double(dice.int(3...10)), isOver)
+            pause(Double(random.int(3...10)), isOver)
             network?.set(TestCluster.host(broker), Network.Quality())
         }
     }
@@ -72,7 +72,7 @@ final class ChaosBrokers: @unchecked Sendable {
         var lines: [String] = []
         for topic in topics + internalTopics {
             for partition in 0..<topic.partitions {
-                let replicas = (1...cluster.count).shuffled(using: &dice)
+                let replicas = (1...cluster.count).shuffled(using: &random)
                 lines.append(
                     "{\"topic\":\"\(topic.name)\",\"partition\":\(partition),\"replicas\":\(replicas.description)}")
             }
@@ -88,8 +88,8 @@ final class ChaosBrokers: @unchecked Sendable {
             ["--election-type", "preferred", "--all-topic-partitions"])
         // Either request may be refused while a broker is slow. In that case no leader moves this time.
         if moved.status != 0 || elected.status != 0 {
-            record.count("leader moves refused")
-            record.note("refused: \((moved.outputText + moved.errorText + elected.errorText).prefix(600))")
+            report.count("leader moves refused")
+            report.note("refused: \((moved.outputText + moved.errorText + elected.errorText).prefix(600))")
         }
     }
 

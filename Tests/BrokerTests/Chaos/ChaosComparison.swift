@@ -7,24 +7,24 @@ import Worker
 enum ChaosComparison {
     private struct Decision {
         var decision: String
-        var place: String
+        var location: String
     }
 
     /// Returns one line for each decision that occurs in only one run or in a different order.
     static func differences(
         _ records: [StoredRecord], of name: String, from expected: [StoredRecord], of expectedName: String
     ) -> [String] {
-        let with = byCustomer(records, name)
-        let without = byCustomer(expected, expectedName)
+        let actualByCustomer = byCustomer(records, name)
+        let expectedByCustomer = byCustomer(expected, expectedName)
         var lines: [String] = []
-        for key in Set(with.keys).union(without.keys).sorted() {
-            let (actual, expected) = (with[key] ?? [], without[key] ?? [])
+        for key in Set(actualByCustomer.keys).union(expectedByCustomer.keys).sorted() {
+            let (actual, expected) = (actualByCustomer[key] ?? [], expectedByCustomer[key] ?? [])
             for change in actual.map(\.decision).difference(from: expected.map(\.decision)) {
                 switch change {
-                case .remove(let place, let decision, _):
-                    lines.append("\(key): lost, at \(expected[place].place) of an uninterrupted run: \(decision)")
-                case .insert(let place, let decision, _):
-                    lines.append("\(key): duplicated, reordered or wrong, at \(actual[place].place): \(decision)")
+                case .remove(let index, let decision, _):
+                    lines.append("\(key): lost, at \(expected[index].location) of an uninterrupted run: \(decision)")
+                case .insert(let index, let decision, _):
+                    lines.append("\(key): duplicated, reordered or wrong, at \(actual[index].location): \(decision)")
                 }
             }
         }
@@ -41,7 +41,7 @@ enum ChaosComparison {
             let topic = record.partition.topic.dropFirst(run.count + 1)
             let key = "\(topic) \(record.partition.partition) \(String(decoding: record.key ?? [], as: UTF8.self))"
             result[key, default: []].append(
-                Decision(decision: String(text[from...]), place: "\(record.partition) offset \(record.offset)"))
+                Decision(decision: String(text[from...]), location: "\(record.partition) offset \(record.offset)"))
         }
         return result
     }
@@ -58,13 +58,13 @@ enum ChaosComparison {
 
     private func differences(_ change: (inout [StoredRecord]) -> Void) -> [String] {
         let decisions = [("ann", "up"), ("bob", "up"), ("ann", "down"), ("ann", "up")]
-        let calm = decisions.enumerated().map { record(Int64($0.offset), $0.element.0, $0.element.1, "calm") }
-        var stormy = decisions.enumerated().map { record(Int64(2 * $0.offset), $0.element.0, $0.element.1, "storm") }
-        change(&stormy)
-        return ChaosComparison.differences(stormy, of: "storm", from: calm, of: "calm")
+        let baseline = decisions.enumerated().map { record(Int64($0.offset), $0.element.0, $0.element.1, "calm") }
+        var faulty = decisions.enumerated().map { record(Int64(2 * $0.offset), $0.element.0, $0.element.1, "storm") }
+        change(&faulty)
+        return ChaosComparison.differences(faulty, of: "storm", from: baseline, of: "calm")
     }
 
-    @Test func tellsWhatWasLostDoubledOrMoved() {
+    @Test func reportsLostDuplicatedAndReorderedDecisions() {
         #expect(differences { _ in } == [])
         #expect(differences { $0.swapAt(0, 1) } == [], "the order between customers is not promised")
         #expect(differences { $0.remove(at: 1) }.map { $0.hasPrefix("tier 1 bob: lost, at calm.tier") } == [true])

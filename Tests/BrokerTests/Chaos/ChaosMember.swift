@@ -13,7 +13,7 @@ enum DaemonFault: String, CaseIterable {
     case slow = "daemon's network slow and lossy"
     case disk = "snapshot folder full"
 
-    var odds: Int {
+    var weight: Int {
         switch self {
         case .kill: 80
         case .stop: 3
@@ -30,22 +30,22 @@ enum DaemonFault: String, CaseIterable {
 final class ChaosMember: @unchecked Sendable {
     /// Durations in seconds that exceed the session timeout of 6 s and the transaction timeout of 10 s
     /// (`Scene.Options`).
-    private static let overSession = 8.0
-    private static let overTransaction = 13.0
+    private static let beyondSessionTimeout = 8.0
+    private static let beyondTransactionTimeout = 13.0
 
     let name: String
-    private let record: ChaosRecord
+    private let report: ChaosReport
     private let network: Network?
     private let disk: SmallDisk?
     private let yaml: String
-    private var dice: RandomSource
+    private var random: RandomSource
     private(set) var process: DaemonProcess
 
     init(
-        _ name: String, _ yaml: String, _ record: ChaosRecord, network: Network?, disk: SmallDisk?, dice: RandomSource
+        _ name: String, _ yaml: String, _ report: ChaosReport, network: Network?, disk: SmallDisk?, random: RandomSource
     ) throws {
-        (self.name, self.yaml, self.record, self.network, self.disk) = (name, yaml, record, network, disk)
-        self.dice = dice
+        (self.name, self.yaml, self.report, self.network, self.disk) = (name, yaml, report, network, disk)
+        self.random = random
         process = try ChaosMember.start(yaml, name, network)
     }
 
@@ -54,21 +54,21 @@ final class ChaosMember: @unchecked Sendable {
     }
 
     /// Injects one fault after another until `isOver` returns true.
-    func suffer(until isOver: () -> Bool) throws {
+    func injectFaults(until isOver: () -> Bool) throws {
         while !isOver() {
             // The daemon usually gets time to work first. Sometimes the fault hits it during startup.
-            if !dice.one(in: 4) {
+            if !random.one(in: 4) {
                 let limit = Date().addingTimeInterval(20)
                 while process.isRunning, !process.isReady, Date() < limit, !isOver() { usleep(20_000) }
                 // Most runs are short, but an occasional longer one lets the daemon make progress.
-                pause(Double(dice.int(0...(dice.one(in: 4) ? 6_000 : 1_500))) / 1_000, isOver)
+                pause(Double(random.int(0...(random.one(in: 4) ? 6_000 : 1_500))) / 1_000, isOver)
             } else {
-                pause(Double(dice.int(0...500)) / 1_000, isOver)
+                pause(Double(random.int(0...500)) / 1_000, isOver)
             }
             if isOver() { return }
-            if try startAgainIfFenced() { continue }
-            if process.isReady { record.count("processes that became ready") }
-            try strike(draw(), isOver)
+            if try restartIfFenced() { continue }
+            if process.isReady { report.count("processes that became ready") }
+            try inject(randomFault(), isOver)
         }
     }
 
@@ -76,14 +76,14 @@ final class ChaosMember: @unchecked Sendable {
     ///
     /// This is the only expected exit. If the network delays a JoinGroup request until after its retry, the broker
     /// treats the two requests as two processes. Any other exit is a failure.
-    func startAgainIfFenced() throws -> Bool {
+    func restartIfFenced() throws -> Bool {
         if process.isRunning { return false }
         let code = try process.waitForEnd()
         guard code == 1, process.log.contains("fenced by another process with the instance name") else {
-            throw Missing("\(name) exited unexpectedly with \(code)\n\(process.log.suffix(2_000))")
+            throw UnmetExpectation("\(name) exited unexpectedly with \(code)\n\(process.log.suffix(2_000))")
         }
-        record.note("\(name): fenced and restarted")
-        record.count("daemon fenced by its own late request and restarted")
+        report.note("\(name): fenced and restarted")
+        report.count("daemon fenced by its own late request and restarted")
         try restart()
         return true
     }
@@ -92,49 +92,49 @@ final class ChaosMember: @unchecked Sendable {
     /// it.
     func awaitRunning() throws {
         try wait(for: "\(name) to run", seconds: 120, context: String(process.log.suffix(2_000))) {
-            try !startAgainIfFenced() && process.status.hasPrefix("running; ")
+            try !restartIfFenced() && process.status.hasPrefix("running; ")
         }
     }
 
-    private func draw() -> DaemonFault {
-        var number = dice.int(1...100)
+    private func randomFault() -> DaemonFault {
+        var number = random.int(1...100)
         return DaemonFault.allCases.first {
-            number -= $0.odds
+            number -= $0.weight
             return number <= 0
         } ?? .kill
     }
 
-    private func strike(_ fault: DaemonFault, _ isOver: () -> Bool) throws {
+    private func inject(_ fault: DaemonFault, _ isOver: () -> Bool) throws {
         switch fault {
         case .kill:
             try process.kill9()
             note(fault)
-            pause(Double(dice.int(0...3)) * 0.2, isOver)
+            pause(Double(random.int(0...3)) * 0.2, isOver)
             try restart()
         case .stop:
             process.signal(SIGTERM)
             note(fault)
             // The daemon should stop cleanly, even if it can no longer commit its pending work.
             try wait(for: "\(name) to stop", seconds: 90) { !process.isRunning }
-            if try process.waitForEnd() == 0 { try restart() } else { _ = try startAgainIfFenced() }
-        case .zombie: freeze(fault, ChaosMember.overSession, isOver)
-        case .stall: freeze(fault, ChaosMember.overTransaction, isOver)
+            if try process.waitForEnd() == 0 { try restart() } else { _ = try restartIfFenced() }
+        case .zombie: freeze(fault, ChaosMember.beyondSessionTimeout, isOver)
+        case .stall: freeze(fault, ChaosMember.beyondTransactionTimeout, isOver)
         case .cut, .slow:
             guard let network else { return }
             var quality = Network.Quality(isCut: fault == .cut)
             if fault == .slow {
-                quality.delayMilliseconds = Int64(dice.int(5...300))
-                quality.lossPercent = UInt64(dice.int(0...15))
+                quality.delayMilliseconds = Int64(random.int(5...300))
+                quality.lossPercent = UInt64(random.int(0...15))
             }
             note(fault)
             network.set(name, quality)
-            pause(fault == .cut ? ChaosMember.overSession : Double(dice.int(4...12)), isOver)
+            pause(fault == .cut ? ChaosMember.beyondSessionTimeout : Double(random.int(4...12)), isOver)
             network.set(name, Network.Quality())
         case .disk:
             guard let disk else { return }
             note(fault)
             try disk.fill()
-            pause(Double(dice.int(3...8)), isOver)
+            pause(Double(random.int(3...8)), isOver)
             try disk.empty()
         }
     }
@@ -147,21 +147,21 @@ final class ChaosMember: @unchecked Sendable {
     }
 
     private func note(_ fault: DaemonFault) {
-        record.note("\(name): \(fault.rawValue)")
-        record.count(fault.rawValue)
+        report.note("\(name): \(fault.rawValue)")
+        report.count(fault.rawValue)
     }
 
     private func restart() throws {
-        try keepLog()
+        try saveLog()
         process = try ChaosMember.start(yaml, name, network)
     }
 
-    private func keepLog() throws {
+    private func saveLog() throws {
         let log = process.log
-        for (text, what) in ChaosMember.recoveries {
-            record.count(what, log.components(separatedBy: text).count - 1)
+        for (text, counter) in ChaosMember.recoveries {
+            report.count(counter, log.components(separatedBy: text).count - 1)
         }
-        try record.keep(log, of: name)
+        try report.appendLog(log, of: name)
     }
 
     /// The log fragments that indicate a recovery, each with the name under which it is counted.
@@ -181,11 +181,11 @@ final class ChaosMember: @unchecked Sendable {
     /// Sends SIGTERM after the faults have ended. The daemon must commit everything and exit with code 0.
     func stop() throws {
         let result = Result { try process.stop() }
-        try keepLog()
+        try saveLog()
         try result.get()
     }
 
-    func keepLastLog() throws { try keepLog() }
+    func saveLastLog() throws { try saveLog() }
 }
 
 /// A small file system for the snapshot folder. It is available only if this process is allowed to mount one.
@@ -193,7 +193,7 @@ final class SmallDisk: @unchecked Sendable {
     private let folder: URL
 
     init?(_ folder: URL) {
-        SmallDisk.removeOld()
+        SmallDisk.removeLeftovers()
         guard getuid() == 0, mount("tmpfs", folder.path, "tmpfs", 0, "size=32m") == 0 else { return nil }
         self.folder = folder
     }
@@ -202,7 +202,7 @@ final class SmallDisk: @unchecked Sendable {
     func fill() throws {
         let file = folder.appending(path: "filler")
         let descriptor = open(file.path, O_WRONLY | O_CREAT | O_APPEND, 0o600)
-        guard descriptor >= 0 else { throw Missing("cannot create a file to fill \(folder.path)") }
+        guard descriptor >= 0 else { throw UnmetExpectation("cannot create a file to fill \(folder.path)") }
         defer { close(descriptor) }
         var size = 1 << 20
         let zeros = [UInt8](repeating: 0, count: size)
@@ -216,7 +216,7 @@ final class SmallDisk: @unchecked Sendable {
     deinit { umount2(folder.path, Int32(MNT_DETACH)) }
 
     /// Unmounts the disks that killed test processes left behind.
-    private static func removeOld() {
+    private static func removeLeftovers() {
         let mounts = (try? String(contentsOfFile: "/proc/mounts", encoding: .utf8)) ?? ""
         for line in mounts.split(separator: "\n") {
             let path = line.split(separator: " ").dropFirst().first.map(String.init) ?? ""
@@ -225,6 +225,6 @@ final class SmallDisk: @unchecked Sendable {
             else { continue }
             umount2(path, Int32(MNT_DETACH))
         }
-        TemporaryFolder.removeOld()
+        TemporaryFolder.removeOrphaned()
     }
 }

@@ -12,8 +12,8 @@ extension BrokerTests {
             ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"].flatMap { Double($0) } ?? 0.25
 
         @Test func nothingIsLostOrDoubledInChaos() throws {
-            let dice = TestDice("nothingIsLostOrDoubledInChaos")
-            let problem = try ChaosRun(seed: dice.seed, minutes: Chaos.minutes).run()
+            let random = TestRandom("nothingIsLostOrDoubledInChaos")
+            let problem = try ChaosRun(seed: random.seed, minutes: Chaos.minutes).run()
             if let problem { Issue.record(Comment(rawValue: problem)) }
         }
     }

@@ -27,17 +27,17 @@ enum JavaReader {
     }
 
     /// Runs the console consumer until no record has arrived for `idleSeconds`.
-    private static func consume(_ topic: String, _ bootstrap: String, patience: Int = 10) throws -> Command {
+    private static func consume(_ topic: String, _ bootstrap: String, idleSeconds: Int = 10) throws -> Command {
         let properties = ["print.partition=true", "print.offset=true", "print.key=true", "null.literal=\u{1}"]
         let command = try Kafka.tool(
             "kafka-console-consumer.sh",
             [
                 "--bootstrap-server", bootstrap, "--topic", topic, "--from-beginning",
-                "--isolation-level", "read_committed", "--timeout-ms", "\(patience)000",
+                "--isolation-level", "read_committed", "--timeout-ms", "\(idleSeconds)000",
             ] + properties.flatMap { ["--formatter-property", $0] })
         // On a busy machine, the timeout may expire before the consumer has started.
-        let hasBegun = !command.errorText.contains("Processed a total of 0 messages")
-        return hasBegun || patience > 20 ? command : try consume(topic, bootstrap, patience: 90)
+        let hasStarted = !command.errorText.contains("Processed a total of 0 messages")
+        return hasStarted || idleSeconds > 20 ? command : try consume(topic, bootstrap, idleSeconds: 90)
     }
 
     private static func parse(_ command: Command) throws -> [StoredRecord] {
@@ -46,14 +46,15 @@ enum JavaReader {
             let fields = line.split(separator: "\t", maxSplits: 3, omittingEmptySubsequences: false)
             guard fields.count == 4, let partition = Int32(fields[0].dropFirst(10)),
                 let offset = Int64(fields[1].dropFirst(7))
-            else { throw Missing("cannot parse a line from the console consumer: '\(line)'") }
+            else { throw UnmetExpectation("cannot parse a line from the console consumer: '\(line)'") }
             let parts = fields[2...].map { $0 == "\u{1}" ? nil : [UInt8]($0.utf8) }
             return StoredRecord(
                 partition: TopicPartition(topic: "", partition: partition), offset: offset, timestamp: nil,
                 key: parts[0], value: parts[1], headers: [])
         }
         guard command.errorText.contains("Processed a total of \(records.count) messages") else {
-            throw Missing("parsed \(records.count) records, but the console consumer reports: \(command.errorText)")
+            throw UnmetExpectation(
+                "parsed \(records.count) records, but the console consumer reports: \(command.errorText)")
         }
         return records.sorted { ($0.partition.partition, $0.offset) < ($1.partition.partition, $1.offset) }
     }

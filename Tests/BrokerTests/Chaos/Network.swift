@@ -25,7 +25,7 @@ final class Network: Sendable {
     private let subnet: String
     /// The first host is this process itself. Its address ends in 1.
     private let hosts: Mutex<[Host]>
-    private let isOver = Atomic<Bool>(false)
+    private let isClosed = Atomic<Bool>(false)
 
     /// Returns nil without root or TUN. In that case this process and its children share one host, and no network
     /// faults are injected.
@@ -35,7 +35,7 @@ final class Network: Sendable {
     }
 
     private init(_ names: [String]) throws {
-        Network.removeOld()
+        Network.removeLeftovers()
         subnet = "10.213.\(getpid() % 254 + 1)"
         var hosts: [Host] = []
         for (index, name) in ([""] + names).enumerated() {
@@ -48,24 +48,24 @@ final class Network: Sendable {
                 try Network.ip(["link", "set", interface, "mtu", "16000", "up"])
                 continue
             }
-            let space = Network.space(name)
-            try Network.ip(["netns", "add", space])
-            try Network.ip(["link", "set", interface, "netns", space])
-            try Network.ip(["-n", space, "link", "set", "lo", "up"])
-            try Network.ip(["-n", space, "address", "add", address, "dev", interface])
-            try Network.ip(["-n", space, "link", "set", interface, "mtu", "16000", "up"])
+            let namespace = Network.namespace(name)
+            try Network.ip(["netns", "add", namespace])
+            try Network.ip(["link", "set", interface, "netns", namespace])
+            try Network.ip(["-n", namespace, "link", "set", "lo", "up"])
+            try Network.ip(["-n", namespace, "address", "add", address, "dev", interface])
+            try Network.ip(["-n", namespace, "link", "set", interface, "mtu", "16000", "up"])
         }
         self.hosts = Mutex(hosts)
         let devices = hosts.map(\.device)
-        Thread.detachNewThread { [self] in carry(devices) }
+        Thread.detachNewThread { [self] in forwardPackets(devices) }
     }
 
     deinit {
-        for name in hosts.withLock({ $0.map(\.name) }) where !name.isEmpty { Network.delete(Network.space(name)) }
+        for name in hosts.withLock({ $0.map(\.name) }) where !name.isEmpty { Network.delete(Network.namespace(name)) }
     }
 
     /// Stops forwarding packets, so the hosts can no longer reach each other.
-    func close() { isOver.store(true, ordering: .relaxed) }
+    func close() { isClosed.store(true, ordering: .relaxed) }
 
     func address(_ host: String) -> String {
         "\(subnet).\((hosts.withLock { $0.firstIndex { $0.name == host } } ?? 0) + 1)"
@@ -73,7 +73,7 @@ final class Network: Sendable {
 
     /// Returns the command line that runs `program` on `host`.
     func command(on host: String, _ program: String, _ arguments: [String]) -> (program: String, arguments: [String]) {
-        ("/usr/bin/nsenter", ["--net=/run/netns/\(Network.space(host))", "--", program] + arguments)
+        ("/usr/bin/nsenter", ["--net=/run/netns/\(Network.namespace(host))", "--", program] + arguments)
     }
 
     func set(_ host: String, _ quality: Quality) {
@@ -84,21 +84,21 @@ final class Network: Sendable {
 
     // MARK: Setting up
 
-    private static func space(_ host: String) -> String { "rfmd-test-\(getpid())-\(host)" }
+    private static func namespace(_ host: String) -> String { "rfmd-test-\(getpid())-\(host)" }
 
     private static func ip(_ arguments: [String]) throws {
         let result = try Command.run("ip", arguments)
-        if result.status != 0 { throw Missing("ip \(arguments.joined(separator: " ")): \(result.errorText)") }
+        if result.status != 0 { throw UnmetExpectation("ip \(arguments.joined(separator: " ")): \(result.errorText)") }
     }
 
     /// Deletes a namespace, which is mounted on a file that has its name.
-    private static func delete(_ space: String) {
-        umount2("/run/netns/\(space)", Int32(MNT_DETACH))
-        unlink("/run/netns/\(space)")
+    private static func delete(_ namespace: String) {
+        umount2("/run/netns/\(namespace)", Int32(MNT_DETACH))
+        unlink("/run/netns/\(namespace)")
     }
 
     /// Removes the namespaces that killed test processes left behind.
-    private static func removeOld() {
+    private static func removeLeftovers() {
         for name in (try? FileManager.default.contentsOfDirectory(atPath: "/run/netns")) ?? [] {
             guard let match = name.wholeMatch(of: /rfmd-test-(\d+)-.*/), let owner = pid_t(match.1),
                 kill(owner, 0) != 0, errno == ESRCH
@@ -116,10 +116,10 @@ final class Network: Sendable {
         request[16] = 0x01
         request[17] = 0x10
         let setInterface: UInt = 0x4004_54CA
-        let made = request.withUnsafeMutableBytes { bytes in
+        let status = request.withUnsafeMutableBytes { bytes in
             bytes.baseAddress.map { ioctl(device, setInterface, $0) } ?? -1
         }
-        guard device >= 0, made == 0 else { throw Missing("cannot create a TUN device (error \(errno))") }
+        guard device >= 0, status == 0 else { throw UnmetExpectation("cannot create a TUN device (error \(errno))") }
         return device
     }
 
@@ -131,23 +131,23 @@ final class Network: Sendable {
         var bytes: [UInt8]
     }
 
-    private func carry(_ devices: [Int32]) {
-        var waiting: [Packet] = []
-        var dice = SplitMix64(seed: 1)
+    private func forwardPackets(_ devices: [Int32]) {
+        var delayed: [Packet] = []
+        var random = SplitMix64(seed: 1)
         var polled = devices.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
         var buffer = [UInt8](repeating: 0, count: 1 << 16)
-        while !isOver.load(ordering: .relaxed) {
-            let patience = waiting.first.map { max(0, min(200, $0.due - Network.now())) } ?? 200
-            poll(&polled, nfds_t(polled.count), Int32(patience))
+        while !isClosed.load(ordering: .relaxed) {
+            let timeout = delayed.first.map { max(0, min(200, $0.due - Network.now())) } ?? 200
+            poll(&polled, nfds_t(polled.count), Int32(timeout))
             let now = Network.now()
-            let due = waiting.prefix { $0.due <= now }
+            let due = delayed.prefix { $0.due <= now }
             for packet in due { _ = packet.bytes.withUnsafeBytes { write(packet.device, $0.baseAddress, $0.count) } }
-            waiting.removeFirst(due.count)
+            delayed.removeFirst(due.count)
             for (from, device) in devices.enumerated() where polled[from].revents != 0 {
                 while true {
                     let count = read(device, &buffer, buffer.count)
                     guard count > 0 else { break }
-                    send(buffer[0..<count], from: from, now, &dice, &waiting)
+                    send(buffer[0..<count], from: from, now, &random, &delayed)
                 }
             }
         }
@@ -155,25 +155,25 @@ final class Network: Sendable {
     }
 
     private func send(
-        _ bytes: ArraySlice<UInt8>, from: Int, _ now: Int64, _ dice: inout SplitMix64, _ waiting: inout [Packet]
+        _ bytes: ArraySlice<UInt8>, from: Int, _ now: Int64, _ random: inout SplitMix64, _ delayed: inout [Packet]
     ) {
         // In IPv4, byte 19 is the last byte of the destination address.
         guard bytes.count >= 20, bytes[0] >> 4 == 4 else { return }
         let to = Int(bytes[19]) - 1
-        let ends = hosts.withLock { hosts in
+        let endpoints = hosts.withLock { hosts in
             hosts.indices.contains(to) ? (hosts[from].quality, hosts[to].quality, hosts[to].device) : nil
         }
-        guard let ends, !ends.0.isCut, !ends.1.isCut else { return }
-        if dice.next() % 100 < ends.0.lossPercent + ends.1.lossPercent { return }
-        let delay = ends.0.delayMilliseconds + ends.1.delayMilliseconds
+        guard let endpoints, !endpoints.0.isCut, !endpoints.1.isCut else { return }
+        if random.next() % 100 < endpoints.0.lossPercent + endpoints.1.lossPercent { return }
+        let delay = endpoints.0.delayMilliseconds + endpoints.1.delayMilliseconds
         if delay == 0 {
-            _ = bytes.withUnsafeBytes { write(ends.2, $0.baseAddress, $0.count) }
+            _ = bytes.withUnsafeBytes { write(endpoints.2, $0.baseAddress, $0.count) }
             return
         }
         // Vary the delay by up to a quarter either way, so that packets are reordered.
-        let due = now + delay - delay / 4 + Int64(dice.next() % UInt64(delay / 2 + 1))
-        let place = waiting.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
-        waiting.insert(Packet(due: due, device: ends.2, bytes: Array(bytes)), at: place)
+        let due = now + delay - delay / 4 + Int64(random.next() % UInt64(delay / 2 + 1))
+        let index = delayed.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
+        delayed.insert(Packet(due: due, device: endpoints.2, bytes: Array(bytes)), at: index)
     }
 
     private static func now() -> Int64 {

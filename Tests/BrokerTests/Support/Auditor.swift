@@ -16,23 +16,23 @@ struct Audit {
         var value: [UInt8]?
     }
 
-    struct Letter {
+    struct ExpectedDeadLetter {
         var record: StoredRecord
         var reason: String
     }
 
     var events: [TopicPartition: [Message]] = [:]
-    var letters: [Int32: [Letter]] = [:]
+    var deadLetters: [Int32: [ExpectedDeadLetter]] = [:]
     var counts = RecordCounts()
     var batches = 0
     /// The input offsets in the last journal record of each shard.
-    var positions: [TopicPartition: Int64] = [:]
+    var offsets: [TopicPartition: Int64] = [:]
     /// The number of effects per cause.
     var causes: [Cause: Int] = [:]
     private(set) var problems: [String] = []
 
-    mutating func expect(_ holds: Bool, _ problem: @autoclosure () -> String) {
-        if !holds && problems.count < 8 { problems.append(problem()) }
+    mutating func expect(_ condition: Bool, _ problem: @autoclosure () -> String) {
+        if !condition && problems.count < 8 { problems.append(problem()) }
     }
 }
 
@@ -62,27 +62,27 @@ struct Auditor {
         }
         let source = try source()
         for (shard, history) in entries.sorted(by: { $0.key < $1.key }) {
-            var one: ShardAudit?
+            var shardAudit: ShardAudit?
             for entry in history {
                 if entry.record.batch == 0 {
-                    one = try ShardAudit(entry.record, versions, outputs: scene.outputs, source: source, &audit)
+                    shardAudit = try ShardAudit(entry.record, versions, outputs: scene.outputs, source: source, &audit)
                 } else {
-                    guard one != nil else {
-                        throw Missing(
+                    guard shardAudit != nil else {
+                        throw UnmetExpectation(
                             "shard \(shard) has no genesis: its journal starts with batch \(entry.record.batch)")
                     }
-                    try one?.apply(entry.record, records, &audit)
+                    try shardAudit?.apply(entry.record, records, &audit)
                 }
             }
-            for (topic, position) in history.last?.record.positions ?? [:] {
-                audit.positions[TopicPartition(topic: topic, partition: shard)] = position
+            for (topic, offset) in history.last?.record.offsets ?? [:] {
+                audit.offsets[TopicPartition(topic: topic, partition: shard)] = offset
             }
         }
         try compareEvents(&audit)
-        try compareLetters(&audit)
-        try comparePositions(&audit)
+        try compareDeadLetters(&audit)
+        try compareOffsets(&audit)
         if !audit.problems.isEmpty {
-            throw Missing(
+            throw UnmetExpectation(
                 "the outputs differ from an independent replay of the journal (\(scene.name)):\n"
                     + audit.problems.joined(separator: "\n"))
         }
@@ -106,12 +106,12 @@ struct Auditor {
                 let (expected, actual) = (audit.events[partition] ?? [], seen[partition] ?? [])
                 audit.expect(
                     expected.count == actual.count, "\(partition): \(actual.count) events, expected \(expected.count)")
-                for (place, pair) in zip(expected, actual).enumerated() {
-                    let (one, other) = pair
-                    if one == Audit.Message(key: other.key, value: other.value) { continue }
+                for (eventIndex, pair) in zip(expected, actual).enumerated() {
+                    let (expectedEvent, actualEvent) = pair
+                    if expectedEvent == Audit.Message(key: actualEvent.key, value: actualEvent.value) { continue }
                     audit.expect(
                         false,
-                        "\(partition) at \(place):\n  actual   \(other.valueText)\n  expected \(String(decoding: one.value ?? [], as: UTF8.self))"
+                        "\(partition) at \(eventIndex):\n  actual   \(actualEvent.valueText)\n  expected \(String(decoding: expectedEvent.value ?? [], as: UTF8.self))"
                     )
                     break
                 }
@@ -127,43 +127,43 @@ struct Auditor {
         }
     }
 
-    private func compareLetters(_ audit: inout Audit) throws {
+    private func compareDeadLetters(_ audit: inout Audit) throws {
         var seen: [Int32: [StoredRecord]] = [:]
         for record in try scene.read(scene.outputs.deadLetters) {
             seen[record.partition.partition, default: []].append(record)
         }
         for index in 0..<scene.partitions {
-            let (expected, actual) = (audit.letters[index] ?? [], seen[index] ?? [])
+            let (expected, actual) = (audit.deadLetters[index] ?? [], seen[index] ?? [])
             audit.expect(
                 expected.count == actual.count,
                 "dead letters of shard \(index): \(actual.count), expected \(expected.count)")
-            for (letter, record) in zip(expected, actual) {
-                let original = letter.record
-                let isWhole =
+            for (deadLetter, record) in zip(expected, actual) {
+                let original = deadLetter.record
+                let isIntact =
                     record.key == original.key && record.value == original.value
                     && record.headers.starts(with: original.headers)
-                    && record.header("__rfmd.errors.reason") == letter.reason
+                    && record.header("__rfmd.errors.reason") == deadLetter.reason
                     && record.header("__rfmd.errors.topic") == original.partition.topic
                     && record.header("__rfmd.errors.partition") == String(original.partition.partition)
                     && record.header("__rfmd.errors.offset") == String(original.offset)
                     && record.header("__rfmd.errors.timestamp") == original.timestamp.map { String($0) }
                 audit.expect(
-                    isWhole,
-                    "wrong dead letter for \(original.partition) offset \(original.offset), expected \(letter.reason): \(record.headers)"
+                    isIntact,
+                    "wrong dead letter for \(original.partition) offset \(original.offset), expected \(deadLetter.reason): \(record.headers)"
                 )
             }
         }
     }
 
     /// Checks that the group's committed offsets match the last journal records.
-    private func comparePositions(_ audit: inout Audit) throws {
-        let last = audit.positions
+    private func compareOffsets(_ audit: inout Audit) throws {
+        let last = audit.offsets
         let committed =
-            try GroupPositions(scene.cluster.bootstrap, group: scene.group).committed(Array(last.keys)) ?? [:]
-        for (partition, position) in last {
+            try GroupOffsetClient(scene.cluster.bootstrap, group: scene.group).committed(Array(last.keys)) ?? [:]
+        for (partition, offset) in last {
             audit.expect(
-                committed[partition] == position,
-                "\(partition): committed \(committed[partition] ?? -1), but the journal has \(position)")
+                committed[partition] == offset,
+                "\(partition): committed \(committed[partition] ?? -1), but the journal has \(offset)")
         }
     }
 }
@@ -178,14 +178,14 @@ private struct ShardAudit {
     var last: JournalRecord
     var version: Digest
     var encoder: EventEncoder
-    var positions: [String: Int64]
+    var offsets: [String: Int64]
 
     init(
         _ genesis: JournalRecord, _ versions: [Digest: Version], outputs: OutputTopics, source: String,
         _ audit: inout Audit
     ) throws {
         guard let version = versions[genesis.version] else {
-            throw Missing("rules version \(genesis.version.short) is missing from rfm.versions")
+            throw UnmetExpectation("rules version \(genesis.version.short) is missing from rfm.versions")
         }
         self.outputs = outputs
         self.source = source
@@ -197,90 +197,92 @@ private struct ShardAudit {
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(source: source, rules: rules, version: genesis.version)
         self.version = genesis.version
-        positions = genesis.positions
+        offsets = genesis.offsets
         last = genesis
         audit.expect(genesis.follows(.zero), "shard \(genesis.shard): the genesis has a wrong chain digest")
         audit.expect(
-            genesis.slices.isEmpty && genesis.positions == genesis.genesis.starts,
+            genesis.slices.isEmpty && genesis.offsets == genesis.genesis.startOffsets,
             "shard \(genesis.shard): the genesis has slices or does not match its start offsets")
     }
 
     mutating func apply(_ record: JournalRecord, _ records: [TopicPartition: [StoredRecord]], _ audit: inout Audit)
         throws
     {
-        let here = "shard \(record.shard), batch \(record.batch)"
+        let location = "shard \(record.shard), batch \(record.batch)"
         audit.batches += 1
-        audit.expect(record.genesis == last.genesis, "\(here): the genesis changed")
-        audit.expect(record.batch == last.batch + 1, "\(here) follows \(last.batch)")
-        audit.expect(record.follows(last.chain), "\(here): wrong chain digest")
-        audit.expect(!record.slices.isEmpty, "\(here): no slices")
+        audit.expect(record.genesis == last.genesis, "\(location): the genesis changed")
+        audit.expect(record.batch == last.batch + 1, "\(location) follows \(last.batch)")
+        audit.expect(record.follows(last.chain), "\(location): wrong chain digest")
+        audit.expect(!record.slices.isEmpty, "\(location): no slices")
         let effects = ByteBuffer()
-        let marks = ByteBuffer()
-        var position = 0
+        let outcomes = ByteBuffer()
+        var effectIndex = 0
         for (number, slice) in record.slices.enumerated() {
-            if slice.installs {
+            if slice.installsVersion {
                 try install(slice, next: record.slices[(number + 1)...].first, record)
             } else {
                 audit.expect(
                     slice.version == version,
-                    "\(here), slice \(number): unexpected rules version \(slice.version.short)")
+                    "\(location), slice \(number): unexpected rules version \(slice.version.short)")
             }
-            let counts = apply(slice, record, records, marks, &audit, here)
-            engine.finishSlice(advancingTo: slice.endedAt)
-            try take(record, &position, &audit)
+            let counts = apply(slice, record, records, outcomes, &audit, location)
+            engine.finishSlice(advancingTo: slice.caughtUpAt)
+            try encodeEffects(record, &effectIndex, &audit)
             effects.append(contentsOf: engine.effects.bytes)
             engine.effects.removeAll()
-            for count in [counts.accepted, counts.duplicates, counts.skipped, counts.rejected] { marks.append(count) }
+            for count in [counts.accepted, counts.duplicates, counts.skipped, counts.rejected] {
+                outcomes.append(count)
+            }
             audit.counts.add(counts)
         }
-        let both = ByteBuffer()
-        both.append(Digest(of: effects.bytes))
-        both.append(Digest(of: marks.bytes))
-        audit.expect(Digest(of: both.bytes) == record.effects, "\(here): wrong effects digest")
+        let combined = ByteBuffer()
+        combined.append(Digest(of: effects.bytes))
+        combined.append(Digest(of: outcomes.bytes))
+        audit.expect(Digest(of: combined.bytes) == record.effects, "\(location): wrong effects digest")
         audit.expect(
             record.clock == engine.clock,
-            "\(here): clock \(String(describing: record.clock)), expected \(String(describing: engine.clock))")
-        audit.expect(record.positions == positions, "\(here): offsets \(record.positions), expected \(positions)")
-        audit.expect(record.version == version, "\(here): wrong rules version")
+            "\(location): clock \(String(describing: record.clock)), expected \(String(describing: engine.clock))")
+        audit.expect(record.offsets == offsets, "\(location): offsets \(record.offsets), expected \(offsets)")
+        audit.expect(record.version == version, "\(location): wrong rules version")
         last = record
     }
 
     private mutating func install(_ slice: Slice, next: Slice?, _ record: JournalRecord) throws {
         guard let new = versions[slice.version] else {
-            throw Missing("rules version \(slice.version.short) is missing from rfm.versions")
+            throw UnmetExpectation("rules version \(slice.version.short) is missing from rfm.versions")
         }
         let rules = try new.ruleset()
         engine.install(rules, limits: new.limits)
         applier = RecordApplier(engine: engine, version: new)
         encoder = EventEncoder(source: source, rules: rules, version: slice.version)
         version = slice.version
-        for (index, mapping) in new.mappings.enumerated() where positions[mapping.topic] == nil {
-            positions[mapping.topic] = next?.ranges[index].lowerBound ?? record.positions[mapping.topic]
+        for (index, mapping) in new.mappings.enumerated() where offsets[mapping.topic] == nil {
+            offsets[mapping.topic] = next?.ranges[index].lowerBound ?? record.offsets[mapping.topic]
         }
     }
 
     /// Applies the records of a slice in Kafka timestamp order. The topic name breaks ties.
     private mutating func apply(
-        _ slice: Slice, _ record: JournalRecord, _ records: [TopicPartition: [StoredRecord]], _ marks: ByteBuffer,
+        _ slice: Slice, _ record: JournalRecord, _ records: [TopicPartition: [StoredRecord]], _ outcomes: ByteBuffer,
         _ audit: inout Audit,
-        _ here: String
+        _ location: String
     ) -> RecordCounts {
         var counts = RecordCounts()
         var heads: [[StoredRecord].SubSequence] = []
         let topics = applier.version.mappings.map(\.topic)
         for (topic, range) in zip(topics, slice.ranges) {
             audit.expect(
-                range.lowerBound == positions[topic],
-                "\(here): \(topic) continues at \(range.lowerBound), not \(positions[topic] ?? -1)")
-            positions[topic] = range.upperBound
-            heads.append(Auditor.part(records[TopicPartition(topic: topic, partition: record.shard)] ?? [], range))
+                range.lowerBound == offsets[topic],
+                "\(location): \(topic) continues at \(range.lowerBound), not \(offsets[topic] ?? -1)")
+            offsets[topic] = range.upperBound
+            heads.append(Auditor.subrange(records[TopicPartition(topic: topic, partition: record.shard)] ?? [], range))
         }
         while true {
             var next: Int?
             for index in heads.indices {
                 guard let head = heads[index].first else { continue }
                 if let best = next.flatMap({ heads[$0].first }),
-                    best.timestamp ?? slice.reading <= head.timestamp ?? slice.reading
+                    best.timestamp ?? slice.wallTime <= head.timestamp ?? slice.wallTime
                 {
                     continue
                 }
@@ -290,25 +292,26 @@ private struct ShardAudit {
             let disposition = apply(head, input: next, slice, record.genesis)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }
-            marks.append(UInt8(next))
-            marks.append(head.offset)
-            marks.append(rejection.reason.rawValue)
-            if let limit = record.genesis.rebuiltPositions[topics[next]], head.offset < limit { continue }
-            audit.letters[record.shard, default: []].append(.init(record: head, reason: rejection.reason.name))
+            outcomes.append(UInt8(next))
+            outcomes.append(head.offset)
+            outcomes.append(rejection.reason.rawValue)
+            if let limit = record.genesis.rebuiltOffsets[topics[next]], head.offset < limit { continue }
+            audit.deadLetters[record.shard, default: []].append(.init(record: head, reason: rejection.reason.name))
         }
     }
 
     private func apply(_ stored: StoredRecord, input: Int, _ slice: Slice, _ genesis: Genesis) -> Disposition {
         Auditor.withBytes(stored.key) { key in
             Auditor.withBytes(stored.value) { value in
-                var context = RecordContext(input: input, key: key, timestamp: stored.timestamp, reading: slice.reading)
-                if let limit = genesis.rebuiltPositions[stored.partition.topic] {
+                var context = RecordContext(
+                    input: input, key: key, timestamp: stored.timestamp, wallTime: slice.wallTime)
+                if let limit = genesis.rebuiltOffsets[stored.partition.topic] {
                     context.wasSentBefore = stored.offset < limit
                 }
                 context.isBackfill = stored.headers.contains { $0.name == "rfm-backfill" }
                 if applier.version.mappings[input].readsCloudEventHeaders {
                     var attributes = CloudEventAttributes()
-                    for header in stored.headers { attributes.take(header.name, header.value) }
+                    for header in stored.headers { attributes.addHeader(header.name, header.value) }
                     context.attributes = attributes
                 }
                 return applier.apply(value, context)
@@ -317,7 +320,7 @@ private struct ShardAudit {
     }
 
     /// Encodes the engine's effects as the events that the daemon should have emitted.
-    private func take(_ record: JournalRecord, _ position: inout Int, _ audit: inout Audit) throws {
+    private func encodeEffects(_ record: JournalRecord, _ effectIndex: inout Int, _ audit: inout Audit) throws {
         var reader = ByteReader(engine.effects.bytes)
         let text = ByteBuffer()
         while reader.remaining > 0 {
@@ -325,8 +328,8 @@ private struct ShardAudit {
             text.removeAll()
             encoder.appendStructured(
                 effect, idPrefix: Array("\(record.genesis.id)-\(record.shard)-\(record.batch)-".utf8),
-                position: position, to: text)
-            position += 1
+                position: effectIndex, to: text)
+            effectIndex += 1
             let name = String(decoding: effect.name, as: UTF8.self)
             let topic: String
             switch effect.kind {
@@ -342,8 +345,8 @@ private struct ShardAudit {
 
 extension Auditor {
     /// Returns the records whose offsets are in `range`. `records` must be sorted by offset.
-    fileprivate static func part(_ records: [StoredRecord], _ range: Range<Int64>) -> ArraySlice<StoredRecord> {
-        func place(_ offset: Int64) -> Int {
+    fileprivate static func subrange(_ records: [StoredRecord], _ range: Range<Int64>) -> ArraySlice<StoredRecord> {
+        func firstIndex(_ offset: Int64) -> Int {
             var (low, high) = (0, records.count)
             while low < high {
                 let middle = (low + high) / 2
@@ -351,7 +354,7 @@ extension Auditor {
             }
             return low
         }
-        return records[place(range.lowerBound)..<place(range.upperBound)]
+        return records[firstIndex(range.lowerBound)..<firstIndex(range.upperBound)]
     }
 
     fileprivate static func withBytes<Result>(_ bytes: [UInt8]?, _ body: (UnsafeRawBufferPointer?) -> Result) -> Result

@@ -28,11 +28,11 @@ private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)])
     let conf = rd_kafka_conf_new()
     var text = [CChar](repeating: 0, count: 512)
     for (name, value) in settings where rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
-        throw Missing(
+        throw UnmetExpectation(
             "cannot set \(name)=\(value): \(text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })")
     }
     guard let client = rd_kafka_new(kind, conf, &text, text.count) else {
-        throw Missing("cannot create a Kafka client")
+        throw UnmetExpectation("cannot create a Kafka client")
     }
     return client
 }
@@ -54,9 +54,9 @@ final class TestProducer: @unchecked Sendable {
 
     deinit { rd_kafka_destroy(client) }
 
-    private func failure(_ error: OpaquePointer) -> Missing {
+    private func failure(_ error: OpaquePointer) -> UnmetExpectation {
         defer { rd_kafka_error_destroy(error) }
-        return Missing("transaction failed: \(String(cString: rd_kafka_error_string(error)))")
+        return UnmetExpectation("transaction failed: \(String(cString: rd_kafka_error_string(error)))")
     }
 
     /// Queues a record. If `partition` is nil, the key selects the partition.
@@ -77,7 +77,8 @@ final class TestProducer: @unchecked Sendable {
             let error = produce(record, topic, partition, headers)
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             guard error == RD_KAFKA_RESP_ERR__QUEUE_FULL else {
-                throw Missing("cannot produce to \(topic): \(String(cString: rd_kafka_err2str(error))) \(fatalReason)")
+                throw UnmetExpectation(
+                    "cannot produce to \(topic): \(String(cString: rd_kafka_err2str(error))) \(fatalReason)")
             }
             rd_kafka_poll(client, 20)
         }
@@ -109,7 +110,7 @@ final class TestProducer: @unchecked Sendable {
     /// Waits until the brokers have acknowledged every record.
     func flush(seconds: Int32 = 60) throws {
         if rd_kafka_flush(client, seconds * 1_000) != RD_KAFKA_RESP_ERR_NO_ERROR {
-            throw Missing("the brokers did not acknowledge all records in time")
+            throw UnmetExpectation("the brokers did not acknowledge all records in time")
         }
     }
 
@@ -124,7 +125,7 @@ final class TestProducer: @unchecked Sendable {
 }
 
 /// Reads and sets the committed offsets of a consumer group without joining it.
-final class GroupPositions {
+final class GroupOffsetClient {
     private let client: OpaquePointer
 
     init(_ bootstrap: String, group: String) throws {
@@ -144,13 +145,13 @@ final class GroupPositions {
         defer { rd_kafka_topic_partition_list_destroy(list) }
         for partition in partitions { rd_kafka_topic_partition_list_add(list, partition.topic, partition.partition) }
         guard rd_kafka_committed(client, list, 5_000) == RD_KAFKA_RESP_ERR_NO_ERROR, let list else { return nil }
-        var positions: [TopicPartition: Int64] = [:]
+        var offsets: [TopicPartition: Int64] = [:]
         for index in 0..<Int(list.pointee.cnt) where list.pointee.elems[index].offset >= 0 {
             let element = list.pointee.elems[index]
-            positions[TopicPartition(topic: String(cString: element.topic), partition: element.partition)] =
+            offsets[TopicPartition(topic: String(cString: element.topic), partition: element.partition)] =
                 element.offset
         }
-        return positions
+        return offsets
     }
 
     /// Commits an offset. Returns false while the group has members.
@@ -181,7 +182,7 @@ final class GroupMember {
         for topic in topics { rd_kafka_topic_partition_list_add(list, topic, RD_KAFKA_PARTITION_UA) }
         let error = rd_kafka_subscribe(client, list)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR {
-            throw Missing("cannot join \(group): \(String(cString: rd_kafka_err2str(error)))")
+            throw UnmetExpectation("cannot join \(group): \(String(cString: rd_kafka_err2str(error)))")
         }
     }
 
@@ -201,19 +202,20 @@ final class GroupMember {
 }
 
 /// Returns the smallest number of in-sync replicas of any partition, or nil if no broker responds.
-func leastInSync(_ bootstrap: String) throws -> Int? {
+func minInSyncReplicas(_ bootstrap: String) throws -> Int? {
     let client = try makeClient(RD_KAFKA_PRODUCER, [("bootstrap.servers", bootstrap), ("log_level", "0")])
     defer { rd_kafka_destroy(client) }
-    var answer: UnsafePointer<rd_kafka_metadata>?
-    guard rd_kafka_metadata(client, 1, nil, &answer, 5_000) == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata = answer else {
+    var response: UnsafePointer<rd_kafka_metadata>?
+    guard rd_kafka_metadata(client, 1, nil, &response, 5_000) == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata = response
+    else {
         return nil
     }
     defer { rd_kafka_metadata_destroy(metadata) }
-    var least: Int32?
+    var minimum: Int32?
     for topic in UnsafeBufferPointer(start: metadata.pointee.topics, count: Int(metadata.pointee.topic_cnt)) {
         for partition in UnsafeBufferPointer(start: topic.partitions, count: Int(topic.partition_cnt)) {
-            least = min(least ?? .max, partition.isr_cnt)
+            minimum = min(minimum ?? .max, partition.isr_cnt)
         }
     }
-    return least.map(Int.init)
+    return minimum.map(Int.init)
 }

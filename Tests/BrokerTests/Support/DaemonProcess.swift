@@ -14,7 +14,7 @@ final class DaemonProcess {
     /// Starts `rfmd run`, or another command, with the configuration `yaml`. `host` selects a host of a test network,
     /// and `fault` injects a fault into the process.
     init(
-        _ yaml: String, verb: String = "run", arguments: [String] = [],
+        _ yaml: String, subcommand: String = "run", arguments: [String] = [],
         on host: (network: Network, name: String)? = nil,
         fault: PlannedFault? = nil
     ) throws {
@@ -26,7 +26,9 @@ final class DaemonProcess {
         for name in ["JOURNAL_STREAM", "INVOCATION_ID"] { environment[name] = nil }
         environment["NOTIFY_SOCKET"] = manager.path
         if let fault { environment.merge(try fault.environment) { $1 } }
-        var command = (program: try Repository.binary(), arguments: [verb, "--config", configuration] + arguments)
+        var command = (
+            program: try Repository.binary(), arguments: [subcommand, "--config", configuration] + arguments
+        )
         if let host { command = host.network.command(on: host.name, command.program, command.arguments) }
         child = try Child(command.program, command.arguments, environment: environment, log: logFile)
     }
@@ -38,34 +40,36 @@ final class DaemonProcess {
     /// The latest status that the process sent to the service manager.
     var status: String { manager.messages.last { $0.hasPrefix("STATUS=") }.map { String($0.dropFirst(7)) } ?? "" }
 
-    private var lastWords: String { "daemon status '\(status)', log:\n\(log.suffix(4_000))" }
+    private var diagnostics: String { "daemon status '\(status)', log:\n\(log.suffix(4_000))" }
 
     @discardableResult
     func awaitReady(seconds: Double = 90) throws -> DaemonProcess {
-        try wait(for: "READY=1", seconds: seconds, context: lastWords) {
-            guard isRunning || isReady else { throw Missing("the daemon ended before it was ready; \(lastWords)") }
+        try wait(for: "READY=1", seconds: seconds, context: diagnostics) {
+            guard isRunning || isReady else {
+                throw UnmetExpectation("the daemon ended before it was ready; \(diagnostics)")
+            }
             return isReady
         }
         return self
     }
 
-    func awaitStatus(_ part: String, seconds: Double = 60) throws {
-        try wait(for: "a status with '\(part)'", seconds: seconds, context: lastWords) {
-            manager.messages.contains { $0.hasPrefix("STATUS=") && $0.contains(part) }
+    func awaitStatus(_ fragment: String, seconds: Double = 60) throws {
+        try wait(for: "a status with '\(fragment)'", seconds: seconds, context: diagnostics) {
+            manager.messages.contains { $0.hasPrefix("STATUS=") && $0.contains(fragment) }
         }
     }
 
     /// Waits until the current status starts with `prefix`.
-    func awaitNow(_ beginning: String, seconds: Double = 60) throws {
-        try wait(for: "the status '\(beginning)'", seconds: seconds, context: lastWords) {
-            guard isRunning else { throw Missing("the daemon ended; \(lastWords)") }
-            return status.hasPrefix(beginning)
+    func awaitCurrentStatus(_ prefix: String, seconds: Double = 60) throws {
+        try wait(for: "the status '\(prefix)'", seconds: seconds, context: diagnostics) {
+            guard isRunning else { throw UnmetExpectation("the daemon ended; \(diagnostics)") }
+            return status.hasPrefix(prefix)
         }
     }
 
     /// Waits until the log contains `text` at least `count` times.
     func awaitLog(_ text: String, count: Int = 1, seconds: Double = 60) throws {
-        try wait(for: "'\(text)' in the log (\(count) times)", seconds: seconds, context: lastWords) {
+        try wait(for: "'\(text)' in the log (\(count) times)", seconds: seconds, context: diagnostics) {
             log.components(separatedBy: text).count > count
         }
     }
@@ -82,21 +86,21 @@ final class DaemonProcess {
 
     func kill9() throws {
         child.signal(SIGKILL)
-        _ = try child.waitForEnd()
+        _ = try child.waitForExit()
     }
 
     /// Sends SIGTERM and waits for a clean exit. All pending work has been committed when this returns.
     func stop(seconds: Double = 60) throws {
         child.signal(SIGTERM)
         let code = try waitForEnd(seconds: seconds)
-        if code != 0 { throw Missing("expected exit code 0 after SIGTERM, got \(code); \(lastWords)") }
+        if code != 0 { throw UnmetExpectation("expected exit code 0 after SIGTERM, got \(code); \(diagnostics)") }
         if log.contains("code=stopped_uncommitted") {
-            throw Missing("the daemon stopped without a final commit; \(lastWords)")
+            throw UnmetExpectation("the daemon stopped without a final commit; \(diagnostics)")
         }
     }
 
     func waitForEnd(seconds: Double = 60) throws -> Int32 {
-        try child.waitForEnd(seconds: seconds, context: { self.lastWords })
+        try child.waitForExit(seconds: seconds, context: { self.diagnostics })
     }
 }
 
@@ -108,7 +112,7 @@ private final class ServiceManager: Sendable {
     /// The state that the receiving thread shares with the tests.
     private final class Received: Sendable {
         let messages = Mutex<[String]>([])
-        let stops = Atomic<Bool>(false)
+        let shouldStop = Atomic<Bool>(false)
     }
 
     var messages: [String] { received.messages.withLock { $0 } }
@@ -119,7 +123,7 @@ private final class ServiceManager: Sendable {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         guard descriptor >= 0, path.utf8.count < 108 else {
-            throw Missing("cannot create the notify socket, or its path is too long")
+            throw UnmetExpectation("cannot create the notify socket, or its path is too long")
         }
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
         let bound = withUnsafePointer(to: &address) {
@@ -127,15 +131,15 @@ private final class ServiceManager: Sendable {
                 bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
             }
         }
-        guard bound == 0 else { throw Missing("cannot bind the notify socket at \(path)") }
+        guard bound == 0 else { throw UnmetExpectation("cannot bind the notify socket at \(path)") }
         Thread.detachNewThread { [received] in ServiceManager.receive(descriptor, received) }
     }
 
     private static func receive(_ descriptor: Int32, _ received: Received) {
-        var patience = timeval(tv_sec: 0, tv_usec: 200_000)
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+        var timeout = timeval(tv_sec: 0, tv_usec: 200_000)
+        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
         var bytes = [UInt8](repeating: 0, count: 4_096)
-        while !received.stops.load(ordering: .relaxed) {
+        while !received.shouldStop.load(ordering: .relaxed) {
             let count = recv(descriptor, &bytes, bytes.count, 0)
             if count <= 0 { continue }
             let text = String(decoding: bytes.prefix(count), as: UTF8.self)
@@ -145,7 +149,7 @@ private final class ServiceManager: Sendable {
     }
 
     deinit {
-        received.stops.store(true, ordering: .relaxed)
+        received.shouldStop.store(true, ordering: .relaxed)
         unlink(path)
     }
 }

@@ -6,7 +6,7 @@ import TestSupport
 import Worker
 
 struct EventGenerator {
-    private var dice: SplitMix64
+    private var generator: SplitMix64
     private let customers: Int
     /// The mean time between two events in ms, or nil to use the current time for each event.
     private let step: Int64?
@@ -16,17 +16,17 @@ struct EventGenerator {
 
     /// Creates a generator whose event time starts on 1 January 2025.
     init(seed: UInt64, customers: Int, step: Int64?) {
-        dice = SplitMix64(seed: seed)
+        generator = SplitMix64(seed: seed)
         self.customers = customers
         self.step = step
         time = 1_735_689_600_000
     }
 
-    private mutating func random(_ limit: Int) -> Int { Int(dice.next() % UInt64(limit)) }
+    private mutating func random(_ limit: Int) -> Int { Int(generator.next() % UInt64(limit)) }
 
     mutating func next() -> NewRecord {
         count += 1
-        if let step { time += Int64(random(Int(2 * step) + 1)) } else { time = machineTime() }
+        if let step { time += Int64(random(Int(2 * step) + 1)) } else { time = wallClockMilliseconds() }
         // Skew the distribution, so that a few customers cause most of the events.
         let customer = "c\(min(random(customers), random(customers)))"
         let kind = random(100)
@@ -34,13 +34,13 @@ struct EventGenerator {
         case 0..<45: return purchase(customer, late: kind < 4)
         case 45..<52 where !recent.isEmpty: return refund()
         case 52..<55 where !recent.isEmpty:
-            let old = recent[random(recent.count)]
-            return NewRecord(old.customer, old.json, timestamp: timestamp)
-        case 55: return unusable(customer)
+            let earlier = recent[random(recent.count)]
+            return NewRecord(earlier.customer, earlier.json, timestamp: timestamp)
+        case 55: return invalidRecord(customer)
         case 56:
             return NewRecord(
                 customer, "{\"type\":\"newsletter\",\"customer_id\":\"\(customer)\"}", timestamp: timestamp)
-        case 57..<65 where !recent.isEmpty: return standing()
+        case 57..<65 where !recent.isEmpty: return orderUpdate()
         default:
             return NewRecord(
                 customer,
@@ -51,7 +51,7 @@ struct EventGenerator {
 
     private var timestamp: Int64? { step == nil ? nil : time }
 
-    private func text(_ instant: Int64) -> String { CivilTime.text(instant) }
+    private func text(_ milliseconds: Int64) -> String { CivilTime.text(milliseconds) }
 
     private mutating func purchase(_ customer: String, late: Bool) -> NewRecord {
         let occurred = late ? time - Int64(random(30 * 86_400)) * 1_000 : time
@@ -66,29 +66,29 @@ struct EventGenerator {
     }
 
     private mutating func refund() -> NewRecord {
-        let old = recent[random(recent.count)]
+        let earlier = recent[random(recent.count)]
         let amount = random(2) == 0 ? "" : "\"amount\":\"\(random(100)).00\","
         return NewRecord(
-            old.customer,
-            "{\"type\":\"refund\",\"event_id\":\"e\(count)\",\"customer_id\":\"\(old.customer)\",\"order_id\":\"\(old.order)\",\(amount)\"occurred_at\":\"\(text(time))\"}",
+            earlier.customer,
+            "{\"type\":\"refund\",\"event_id\":\"e\(count)\",\"customer_id\":\"\(earlier.customer)\",\"order_id\":\"\(earlier.order)\",\(amount)\"occurred_at\":\"\(text(time))\"}",
             timestamp: timestamp)
     }
 
     /// Returns an order update. It usually refers to an earlier order, and occasionally to a new one.
-    private mutating func standing() -> NewRecord {
-        let old = recent[random(recent.count)]
-        let order = random(4) == 0 ? "s\(count)" : old.order
+    private mutating func orderUpdate() -> NewRecord {
+        let earlier = recent[random(recent.count)]
+        let order = random(4) == 0 ? "s\(count)" : earlier.order
         let status = ["counts", "counts", "counts", "gone", "pending"][random(5)]
         let returned = random(2) == 0 ? "" : "\"returned\":\"\(random(50)).00\","
         let updated = time - Int64(random(3) * random(86_400)) * 1_000
         return NewRecord(
-            old.customer,
-            "{\"type\":\"order\",\"event_id\":\"e\(count)\",\"customer_id\":\"\(old.customer)\",\"order_id\":\"\(order)\",\(returned)"
+            earlier.customer,
+            "{\"type\":\"order\",\"event_id\":\"e\(count)\",\"customer_id\":\"\(earlier.customer)\",\"order_id\":\"\(order)\",\(returned)"
                 + "\"amount\":\"\(random(300)).00\",\"status\":\"\(status)\",\"updated_at\":\"\(text(updated))\",\"occurred_at\":\"\(text(time))\"}",
             timestamp: timestamp)
     }
 
-    private mutating func unusable(_ customer: String) -> NewRecord {
+    private mutating func invalidRecord(_ customer: String) -> NewRecord {
         switch random(3) {
         case 0: return NewRecord(customer, "{\"type\":\"purchase\",", timestamp: timestamp)
         case 1:
@@ -106,58 +106,60 @@ struct EventGenerator {
 }
 
 /// Produces records at a fixed rate on its own thread, so that faults are injected under load.
-final class Load: @unchecked Sendable {
-    private let progress = NSCondition()
+final class LoadGenerator: @unchecked Sendable {
+    private let lock = NSCondition()
     private var isDone = false
-    private var stops = false
+    private var shouldStop = false
     private var failure: (any Error)?
 
     /// Creates a new producer after a fatal error, which it receives as `reason`. If nil, a fatal error fails the load.
-    private let renew: (@Sendable (_ reason: String) throws -> TestProducer)?
+    private let replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)?
 
     /// Starts to produce `count` records at `perSecond` records per second, spread over `topics`.
     init(
         _ generator: EventGenerator, _ producer: TestProducer, topics: [String], count: Int, perSecond: Int,
-        renew: (@Sendable (_ reason: String) throws -> TestProducer)? = nil
+        replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)? = nil
     ) {
-        self.renew = renew
-        Thread.detachNewThread { self.work(generator, producer, topics, count, perSecond) }
+        self.replaceProducer = replaceProducer
+        Thread.detachNewThread { self.run(generator, producer, topics, count, perSecond) }
     }
 
-    private func work(
+    private func run(
         _ generator: EventGenerator, _ producer: TestProducer, _ topics: [String], _ count: Int, _ perSecond: Int
     ) {
         var generator = generator
         var producer = producer
-        let began = Date()
+        let startedAt = Date()
         do {
             for number in 0..<count {
-                if progress.withLock({ stops }) { break }
-                if let renew, !producer.fatalReason.isEmpty { producer = try renew(producer.fatalReason) }
+                if lock.withLock({ shouldStop }) { break }
+                if let replaceProducer, !producer.fatalReason.isEmpty {
+                    producer = try replaceProducer(producer.fatalReason)
+                }
                 // All events of a customer go to one topic, so that they keep the order in which they were generated.
                 let record = generator.next()
                 let topic = topics[Int((record.key?.last ?? 0)) % topics.count]
                 try producer.send(record, to: topic)
-                let ahead = Double(number) / Double(perSecond) - Date().timeIntervalSince(began)
+                let ahead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
                 if ahead > 0.02 { usleep(UInt32(ahead * 1_000_000)) }
             }
             // After a fatal error, the producer's queued records are lost. That is harmless, because only the records
             // in the topic count.
-            if renew == nil || producer.fatalReason.isEmpty { try producer.flush() }
-        } catch { progress.withLock { failure = error } }
-        progress.withLock { isDone = true }
+            if replaceProducer == nil || producer.fatalReason.isEmpty { try producer.flush() }
+        } catch { lock.withLock { failure = error } }
+        lock.withLock { isDone = true }
     }
 
-    var isOver: Bool { progress.withLock { isDone } }
+    var isFinished: Bool { lock.withLock { isDone } }
 
     /// Stops producing and waits for the thread to finish.
     func stop() throws {
-        progress.withLock { stops = true }
+        lock.withLock { shouldStop = true }
         try finish()
     }
 
     func finish(seconds: Double = 180) throws {
-        try wait(for: "the load to be sent", seconds: seconds) { isOver }
-        if let failure = progress.withLock({ failure }) { throw failure }
+        try wait(for: "the load to be sent", seconds: seconds) { isFinished }
+        if let failure = lock.withLock({ failure }) { throw failure }
     }
 }

@@ -31,7 +31,7 @@ final class FollowedShop {
             $0.instance = instance
             $0.inputYAML = inputs.map { "  - { topic: \($0) }" }.joined(separator: "\n") + sources
             $0.clock = clock
-            $0.more = """
+            $0.extraYAML = """
                 cockpit: { listen: "127.0.0.1:0", socket: "\(folder.url("socket").path)", folder: "\(folder.url("kept").path)" }
 
                 """
@@ -42,7 +42,7 @@ final class FollowedShop {
         try DaemonProcess(yaml(instance), arguments: arguments)
     }
 
-    func cockpit() throws -> DaemonProcess { try DaemonProcess(yaml, verb: "cockpit") }
+    func cockpit() throws -> DaemonProcess { try DaemonProcess(yaml, subcommand: "cockpit") }
 
     /// Adds a mapped input, which the intake reads and which stays empty.
     func addSource() throws {
@@ -59,7 +59,7 @@ final class FollowedShop {
     // MARK: Events
 
     /// Produces orders and clicks for `days` days. The last event of every partition has the same timestamp.
-    func live(days: Int, customers: Int = 40) throws {
+    func simulate(days: Int, customers: Int = 40) throws {
         for _ in 0..<days {
             day += 1
             for number in 0..<customers where (number * 7 + day) % (number % 9 + 2) == 0 {
@@ -94,39 +94,39 @@ final class FollowedShop {
     }
 
     /// Returns the state that `rfmd replay` computes from the input records, one line per customer.
-    func replayed() throws -> [String] {
+    func replayedState() throws -> [String] {
         let state = folder.url("state").path
         let run = try rfmd(["replay", "--state", state] + inputs.flatMap { ["--topic", $0] })
-        guard run.status == 0 else { throw Missing("rfmd replay failed: \(run.errorText)") }
+        guard run.status == 0 else { throw UnmetExpectation("rfmd replay failed: \(run.errorText)") }
         return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
     }
 
-    func asked() throws -> [String] {
+    func queriedState() throws -> [String] {
         try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n").map { String($0) }
     }
 
     /// Returns the `as_of` time of the cockpit's result for a customer, or nil if the customer is unknown.
-    func instant(of customer: String) throws -> Date? {
-        let answer = try rfmd(["explain", customer, "--json"]).outputText
-        guard let text = answer.firstMatch(of: /"as_of":"([^"]+)"/)?.1 else { return nil }
+    func asOfTime(of customer: String) throws -> Date? {
+        let result = try rfmd(["explain", customer, "--json"]).outputText
+        guard let text = result.firstMatch(of: /"as_of":"([^"]+)"/)?.1 else { return nil }
         return try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
     }
 
     /// Waits until the cockpit's state equals `state`, or a fresh replay if that is nil. Also checks that the cockpit
     /// never logged a replay mismatch.
     func awaitEqual(_ cockpit: DaemonProcess, to state: [String]? = nil, seconds: Double = 60) throws {
-        let expected = try state ?? replayed()
-        var answer: [String] = []
+        let expected = try state ?? replayedState()
+        var result: [String] = []
         try wait(
             for: "the daemon's state in the cockpit", seconds: seconds,
             context:
-                "\(cockpit.status)\n\(cockpit.log.suffix(3_000))\n\(zip(expected, answer).first { $0 != $1 } as Any)"
+                "\(cockpit.status)\n\(cockpit.log.suffix(3_000))\n\(zip(expected, result).first { $0 != $1 } as Any)"
         ) {
-            answer = try asked()
-            return answer == expected
+            result = try queriedState()
+            return result == expected
         }
         if cockpit.log.contains("code=follower_replay_mismatch") {
-            throw Missing("the cockpit logged a replay mismatch: \(cockpit.log)")
+            throw UnmetExpectation("the cockpit logged a replay mismatch: \(cockpit.log)")
         }
     }
 
@@ -135,7 +135,7 @@ final class FollowedShop {
         let reader = try scene.cluster.reader()
         defer { reader.close() }
         try wait(for: "the journal to be trimmed", context: daemon.log) {
-            try live(days: 1)
+            try simulate(days: 1)
             return try (0..<scene.partitions).allSatisfy {
                 try reader.range(of: TopicPartition(topic: scene.outputs.journal, partition: $0)).first > 0
             }

@@ -19,9 +19,9 @@ final class JournalCollector: Sendable {
     private struct State {
         var entries: [Int32: [Entry]] = [:]
         var versions: [Digest: [UInt8]] = [:]
-        var positions: [TopicPartition: Int64] = [:]
+        var nextOffsets: [TopicPartition: Int64] = [:]
         var problem: String?
-        var stops = false
+        var shouldStop = false
         var hasStopped = false
     }
 
@@ -42,7 +42,7 @@ final class JournalCollector: Sendable {
         rd_kafka_assign(client, list)
         rd_kafka_topic_partition_list_destroy(list)
         let address = Int(bitPattern: client)
-        Thread.detachNewThread { [self] in follow(OpaquePointer(bitPattern: address)) }
+        Thread.detachNewThread { [self] in pollUntilStopped(OpaquePointer(bitPattern: address)) }
     }
 
     private static func consumer(_ bootstrap: String) throws -> OpaquePointer {
@@ -55,23 +55,23 @@ final class JournalCollector: Sendable {
         ]
         for (name, value) in settings { rd_kafka_conf_set(conf, name, value, nil, 0) }
         guard let client = rd_kafka_new(RD_KAFKA_CONSUMER, conf, nil, 0) else {
-            throw Missing("cannot create a consumer for the journal")
+            throw UnmetExpectation("cannot create a consumer for the journal")
         }
         rd_kafka_poll_set_consumer(client)
         return client
     }
 
-    private func follow(_ client: OpaquePointer?) {
-        while !state.withLock({ $0.stops }) {
+    private func pollUntilStopped(_ client: OpaquePointer?) {
+        while !state.withLock({ $0.shouldStop }) {
             guard let message = rd_kafka_consumer_poll(client, 100) else { continue }
-            take(message)
+            handle(message)
             rd_kafka_message_destroy(message)
         }
         rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
         state.withLock { $0.hasStopped = true }
     }
 
-    private func take(_ message: UnsafeMutablePointer<rd_kafka_message_t>) {
+    private func handle(_ message: UnsafeMutablePointer<rd_kafka_message_t>) {
         guard let topic = message.pointee.rkt else { return }
         let partition = TopicPartition(
             topic: String(cString: rd_kafka_topic_name(topic)), partition: message.pointee.partition)
@@ -79,7 +79,7 @@ final class JournalCollector: Sendable {
         state.withLock { state in
             switch message.pointee.err {
             case RD_KAFKA_RESP_ERR_NO_ERROR:
-                state.positions[partition] = offset + 1
+                state.nextOffsets[partition] = offset + 1
                 let value = UnsafeRawBufferPointer(start: message.pointee.payload, count: message.pointee.len)
                 if partition.topic == versionsTopic {
                     let key = String(
@@ -95,7 +95,7 @@ final class JournalCollector: Sendable {
                 } else {
                     state.problem = state.problem ?? "\(partition), offset \(offset): not a journal record"
                 }
-            case RD_KAFKA_RESP_ERR__PARTITION_EOF: state.positions[partition] = offset
+            case RD_KAFKA_RESP_ERR__PARTITION_EOF: state.nextOffsets[partition] = offset
             case RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE:
                 state.problem = state.problem ?? "\(partition) was trimmed before it was read"
             default: break
@@ -108,29 +108,31 @@ final class JournalCollector: Sendable {
     func catchUp(_ scene: Scene) throws -> (entries: [Int32: [Entry]], versions: [Digest: [UInt8]]) {
         let reader = try scene.cluster.reader()
         defer { reader.close() }
-        var ends: [TopicPartition: Int64] = [:]
+        var endOffsets: [TopicPartition: Int64] = [:]
         for index in 0..<partitions {
             let partition = TopicPartition(topic: journal, partition: index)
-            ends[partition] = try reader.rangeWhenLed(of: partition).end
+            endOffsets[partition] = try reader.rangeAwaitingLeader(of: partition).end
         }
         let versions = TopicPartition(topic: versionsTopic, partition: 0)
-        ends[versions] = try reader.rangeWhenLed(of: versions).end
+        endOffsets[versions] = try reader.rangeAwaitingLeader(of: versions).end
         try wait(
             for: "the journal to be read", seconds: 90,
-            context: "end offsets \(ends), \(state.withLock { $0.positions })"
+            context: "end offsets \(endOffsets), \(state.withLock { $0.nextOffsets })"
         ) {
-            state.withLock { state in state.problem != nil || ends.allSatisfy { (state.positions[$0] ?? 0) >= $1 } }
+            state.withLock { state in
+                state.problem != nil || endOffsets.allSatisfy { (state.nextOffsets[$0] ?? 0) >= $1 }
+            }
         }
         return try state.withLock { state in
-            if let problem = state.problem { throw Missing("cannot read the journal: \(problem)") }
+            if let problem = state.problem { throw UnmetExpectation("cannot read the journal: \(problem)") }
             return (state.entries, state.versions)
         }
     }
 
     func stop() throws {
-        state.withLock { $0.stops = true }
+        state.withLock { $0.shouldStop = true }
         try wait(for: "the journal consumer to stop") { state.withLock { $0.hasStopped } }
     }
 
-    deinit { state.withLock { $0.stops = true } }
+    deinit { state.withLock { $0.shouldStop = true } }
 }

@@ -7,7 +7,7 @@ import Worker
 final class KafkaBench: BrokerBench {
     private let cluster: TestCluster
     private let name: String
-    private let trusted = TrustedClock()
+    private let trustedClock = TrustedClock()
     private var producer: TestProducer?
     private var transactions = 0
 
@@ -15,13 +15,13 @@ final class KafkaBench: BrokerBench {
         self.cluster = cluster
         name = "contract-\(UUID().uuidString.prefix(6).lowercased())"
         try cluster.create([input, output], partitions: 2)
-        try cluster.create([narrow], partitions: 2, configuration: [("max.message.bytes", "2000")])
+        try cluster.create([sizeLimited], partitions: 2, configuration: [("max.message.bytes", "2000")])
     }
 
     var input: String { "\(name).in" }
     var output: String { "\(name).out" }
-    var narrow: String { "\(name).narrow" }
-    var clock: Int64 { trusted.now() }
+    var sizeLimited: String { "\(name).narrow" }
+    var clock: Int64 { trustedClock.now() }
 
     private func options(_ instance: String) -> ClientOptions {
         var options = ClientOptions(bootstrap: cluster.bootstrap, group: name, instance: instance)
@@ -33,8 +33,8 @@ final class KafkaBench: BrokerBench {
 
     func source(_ instance: String) throws -> any RecordSource {
         try GroupConsumer(
-            options(instance), worker: 0, topics: [input], ahead: FetchAhead(partitions: 64),
-            now: { [trusted] in trusted.now() })
+            options(instance), worker: 0, topics: [input], prefetch: PrefetchLimits(partitions: 64),
+            now: { [trustedClock] in trustedClock.now() })
     }
 
     func sink(_ instance: String) throws -> any TransactionSink {
@@ -53,13 +53,15 @@ final class KafkaBench: BrokerBench {
         NewRecord(key: record.key, value: record.value, timestamp: record.timestamp, headers: record.headers)
     }
 
-    func sendOpen(_ records: [ContractRecord], to partition: TopicPartition) throws -> (ContractFate) throws -> Void {
+    func sendInOpenTransaction(_ records: [ContractRecord], to partition: TopicPartition) throws -> (ContractOutcome)
+        throws -> Void
+    {
         transactions += 1
         let shop = try TestProducer(cluster.bootstrap, transactionalID: "\(name)-shop-\(transactions)")
         try shop.begin()
         try shop.send(records.map(KafkaBench.record), to: partition.topic, partition: partition.partition)
-        return { fate in
-            switch fate {
+        return { outcome in
+            switch outcome {
             case .committed: try shop.commit()
             case .aborted: try shop.abort()
             }

@@ -17,21 +17,21 @@ struct PlannedFault: CustomStringConvertible {
 
     var action: Action
     /// The injection point. Preload/faults.c lists the valid names.
-    var place: String
+    var point: String
     /// The fault is injected on every `every`-th pass through the point, at most `times` times.
     var every = 1
     var times = 1
     /// The duration of `sleep`, the clock offset of `shift`, or the response delay of `refuse`.
     var milliseconds: Int64 = 0
 
-    var description: String { "\(action) at '\(place)', every \(every), \(times) times" }
+    var description: String { "\(action) at '\(point)', every \(every), \(times) times" }
     /// The line that appears in the daemon's log when the fault is injected.
-    var line: String { "fault: \(action) at '\(place)'" }
+    var logLine: String { "fault: \(action) at '\(point)'" }
 
     var environment: [String: String] {
         get throws {
             [
-                "RFMD_FAULT": "\(action),\(place),\(every),\(times),\(milliseconds)",
+                "RFMD_FAULT": "\(action),\(point),\(every),\(times),\(milliseconds)",
                 "LD_PRELOAD": try PlannedFault.library.path(),
             ]
         }

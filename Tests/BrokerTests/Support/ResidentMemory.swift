@@ -4,8 +4,8 @@ import TestSupport
 
 struct ResidentMemory {
     /// The current and the peak resident size, in bytes.
-    var now: Int
-    var most: Int
+    var current: Int
+    var peak: Int
 
     init(of process: pid_t) throws {
         let text = try String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8)
@@ -14,10 +14,10 @@ struct ResidentMemory {
                 let number = line.split(whereSeparator: { $0 == " " || $0 == "\t" }).dropFirst().first.flatMap({
                     Int($0)
                 })
-            else { throw Missing("no \(name) in the status of process \(process)") }
+            else { throw UnmetExpectation("no \(name) in the status of process \(process)") }
             return number << 10
         }
-        (now, most) = (try bytes("VmRSS"), try bytes("VmHWM"))
+        (current, peak) = (try bytes("VmRSS"), try bytes("VmHWM"))
     }
 }
 

@@ -47,7 +47,7 @@ final class Scene {
     init(
         _ label: String, cluster: TestCluster? = nil, inputs: [String]? = nil, partitions: Int32 = 2,
         ladders: [String] = [],
-        creates: Bool = true
+        createsInputs: Bool = true
     ) throws {
         self.cluster = try cluster ?? Kafka.shared.get()
         name = "\(label)-\(UUID().uuidString.prefix(6).lowercased())"
@@ -55,7 +55,7 @@ final class Scene {
         self.partitions = partitions
         addedLadders = ladders
         folder = try TemporaryFolder()
-        if creates {
+        if createsInputs {
             try self.cluster.create(self.inputs, partitions: partitions, configuration: [("retention.ms", "-1")])
         }
     }
@@ -67,7 +67,7 @@ final class Scene {
         var snapshotEvery = "1s"
         var snapshotsKept = 2
         /// Additional YAML, such as ladders and warnings.
-        var more = ""
+        var extraYAML = ""
         var inputYAML: String?
         var preset = "four-tier"
         var properties: [(String, String)] = [
@@ -77,9 +77,9 @@ final class Scene {
         var group: String?
     }
 
-    func yaml(_ change: (inout Options) -> Void = { _ in }) -> String {
+    func yaml(_ configure: (inout Options) -> Void = { _ in }) -> String {
         var options = Options()
-        change(&options)
+        configure(&options)
         let topics = [
             "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,
             "warnings": outputs.warnings, "events": outputs.events, "intake": outputs.intake,
@@ -96,15 +96,15 @@ final class Scene {
             outputs: { topics: { \(topics.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")) } }
             snapshots: { folder: \(folder.url.path), every: \(options.snapshotEvery), keep: \(options.snapshotsKept) }
             \(options.emitFrom.map { "emit_from: \($0)" } ?? "")
-            \(options.more)
+            \(options.extraYAML)
 
             """
     }
 
     func start(
-        _ change: (inout Options) -> Void = { _ in }, arguments: [String] = [], fault: PlannedFault? = nil
+        _ configure: (inout Options) -> Void = { _ in }, arguments: [String] = [], fault: PlannedFault? = nil
     ) throws -> DaemonProcess {
-        try DaemonProcess(yaml(change), arguments: arguments, fault: fault)
+        try DaemonProcess(yaml(configure), arguments: arguments, fault: fault)
     }
 
     func producer() throws -> TestProducer { try TestProducer(cluster.bootstrap) }
@@ -118,7 +118,7 @@ final class Scene {
         var records: [StoredRecord] = []
         for index in 0..<(partitions ?? self.partitions) {
             let partition = TopicPartition(topic: topic, partition: index)
-            let (first, end) = try reader.rangeWhenLed(of: partition)
+            let (first, end) = try reader.rangeAwaitingLeader(of: partition)
             try reader.read(
                 partition, from: first, end: end, progress: {},
                 body: { (raw: RawRecord) throws(TransportFailure) in
@@ -138,32 +138,34 @@ final class Scene {
     /// Waits until the group has committed the end offsets of all inputs. Calls `onEachPoll` before each check.
     func awaitDrained(
         _ daemon: DaemonProcess, group: String? = nil, inputs: [String]? = nil, seconds: Double = 120,
-        meanwhile: () throws -> Void = {}
+        onEachPoll: () throws -> Void = {}
     ) throws {
-        let positions = try GroupPositions(cluster.bootstrap, group: group ?? self.group)
+        let offsetClient = try GroupOffsetClient(cluster.bootstrap, group: group ?? self.group)
         let reader = try cluster.reader()
         defer { reader.close() }
         let all = (inputs ?? self.inputs).flatMap { topic in
             (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
         }
-        let ends = try Dictionary(uniqueKeysWithValues: all.map { ($0, try reader.rangeWhenLed(of: $0).end) })
+        let endOffsets = try Dictionary(
+            uniqueKeysWithValues: all.map { ($0, try reader.rangeAwaitingLeader(of: $0).end) })
         var last: [TopicPartition: Int64] = [:]
         try wait(
             for: "everything to be committed", seconds: seconds,
-            context: "end offsets \(ends)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
+            context:
+                "end offsets \(endOffsets)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
         ) {
-            try meanwhile()
-            guard let committed = positions.committed(all) else { return false }
+            try onEachPoll()
+            guard let committed = offsetClient.committed(all) else { return false }
             last = committed
-            return ends.allSatisfy { (committed[$0] ?? 0) == $1 }
+            return endOffsets.allSatisfy { (committed[$0] ?? 0) == $1 }
         }
     }
 
     /// Waits until the output events satisfy `condition`.
     func awaitEvents(
-        _ what: String, _ daemon: DaemonProcess, seconds: Double = 60, _ condition: ([StoredRecord]) -> Bool
+        _ description: String, _ daemon: DaemonProcess, seconds: Double = 60, _ condition: ([StoredRecord]) -> Bool
     ) throws {
-        try wait(for: what, seconds: seconds, context: "\(daemon.status)\n\(daemon.log.suffix(4_000))") {
+        try wait(for: description, seconds: seconds, context: "\(daemon.status)\n\(daemon.log.suffix(4_000))") {
             condition(try events())
         }
     }

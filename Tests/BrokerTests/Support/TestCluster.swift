@@ -42,20 +42,20 @@ final class TestCluster: @unchecked Sendable {
     private let network: Network?
     /// The SASL port of a single broker, on which the user rfmd must authenticate with a password. Each connection
     /// expires after 3 s, so the client must reconnect.
-    private let guarded: Int
+    private let saslPort: Int
     private var password: String?
 
     var count: Int { ports.count }
     var bootstrap: String { ports.indices.map { "\(address($0)):\(ports[$0].client)" }.joined(separator: ",") }
     var options: ClientOptions { ClientOptions(bootstrap: bootstrap, group: "tests", instance: "tests") }
 
-    var guardedBootstrap: String { "127.0.0.1:\(guarded)" }
+    var saslBootstrap: String { "127.0.0.1:\(saslPort)" }
 
     init(brokers count: Int, network: Network? = nil, password: String? = nil) throws {
         self.network = network
         folder = try TemporaryFolder()
         let free = try TestCluster.freePorts(2 * count + 1)
-        (guarded, self.password) = (free[2 * count], password)
+        (saslPort, self.password) = (free[2 * count], password)
         ports = (0..<count).map { (free[2 * $0], free[2 * $0 + 1]) }
         brokers = Array(repeating: nil, count: count)
         replicas = min(count, 3)
@@ -64,7 +64,7 @@ final class TestCluster: @unchecked Sendable {
             let path = try folder.write(properties(broker), to: "broker-\(broker).properties")
             let format = try Kafka.tool("kafka-storage.sh", ["format", "-t", id, "-c", path])
             guard format.status == 0 else {
-                throw Missing("cannot format the broker's storage: \(format.errorText)\(format.outputText)")
+                throw UnmetExpectation("cannot format the broker's storage: \(format.errorText)\(format.outputText)")
             }
         }
     }
@@ -97,7 +97,7 @@ final class TestCluster: @unchecked Sendable {
 
     private func withPassword(_ password: String, _ lines: [(String, String)]) -> [(String, String)] {
         lines.map { name, value in
-            name.hasSuffix("listeners") ? (name, "\(value),SASL_PLAINTEXT://127.0.0.1:\(guarded)") : (name, value)
+            name.hasSuffix("listeners") ? (name, "\(value),SASL_PLAINTEXT://127.0.0.1:\(saslPort)") : (name, value)
         } + [
             (
                 "listener.security.protocol.map",
@@ -156,7 +156,7 @@ final class TestCluster: @unchecked Sendable {
     /// Waits until all replicas of every partition are in sync. After that, it is safe to kill the next broker.
     func awaitInSync(seconds: Double = 90) throws {
         try wait(for: "replicas in sync", seconds: seconds, context: self.log) {
-            try leastInSync(bootstrap) == replicas
+            try minInSyncReplicas(bootstrap) == replicas
         }
     }
 
@@ -171,14 +171,14 @@ final class TestCluster: @unchecked Sendable {
     func stop(_ broker: Int, with signal: Int32) throws {
         guard let child = brokers[broker] else { return }
         child.signal(signal)
-        _ = try child.waitForEnd(seconds: 60, context: { self.log })
+        _ = try child.waitForExit(seconds: 60, context: { self.log })
         brokers[broker] = nil
     }
 
     func signal(_ broker: Int, _ number: Int32) { brokers[broker]?.signal(number) }
 
     /// Copies the brokers' data and logs to `destination`.
-    func keep(in destination: URL) throws { try FileManager.default.copyItem(at: folder.url, to: destination) }
+    func copyFiles(in destination: URL) throws { try FileManager.default.copyItem(at: folder.url, to: destination) }
 
     deinit { for broker in brokers { broker?.signal(SIGKILL) } }
 
@@ -223,7 +223,7 @@ final class TestCluster: @unchecked Sendable {
                     bind(descriptor, $0, length) != 0 || getsockname(descriptor, $0, &length) != 0
                 }
             }
-            if failed { throw Missing("cannot find a free loopback port") }
+            if failed { throw UnmetExpectation("cannot find a free loopback port") }
             return Int(UInt16(bigEndian: address.sin_port))
         }
     }

@@ -27,12 +27,12 @@ struct CockpitCommand {
 
     private static func link(_ configuration: Configuration) -> Int32 {
         do throws(CockpitFailure) {
-            let answer = try CockpitClient(configuration).ask(HTTPRequest("/link"))
-            printOut(answer.text)
-            return ExitCode.done
+            let response = try CockpitClient(configuration).send(HTTPRequest("/link"))
+            printOut(response.text)
+            return ExitCode.success
         } catch {
             printError("rfmd cockpit link: \(error.text)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
     }
 
@@ -40,42 +40,42 @@ struct CockpitCommand {
         self.configuration = configuration
         let logger = Logger()
         self.logger = logger
-        signals = StopSignals { asker in
+        signals = StopSignals { requester in
             logger.warning(
                 .cockpitReloadUnsupported, "the cockpit cannot reload its configuration: restart it")
-            ReloadAnswer.send("the cockpit cannot reload its configuration: restart it", to: asker)
+            ReloadResponse.send("the cockpit cannot reload its configuration: restart it", to: requester)
         }
     }
 
     private func fail(_ text: String) -> Int32 {
         logger.log(.error, .cockpitFatalError, "the cockpit cannot continue", [("reason", text)], id: text)
         notifier.status(text)
-        return ExitCode.failed
+        return ExitCode.failure
     }
 
     private func run() -> Int32 {
         logger.notice(
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
-        if let problem = ProcessSetup.limitProblem() { return fail(problem) }
+        if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
         ProcessSetup.keepFreedMemory()
-        let watch = DaemonWatch(configuration.settings.listen.flatMap { ListenAddress($0.value) })
+        let monitor = DaemonMonitor(configuration.settings.listen.flatMap { ListenAddress($0.value) })
         let service: CockpitService
-        do throws(CockpitFailure) { service = try CockpitService(configuration, watch, logger) } catch {
+        do throws(CockpitFailure) { service = try CockpitService(configuration, monitor, logger) } catch {
             return fail(error.text)
         }
         notifier.ready()
-        var nextNoticeAt: Int64 = 0
+        var nextNotifyAt: Int64 = 0
         while !signals.wait(milliseconds: 200) {
-            service.goOn()
-            if TrustedClock.monotonic() < nextNoticeAt { continue }
-            nextNoticeAt = TrustedClock.monotonic() + 1_000
+            service.poll()
+            if TrustedClock.monotonic() < nextNotifyAt { continue }
+            nextNotifyAt = TrustedClock.monotonic() + 1_000
             notifier.watchdog()
             notifier.status(service.statusLine)
         }
         notifier.stopping()
         service.stop()
         logger.notice(.stopped, "stopped")
-        return ExitCode.done
+        return ExitCode.success
     }
 }

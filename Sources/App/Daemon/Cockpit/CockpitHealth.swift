@@ -8,45 +8,47 @@ import Worker
 
 final class CockpitHealth: Sendable {
     private let shards: FollowedShards
-    private let questions = Mutex(DurationHistogram())
+    private let requestDurations = Mutex(DurationHistogram())
 
     init(_ shards: FollowedShards) { self.shards = shards }
 
     /// Handles the metrics and readiness routes, and passes every other request to `fallback`.
-    func answer(_ question: HTTPRequest, _ others: () -> HTTPResponse) -> HTTPResponse {
-        switch question.path {
+    func respond(_ request: HTTPRequest, _ fallback: () -> HTTPResponse) -> HTTPResponse {
+        switch request.path {
         case "/metrics":
             let metrics = CockpitMetrics(
-                followers: shards.status, questions: questions.withLock { $0 }, memoryLimit: MemoryLimit.bytes())
-            return HTTPResponse(200, metrics.text, type: MetricsText.type)
+                followers: shards.status, requestDurations: requestDurations.withLock { $0 },
+                memoryLimit: MemoryLimit.bytes())
+            return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
         case "/readyz", "/-/ready":
-            guard let most = HealthCheck.most("behind", question) else {
+            guard let limit = HealthCheck.threshold("behind", request) else {
                 return HTTPResponse(400, "behind must be a number of seconds: /readyz?behind=60\n")
             }
-            return HealthCheck.answer(ready(mostBehind: most), question)
+            return HealthCheck.response(readinessChecks(maxBehind: limit), request)
         default:
-            guard question.path.hasPrefix("/v1/") else { return others() }
-            let began = TrustedClock.monotonic()
-            defer { questions.withLock { $0.add(TrustedClock.monotonic() - began) } }
-            return others()
+            guard request.path.hasPrefix("/v1/") else { return fallback() }
+            let startedAt = TrustedClock.monotonic()
+            defer { requestDurations.withLock { $0.add(TrustedClock.monotonic() - startedAt) } }
+            return fallback()
         }
     }
 
-    private func ready(mostBehind: Int64) -> [HealthCheck] {
+    private func readinessChecks(maxBehind: Int64) -> [HealthCheck] {
         let followers = shards.status
         let all = followers.flatMap(\.shards)
-        let away = all.filter { $0.problem != nil }
-        let reason = away.first.flatMap { shard in shard.problem.map { "shard \(shard.index): \($0)" } }
+        let unavailable = all.filter { $0.problem != nil }
+        let reason = unavailable.first.flatMap { shard in shard.problem.map { "shard \(shard.index): \($0)" } }
         var checks: [HealthCheck] = [
             .init("brokers", followers.compactMap(\.connectionProblem).first),
             .init(
                 "shards",
-                all.isEmpty ? "none is known yet" : reason.map { "\(away.count) of \(all.count) unavailable; \($0)" }
+                all.isEmpty
+                    ? "none is known yet" : reason.map { "\(unavailable.count) of \(all.count) unavailable; \($0)" }
             ),
         ]
-        if mostBehind < .max {
-            let behind = (all.compactMap(\.behind).max() ?? 0) / 1_000
-            checks.append(.init("behind", behind <= mostBehind ? nil : "\(behind) s"))
+        if maxBehind < .max {
+            let behind = (all.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
+            checks.append(.init("behind", behind <= maxBehind ? nil : "\(behind) s"))
         }
         return checks
     }

@@ -8,73 +8,74 @@ import Telemetry
 /// Opens and closes the listeners. Only the main thread uses it.
 final class CockpitListeners {
     private let settings: CockpitSettings
-    private let answers: CockpitServer
+    private let server: CockpitServer
     private let health: CockpitHealth
-    private let people: UserStore
+    private let users: UserStore
     private let logger: Logger
-    private let wanted: ListenAddress
-    private var page: HTTPServer?
-    private var local: HTTPServer?
-    private var hasComplained = false
+    private let listenAddress: ListenAddress
+    private var pageServer: HTTPServer?
+    private var socketServer: HTTPServer?
+    private var hasWarned = false
 
     init(
-        _ settings: CockpitSettings, _ answers: CockpitServer, _ health: CockpitHealth, _ people: UserStore,
+        _ settings: CockpitSettings, _ server: CockpitServer, _ health: CockpitHealth, _ users: UserStore,
         _ logger: Logger
     ) {
         guard let address = ListenAddress(settings.listen.value) else {
             preconditionFailure("cockpit.listen is invalid although the configuration was validated")
         }
-        (self.settings, self.answers, self.health, self.people) = (settings, answers, health, people)
-        (self.logger, wanted) = (logger, address)
+        (self.settings, self.server, self.health, self.users) = (settings, server, health, users)
+        (self.logger, listenAddress) = (logger, address)
     }
 
     /// The page's address, or nil while the page is not being served.
-    var address: String? { page?.address }
+    var address: String? { pageServer?.address }
 
-    private var options: HTTPServer.Options { .init(answersMayLast: true, acceptsPosts: true) }
+    private var options: HTTPServer.Options { .init(usesThreadPerConnection: true, acceptsPosts: true) }
 
-    func begin() throws(HTTPFailure) {
-        if isAllowed { try listen() }
-        let whereTo = page?.address ?? "http://\(wanted.text(port: wanted.port))"
+    func start() throws(HTTPFailure) {
+        if mayListen { try listen() }
+        let pageAddress = pageServer?.address ?? "http://\(listenAddress.text(port: listenAddress.port))"
         do throws(HTTPFailure) {
-            local = try HTTPServer(socket: settings.socket.value, options) { [answers, health] question in
-                health.answer(question) { answers.answerLocally(question, address: whereTo) }
+            socketServer = try HTTPServer(socket: settings.socket.value, options) { [server, health] request in
+                health.respond(request) { server.handleLocal(request, address: pageAddress) }
             }
         } catch { throw HTTPFailure(text: "cockpit.socket: \(error.text)") }
-        goOn()
+        poll()
     }
 
-    private var isAllowed: Bool { wanted.isLoopback || !people.isEmpty }
+    private var mayListen: Bool { listenAddress.isLoopback || !users.isEmpty }
 
     private func listen() throws(HTTPFailure) {
         do throws(HTTPFailure) {
-            page = try HTTPServer(at: wanted, options) { [answers, health] question in
-                health.answer(question) { answers.answer(question) }
+            pageServer = try HTTPServer(at: listenAddress, options) { [server, health] request in
+                health.respond(request) { server.handle(request) }
             }
         } catch {
             throw HTTPFailure(text: "cockpit.listen: cannot listen at \(settings.listen.value): \(error.text)")
         }
         logger.notice(
-            .cockpitListening, "the cockpit is listening", [("at", page?.address ?? ""), ("link", "rfmd cockpit link")])
+            .cockpitListening, "the cockpit is listening",
+            [("at", pageServer?.address ?? ""), ("link", "rfmd cockpit link")])
     }
 
     /// Opens or closes the page's listener as users are added and removed. Call it periodically.
-    func goOn() {
-        if page != nil && !isAllowed {
-            page = nil
+    func poll() {
+        if pageServer != nil && !mayListen {
+            pageServer = nil
             logger.notice(
                 .cockpitLocalOnly, "the cockpit now listens only on its local socket",
                 [("reason", "the last user was removed")])
         }
-        guard page == nil else { return }
-        if isAllowed {
+        guard pageServer == nil else { return }
+        if mayListen {
             do throws(HTTPFailure) { try listen() } catch {
                 logger.log(
                     .error, .cockpitListenFailed, "the cockpit cannot listen: retrying", [("reason", error.text)],
                     id: error.text)
             }
-        } else if !hasComplained {
-            hasComplained = true
+        } else if !hasWarned {
+            hasWarned = true
             logger.warning(
                 .cockpitNoUsers, "the cockpit page is not being served",
                 [

@@ -6,8 +6,8 @@ import Settings
 import Telemetry
 
 struct CockpitStores {
-    let people: UserStore
-    let ticks: FollowUpStore?
+    let users: UserStore
+    let followUps: FollowUpStore?
     let history: HistoryStore?
     /// A lock on the folder, held until the process exits, so that no other cockpit writes to it.
     private let lock: Int32
@@ -26,7 +26,7 @@ struct CockpitStores {
             logger.warning(
                 .cockpitFolderUnwritable, "the cockpit is running without history and follow-up marks",
                 [("reason", "\(folder): \(String(cString: strerror(errno)))")])
-            (ticks, history) = (nil, nil)
+            (followUps, history) = (nil, nil)
         } else {
             guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
                 throw Failure(text: "another cockpit writes to \(folder): each cockpit needs its own cockpit.folder")
@@ -37,10 +37,10 @@ struct CockpitStores {
                 history = try HistoryStore("\(folder)/history.db", limits)
             } catch { throw Failure(text: "\(folder)/history.db: \(error.text)") }
             do throws(DatabaseFailure) {
-                ticks = settings.takesTicks ? try FollowUpStore("\(folder)/ticks.db") : nil
+                followUps = settings.acceptsFollowUpMarks ? try FollowUpStore("\(folder)/ticks.db") : nil
             } catch { throw Failure(text: "\(folder)/ticks.db: \(error.text)") }
         }
-        do throws(UserStore.Failure) { people = try UserStore("\(folder)/people") } catch {
+        do throws(UserStore.Failure) { users = try UserStore("\(folder)/people") } catch {
             throw Failure(text: error.text)
         }
     }

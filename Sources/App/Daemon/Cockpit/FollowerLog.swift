@@ -35,7 +35,7 @@ struct FollowerLog: Sendable {
         }
     }
 
-    var library: @Sendable (Int32, String, String) -> Void {
+    var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
         { [logger] level, facility, text in
             logger.log(
                 level <= 4 ? .warning : .debug, .librdkafka, "librdkafka", [("facility", facility), ("text", text)],

@@ -11,38 +11,39 @@ struct FollowerSetup {
     let configuration: Configuration
     let client: ClientOptions
     /// The folder for replay mismatch reports.
-    let evidence: String
+    let reportFolder: String
     let observe: @Sendable (FollowerEvent) -> Void
 
     /// Returns the followers, or nil if the journal topic does not exist yet.
-    func followers(_ partitions: [String: Int32]) throws(SnapshotFailure) -> [Follower]? {
+    func makeFollowers(_ partitions: [String: Int32]) throws(SnapshotFailure) -> [Follower]? {
         let topics = configuration.outputs
         guard let count = partitions[topics.journal], count > 0 else { return nil }
         let clock = TrustedClock()
-        let vault = try FileSnapshotStorage(
-            following: configuration.settings.snapshots.folder.value, evidence: evidence)
+        let storage = try FileSnapshotStorage(
+            following: configuration.settings.snapshots.folder.value, evidence: reportFolder)
         // Follows the intake's watermark, in case there is an intake now or later.
-        let intake = IntakeInput(topic: topics.events, follower: IntakeFollower(client, topic: topics.intake))
+        let intake = IntakeInput(
+            topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)
         return (0..<threads).map { [client, observe] number in
             var options = FollowerOptions(
                 number: Int(number), shards: stride(from: number, to: count, by: Int(threads)).map { $0 },
                 group: client.group, topics: topics)
-            options.bounds.recordBytesWaiting = max(FollowerSetup.waitingBytes / Int(count), 64 << 10)
+            options.bounds.recordBytesWaiting = max(FollowerSetup.maxBufferedBytes / Int(count), 64 << 10)
             let name = "\(client.instance)-\(number)"
-            let ahead = FetchAhead(followedPartitions: options.shards.count * 2)
+            let fetchAhead = PrefetchLimits(followedPartitions: options.shards.count * 2)
             return Follower(
                 options,
                 FollowerPorts(
                     source: { () throws(TransportFailure) in
                         try GroupConsumer(
-                            client, name: name, topics: nil, ahead: ahead, intake: intake, now: { clock.now() })
+                            client, name: name, topics: nil, prefetch: fetchAhead, intake: intake, now: { clock.now() })
                     },
                     reader: { () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
-                    lanes: ThreadExecutorFactory(), vault: vault, clock: clock, observe: observe))
+                    executors: ThreadExecutorFactory(), storage: storage, clock: clock, observe: observe))
         }
     }
 
     /// The limit, across all shards, for records that were fetched but are not part of a batch yet.
-    private static let waitingBytes = 64 << 20
+    private static let maxBufferedBytes = 64 << 20
 }

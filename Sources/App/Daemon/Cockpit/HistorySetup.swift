@@ -12,34 +12,34 @@ struct HistorySetup {
     let logger: Logger
 
     /// Starts the history feed. `partitions` has the partition count of every topic that the brokers know.
-    func begin(_ store: HistoryStore, _ partitions: [String: Int32]) -> (feed: HistoryFeed, past: HistoryQueries) {
+    func start(_ store: HistoryStore, _ partitions: [String: Int32]) -> (feed: HistoryFeed, queries: HistoryQueries) {
         let outputs = configuration.outputs
-        func all(_ topic: String) -> [TopicPartition] {
+        func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
         let topics = outputs.eventTopics(ladders: configuration.version.ladders.map(\.name))
         let options = HistoryFeed.Options(
-            events: topics.flatMap(all), letters: all(outputs.deadLetters),
+            events: topics.flatMap(allPartitions), deadLetters: allPartitions(outputs.deadLetters),
             zone: configuration.version.zone)
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-history")
-        client.onLog = FollowerLog(logger: logger).library
+        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
         let clock = TrustedClock()
-        let count = options.events.count + options.letters.count
+        let count = options.events.count + options.deadLetters.count
         let name = client.instance
         let ports = HistoryFeed.Ports(
             source: { [client] () throws(TransportFailure) in
                 try GroupConsumer(
-                    client, name: name, topics: nil, ahead: FetchAhead(followedPartitions: count),
+                    client, name: name, topics: nil, prefetch: PrefetchLimits(followedPartitions: count),
                     now: { clock.now() })
             },
             reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
-            clock: clock, observe: complain)
+            clock: clock, reportProblem: logProblem)
         let feed = HistoryFeed(options, ports, store)
         feed.start()
-        return (feed, HistoryQueries(store, feed, observe: complain))
+        return (feed, HistoryQueries(store, feed, reportProblem: logProblem))
     }
 
-    private var complain: @Sendable (String) -> Void {
+    private var logProblem: @Sendable (String) -> Void {
         { [logger] reason in
             logger.log(
                 .warning, .historyStalled, "the history is not being updated", [("reason", reason)],

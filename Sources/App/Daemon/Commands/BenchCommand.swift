@@ -4,7 +4,7 @@ import Glibc
 import Options
 
 enum BenchCommand {
-    private static let largestCount = 100_000_000
+    private static let maxCount = 100_000_000
 
     static func run(_ invocation: Invocation) -> Int32 {
         var parts: [Bench.Part] = []
@@ -22,23 +22,23 @@ enum BenchCommand {
         let bootstrap = invocation.value("bootstrap")
         if parts.isEmpty {
             let hasBroker = bootstrap != nil || getenv("KAFKA_HOME") != nil
-            parts = Bench.Part.allCases.filter { hasBroker || !$0.isOfKafka }
+            parts = Bench.Part.allCases.filter { hasBroker || !$0.needsBroker }
         }
         let bench = Bench(customers: customers, events: events, bootstrap: bootstrap, rate: rate)
-        var figures: [Figure] = []
+        var measurements: [BenchMeasurement] = []
         let isJSON = invocation.flags.contains("json")
         do throws(Bench.Problem) {
             try bench.measure(parts) { measured in
-                figures += measured
+                measurements += measured
                 // Each benchmark takes a while, so print its results as soon as they are available.
-                if !isJSON { printOut(Figure.table(measured)) }
+                if !isJSON { printOut(BenchMeasurement.table(measured)) }
             }
         } catch {
             printError("rfmd bench: \(error.text)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
-        if isJSON { printOut(Figure.json(figures)) }
-        return ExitCode.done
+        if isJSON { printOut(BenchMeasurement.json(measurements)) }
+        return ExitCode.success
     }
 
     private static func usage(_ text: String) -> Int32 {
@@ -48,8 +48,8 @@ enum BenchCommand {
 
     private static func count(_ invocation: Invocation, _ name: String, fallback: Int) -> Int? {
         guard let text = invocation.value(name) else { return fallback }
-        if let count = Int(text), (1...largestCount).contains(count) { return count }
-        printError("rfmd bench: --\(name): '\(text)' is not a number from 1 to \(largestCount)\n")
+        if let count = Int(text), (1...maxCount).contains(count) { return count }
+        printError("rfmd bench: --\(name): '\(text)' is not a number from 1 to \(maxCount)\n")
         return nil
     }
 }

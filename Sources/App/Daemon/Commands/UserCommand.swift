@@ -11,10 +11,10 @@ enum UserCommand {
         let client = CockpitClient(configuration)
         do throws(CockpitFailure) {
             guard invocation.operands.count > 1 else {
-                let list = try client.ask(HTTPRequest("/people")).text
+                let list = try client.send(HTTPRequest("/people")).text
                 let rows = list.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
                 for line in TextTable.lines([["name", "may"]] + rows) { printOut(line + "\n") }
-                return ExitCode.done
+                return ExitCode.success
             }
             let name = invocation.operands[1]
             let body = ByteBuffer()
@@ -26,21 +26,21 @@ enum UserCommand {
                 body.appendJSON(password)
             }
             body.append(contentsOf: "}")
-            let rights = invocation.flags.contains("look") ? ["may": "look"] : [:]
-            let answer = try client.ask(HTTPRequest("/people", rights, post: body.array))
-            if answer.status == 200 { return ExitCode.done }
-            printError("rfmd cockpit user: \(answer.text)")
-            return ExitCode.failed
+            let role = invocation.flags.contains("look") ? ["may": "look"] : [:]
+            let response = try client.send(HTTPRequest("/people", role, post: body.array))
+            if response.status == 200 { return ExitCode.success }
+            printError("rfmd cockpit user: \(response.text)")
+            return ExitCode.failure
         } catch {
             printError("rfmd cockpit user: \(error.text)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
     }
 
     /// Reads a password. On a terminal it prompts twice without echo, and otherwise it reads the first line of standard
     /// input. On failure it prints an error and returns nil.
     private static func password(for name: String) -> String? {
-        guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? missing() }
+        guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? reportMissingPassword() }
         var saved = termios()
         tcgetattr(STDIN_FILENO, &saved)
         var silent = saved
@@ -59,7 +59,7 @@ enum UserCommand {
         return first
     }
 
-    private static func missing() -> String? {
+    private static func reportMissingPassword() -> String? {
         printError(
             "rfmd cockpit user: pass the password on standard input, for example: rfmd cockpit user mei < file\n")
         return nil

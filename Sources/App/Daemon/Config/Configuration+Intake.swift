@@ -17,34 +17,35 @@ extension Configuration {
     /// share the index of which customer placed which order.
     static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {
-        let asking = Set(sources.filter(\.asksForOwners).map(\.shop))
-        let finding = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
-        var unnamed: Set<String> = []
+        let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
+        let shopsFindingCustomersByOrder = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
+        var unnamedShops: Set<String> = []
         // Several inputs may share a format that uses the index only to keep an order's first customer. Each of them
         // becomes a separate shop, because their order ids may overlap.
-        var alone: Set<String> = []
+        var standaloneTopics: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake, (intake.own.shop ?? intake.format?.shop) == nil,
-                let shop = sources.first(where: { $0.topic == input.topic.value })?.shop, asking.contains(shop)
+                let shop = sources.first(where: { $0.topic == input.topic.value })?.shop,
+                shopsTrackingOwners.contains(shop)
             else { continue }
-            if !finding.contains(shop) {
+            if !shopsFindingCustomersByOrder.contains(shop) {
                 if settings.inputs.count(where: { other in
                     sources.contains { $0.topic == other.topic.value && $0.shop == shop }
                 }) > 1 {
-                    alone.insert(input.topic.value)
+                    standaloneTopics.insert(input.topic.value)
                 }
                 continue
             }
-            if unnamed.insert(shop).inserted { continue }
+            if unnamedShops.insert(shop).inserted { continue }
             problems.add(
-                input.topic.place, "inputs[\(index)].shop",
+                input.topic.location, "inputs[\(index)].shop",
                 "is required when several inputs have the format '\(shop)': use one name for all topics of a shop and a different name for each shop, "
                     + "because shops may use the same order ids")
         }
         return sources.map {
             var source = $0
-            source.isAskedForOwners = asking.contains(source.shop)
-            if alone.contains(source.topic) { source.shop = source.topic }
+            source.providesOwners = shopsTrackingOwners.contains(source.shop)
+            if standaloneTopics.contains(source.topic) { source.shop = source.topic }
             return source
         }
     }

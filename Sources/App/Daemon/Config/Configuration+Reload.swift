@@ -8,7 +8,7 @@ import Worker
 extension Configuration {
     /// Returns the keys whose values differ from `running` and that cannot change without a restart. Rules and input
     /// mappings can be reloaded. The `cockpit` section is not compared, because another process reads it.
-    func keysThatWantARestart(after running: Configuration) -> [String] {
+    func keysRequiringRestart(after running: Configuration) -> [String] {
         var keys: [String] = []
         func compare<Value: Equatable>(_ key: String, _ value: (Configuration) -> Value) {
             if value(self) != value(running) { keys.append(key) }
@@ -48,7 +48,7 @@ extension Configuration {
         case nil: nil
         case .firstStart?: "first-start"
         case .earliest?: "earliest"
-        case .instant(let text, _)?: text
+        case .timestamp(let text, _)?: text
         }
     }
 }

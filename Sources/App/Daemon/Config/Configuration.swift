@@ -54,46 +54,46 @@ package struct Configuration {
 
     /// Returns nil if there is any problem, whether it is found here or was reported earlier.
     private init?(_ settings: Settings, _ problems: Problems, isForKafka: Bool) {
-        let check = Check(problems: problems)
-        let zone = check.zone(settings.time.zone)
-        let money = check.money(settings.money)
+        let validator = ConfigurationValidator(problems: problems)
+        let zone = validator.zone(settings.time.zone)
+        let money = validator.money(settings.money)
         let preset: (ladders: [LadderSource], warnings: [WarningSource]) =
             settings.preset?.value == "none" ? ([], []) : (Presets.fourTierLadders, Presets.fourTierWarnings)
         let merged = Presets.merge(
             ladders: settings.ladders.map(Configuration.source), warnings: settings.warnings.map(Configuration.source),
             into: preset)
-        check.topics(settings)
+        validator.topics(settings)
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
             problems.add(
-                listen.place, listen.key,
+                listen.location, listen.key,
                 "'\(listen.value)' is not an address and port such as 127.0.0.1:9469 or \"[::1]:9469\"")
         }
         if ListenAddress(settings.cockpit.listen.value) == nil {
             problems.add(
-                settings.cockpit.listen.place, "cockpit.listen",
+                settings.cockpit.listen.location, "cockpit.listen",
                 "'\(settings.cockpit.listen.value)' is not an address and port such as 127.0.0.1:9470")
         }
         var sources: [SourceMapping] = []
         for (index, input) in settings.inputs.enumerated() {
             guard let intake = input.intake else {
-                check.input(input, "inputs[\(index)]", money)
+                validator.input(input, "inputs[\(index)]", money)
                 continue
             }
-            if !intake.isWhole { continue }
+            if !intake.isValid { continue }
             let mapping = MappingCompiler.mapping(
                 input, intake, "inputs[\(index)]", money, calendar: zone, problems)
             if let mapping { sources.append(mapping) }
         }
         sources = Configuration.connectShops(sources, settings, problems)
         if isForKafka {
-            let surroundings = SurroundingsCheck(problems: problems)
-            surroundings.properties(settings.kafka)
-            if let registry = settings.schemaRegistry { surroundings.registry(registry) }
-            surroundings.folder(settings.snapshots.folder)
+            let environment = EnvironmentCheck(problems: problems)
+            environment.properties(settings.kafka)
+            if let registry = settings.schemaRegistry { environment.registry(registry) }
+            environment.folder(settings.snapshots.folder)
         }
-        check.names(settings, merged.ladders.count, merged.warnings.count)
-        check.rules(merged.ladders, merged.warnings, money, settings)
-        let emitFrom = check.emitFrom(settings)
+        validator.names(settings, merged.ladders.count, merged.warnings.count)
+        validator.rules(merged.ladders, merged.warnings, money, settings)
+        let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }
         let version = Version(
             engineNumber: Engine.number, ladders: merged.ladders, warnings: merged.warnings,
@@ -107,7 +107,7 @@ package struct Configuration {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
         }
-        guard Configuration.areAccepted(settings.cockpit, by: rules, problems) else { return nil }
+        guard Configuration.validateQueries(settings.cockpit, by: rules, problems) else { return nil }
         (self.settings, self.version, self.emitFrom) = (settings, version, emitFrom)
         self.sources = sources
         instance = settings.instance?.value ?? Configuration.hostName()
@@ -115,12 +115,12 @@ package struct Configuration {
 
     /// Compiles the cockpit's configured queries against the rules, as for any other customer query. Returns true if
     /// there are no problems.
-    private static func areAccepted(_ cockpit: CockpitSettings, by rules: Ruleset, _ problems: Problems) -> Bool {
+    private static func validateQueries(_ cockpit: CockpitSettings, by rules: Ruleset, _ problems: Problems) -> Bool {
         func check(_ text: Located<String>?, _ source: (String) -> Query.Source) {
             guard let text else { return }
             do throws(Query.Problem) { _ = try Query(source(text.value), to: rules) } catch {
                 problems.add(
-                    text.place(atByte: error.problem.offset, of: text.value), text.key, error.problem.message)
+                    text.location(atByte: error.problem.offset, of: text.value), text.key, error.problem.message)
             }
         }
         check(cockpit.followUp) { .init(condition: $0) }
@@ -133,26 +133,32 @@ package struct Configuration {
 
     /// The settings that are valid but questionable, for example because they weaken a guarantee or may fail for
     /// another user.
-    var doubts: [(place: FileLocation, key: String, message: String)] {
-        let weak = ClientOptions.doubts(settings.kafka.properties.map { ($0.name, $0.value.value) }).compactMap {
-            name, message in
-            settings.kafka.properties.first { $0.name == name }.map {
-                (place: $0.value.place, key: "kafka.properties.\(name)", message: message)
+    var validationWarnings: [(location: FileLocation, key: String, message: String)] {
+        let clientWarnings = ClientOptions.warnings(settings.kafka.properties.map { ($0.name, $0.value.value) })
+            .compactMap {
+                name, message in
+                settings.kafka.properties.first { $0.name == name }.map {
+                    (location: $0.value.location, key: "kafka.properties.\(name)", message: message)
+                }
             }
-        }
-        var idle: [(place: FileLocation, key: String, message: String)] = []
+        var noRulesWarnings: [(location: FileLocation, key: String, message: String)] = []
         if let preset = settings.preset, version.ladders.isEmpty && version.warnings.isEmpty {
-            idle = [
-                (preset.place, "preset", "there is no ladder and no warning: rfmd will emit no events about customers")
+            noRulesWarnings = [
+                (
+                    preset.location, "preset",
+                    "there is no ladder and no warning: rfmd will emit no events about customers"
+                )
             ]
         }
-        let unread = (settings.kafka.unread + (settings.schemaRegistry?.unread ?? [])).map {
-            (
-                place: $0.place, key: $0.key,
-                message: "the credential '\($0.value)' was not checked: only the service can read it"
-            )
-        }
-        return weak + openPassword + unread + idle + hiddenRungs + SurroundingsCheck.doubts(settings.snapshots.folder)
+        let credentialWarnings = (settings.kafka.unreadCredentials + (settings.schemaRegistry?.unreadCredentials ?? []))
+            .map {
+                (
+                    location: $0.location, key: $0.key,
+                    message: "the credential '\($0.value)' was not checked: only the service can read it"
+                )
+            }
+        return clientWarnings + cleartextPasswordWarnings + credentialWarnings + noRulesWarnings
+            + unreachableRungWarnings + EnvironmentCheck.warnings(settings.snapshots.folder)
     }
 
     /// The options of the schema registry, or nil if none is configured.
@@ -164,23 +170,23 @@ package struct Configuration {
         }
     }
 
-    private var openPassword: [(place: FileLocation, key: String, message: String)] {
-        guard let url = settings.schemaRegistry?.url, let registry, registry.isOpen else { return [] }
+    private var cleartextPasswordWarnings: [(location: FileLocation, key: String, message: String)] {
+        guard let url = settings.schemaRegistry?.url, let registry, registry.exposesPassword else { return [] }
         return [
             (
-                url.place, url.key,
+                url.location, url.key,
                 "the password is sent unencrypted, so anyone on the network path can read it: use https"
             )
         ]
     }
 
-    private var hiddenRungs: [(place: FileLocation, key: String, message: String)] {
-        settings.ladders.flatMap { written -> [(place: FileLocation, key: String, message: String)] in
+    private var unreachableRungWarnings: [(location: FileLocation, key: String, message: String)] {
+        settings.ladders.flatMap { written -> [(location: FileLocation, key: String, message: String)] in
             guard let ladder = rules.ladders.first(where: { $0.source.name == written.name.value }) else { return [] }
             return ladder.hiddenRungs.map { hidden in
                 let (rung, above) = (written.rungs[hidden.rung], written.rungs[hidden.by])
                 return (
-                    rung.when?.place ?? rung.place, "ladders.\(written.name.value).\(rung.name)",
+                    rung.when?.location ?? rung.location, "ladders.\(written.name.value).\(rung.name)",
                     "this rung is unreachable: the first rung whose rule holds wins, and the rule of '\(above.name)' holds whenever this one does"
                 )
             }
@@ -215,22 +221,22 @@ package struct Configuration {
         case .segment: mapping = .segment(topic: topic)
         case .rudderstack: mapping = .segment(topic: topic)
         case .debezium: mapping = .debezium(topic: topic)
-        case .mapped: mapping = Mapping(topic: topic, kindAt: .pointers([]), kinds: [:], fields: [:])
+        case .mapped: mapping = Mapping(topic: topic, kindSource: .pointers([]), kinds: [:], fields: [:])
         }
         if let at = input.kindAt {
-            mapping.kindAt = source(at, mapping.plainKind)
+            mapping.kindSource = source(at, mapping.normalisedKind)
             // The kind now comes from another path, so Segment's `type` must no longer cause records to be skipped.
             // Debezium's `op` still indicates whether a row was deleted.
-            if mapping.kindsAreLoose { (mapping.skippedAt, mapping.skippedValues) = ([], []) }
+            if mapping.kindsIgnoreCase { (mapping.skipPointers, mapping.skippedValues) = ([], []) }
         }
         // The names configured for a kind replace the format's names for that kind only.
         let named = input.kinds.keys.compactMap { Mapping.Kind(name: $0) }
         mapping.kinds = mapping.kinds.filter { !named.contains($0.value) }
         for (name, values) in input.kinds {
-            for value in values { mapping.kinds[mapping.plainKind(value.value)] = Mapping.Kind(name: name) }
+            for value in values { mapping.kinds[mapping.normalisedKind(value.value)] = Mapping.Kind(name: name) }
         }
         for field in Field.allCases { if let at = input.fields[field.name] { mapping.fields[field] = source(at) } }
-        mapping.amountsAreMinor = input.amountsAreMinor
+        mapping.amountsAreInMinorUnits = input.amountsAreMinor
         if let unit = input.timeUnit.flatMap(TimeUnit.init(rawValue:)) { mapping.timeUnit = unit }
         mapping.addsToOrder = input.addsToOrder
         mapping.clickDeduplication = input.clickDeduplication
@@ -249,15 +255,15 @@ package struct Configuration {
 }
 
 /// Finds the problems that the Settings target cannot detect by itself.
-private struct Check {
+private struct ConfigurationValidator {
     let problems: Problems
 
-    func add(_ place: FileLocation, _ key: String, _ message: String) { problems.add(place, key, message) }
+    func add(_ location: FileLocation, _ key: String, _ message: String) { problems.add(location, key, message) }
 
     func zone(_ name: Located<String>) -> ZoneTable {
         if let zone = ZoneLoader.load(name.value) { return zone }
         add(
-            name.place, "time.zone",
+            name.location, "time.zone",
             "unknown time zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
         return .utc
     }
@@ -267,28 +273,29 @@ private struct Check {
         let exponent = Currencies.exponent(currency.value)
         if exponent == nil {
             add(
-                currency.place, "money.currency",
-                "'\(currency.value)' is not an ISO 4217 currency code, such as EUR or CNY\(Check.capitals(currency.value))"
+                currency.location, "money.currency",
+                "'\(currency.value)' is not an ISO 4217 currency code, such as EUR or CNY\(ConfigurationValidator.upperCaseHint(currency.value))"
             )
         }
         var money = MoneyRules(currency: currency.value, exponent: exponent ?? 2)
         for (name, text) in settings.rates {
             guard let foreign = Currencies.exponent(name.value) else {
                 add(
-                    name.place, name.key,
-                    "'\(name.value)' is not an ISO 4217 currency code\(Check.capitals(name.value))")
+                    name.location, name.key,
+                    "'\(name.value)' is not an ISO 4217 currency code\(ConfigurationValidator.upperCaseHint(name.value))"
+                )
                 continue
             }
             if name.value == currency.value {
                 add(
-                    name.place, name.key,
+                    name.location, name.key,
                     "\(name.value) is the base currency (money.currency) and cannot have a rate: list only other currencies"
                 )
                 continue
             }
             guard let rate = try? Decimal(text.value), rate.coefficient > 0, abs(rate.scale) <= 18 else {
                 add(
-                    text.place, name.key,
+                    text.location, name.key,
                     "expected what 1 \(name.value) is worth in \(currency.value), such as \"7.10\"")
                 continue
             }
@@ -297,7 +304,7 @@ private struct Check {
         return money
     }
 
-    private static func capitals(_ name: String) -> String {
+    private static func upperCaseHint(_ name: String) -> String {
         Currencies.exponent(name.uppercased()) == nil ? "" : ": write \(name.uppercased())"
     }
 
@@ -307,33 +314,33 @@ private struct Check {
         var kinds: [String: String] = [:]
         for name in Mapping.Kind.allCases.map(\.name) {
             for value in input.kinds[name] ?? [] {
-                let plain = mapping.plainKind(value.value)
+                let plain = mapping.normalisedKind(value.value)
                 if let other = kinds[plain], other != name {
-                    add(value.place, "\(key).kind.\(name)", "'\(value.value)' already stands for a \(other)")
+                    add(value.location, "\(key).kind.\(name)", "'\(value.value)' already stands for a \(other)")
                 }
                 kinds[plain] = kinds[plain] ?? name
             }
         }
-        if case .constant(let kind)? = input.kindAt, mapping.kinds[mapping.plainKind(kind.value)] == nil {
+        if case .constant(let kind)? = input.kindAt, mapping.kinds[mapping.normalisedKind(kind.value)] == nil {
             add(
-                kind.place, "\(key).kind.at",
+                kind.location, "\(key).kind.at",
                 "'\(kind.value)' is set as the kind of all records but is not a known kind, so every record would be skipped; known kinds: "
                     + mapping.kinds.keys.sorted().joined(separator: ", "))
         }
         if mapping.readsOrders && mapping.fields[.status] == nil {
             add(
-                input.topic.place, "\(key).fields.status",
+                input.topic.location, "\(key).fields.status",
                 "is required for an input with orders: a JSON pointer such as /status, or { value: counts } if all of them count"
             )
         }
         if case .constant(let status)? = input.fields["status"], !["counts", "gone"].contains(status.value) {
-            add(status.place, "\(key).fields.status", "'\(status.value)' is neither counts nor gone")
+            add(status.location, "\(key).fields.status", "'\(status.value)' is neither counts nor gone")
         }
         if input.format == .mapped && input.fields["amount"] != nil && input.fields["currency"] == nil
             && !money.rates.isEmpty
         {
             add(
-                input.topic.place, "\(key).fields.currency",
+                input.topic.location, "\(key).fields.currency",
                 "is required with money.rates: a JSON pointer such as /currency, or { value: \(money.currency) } if all amounts are in it"
             )
         }
@@ -341,7 +348,7 @@ private struct Check {
             money.rates[currency.value] == nil
         {
             add(
-                currency.place, "\(key).fields.currency",
+                currency.location, "\(key).fields.currency",
                 "'\(currency.value)' is neither money.currency (\(money.currency)) nor in money.rates: every amount would be rejected"
             )
         }
@@ -353,19 +360,19 @@ private struct Check {
             + settings.ladders.map(\.name.value)
         // Without an intake, these keys are free to be used as ladder names. They are harmless if no such ladder
         // exists.
-        let ofIntake = ["events", "intake"]
+        let intakeKeys = ["events", "intake"]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders)
         let own = outputs.allOutputs(ladders: [], hasIntake: hasIntake).map(\.key)
         let keys = own + ladders
-        for (key, topic) in settings.outputs.topics where !keys.contains(key) && !ofIntake.contains(key) {
+        for (key, topic) in settings.outputs.topics where !keys.contains(key) && !intakeKeys.contains(key) {
             add(
-                topic.place, "outputs.topics.\(key)",
+                topic.location, "outputs.topics.\(key)",
                 "there is no such output; known outputs: \(keys.sorted().joined(separator: ", "))")
         }
         for ladder in settings.ladders
         where Ruleset.reservedNames.contains(ladder.name.value) || own.contains(ladder.name.value) {
-            add(ladder.name.place, ladder.name.key, "the name '\(ladder.name.value)' is taken")
+            add(ladder.name.location, ladder.name.key, "the name '\(ladder.name.value)' is taken")
         }
         var seen: [String: String] = [:]
         // Topics that are not configured get default names, and other topics must not collide with those either.
@@ -373,13 +380,13 @@ private struct Check {
         for (key, topic) in defaults where settings.outputs.topics[key] == nil { seen[topic] = "the topic of \(key)" }
         for input in settings.inputs {
             if let other = seen[input.topic.value], other != "an input" {
-                add(input.topic.place, input.topic.key, "'\(input.topic.value)' is already \(other)")
+                add(input.topic.location, input.topic.key, "'\(input.topic.value)' is already \(other)")
             }
             seen[input.topic.value] = "an input"
         }
         for (key, topic) in settings.outputs.topics.sorted(by: { $0.key < $1.key }) {
             if let other = seen[topic.value] {
-                add(topic.place, "outputs.topics.\(key)", "'\(topic.value)' is already \(other)")
+                add(topic.location, "outputs.topics.\(key)", "'\(topic.value)' is already \(other)")
             }
             seen[topic.value] = "the topic of \(key)"
         }
@@ -387,26 +394,26 @@ private struct Check {
 
     /// Reports duplicate names, and too many ladders, warnings or rungs.
     func names(_ settings: Settings, _ ladderCount: Int, _ warningCount: Int) {
-        func twice(_ names: [Located<String>], _ what: String) {
+        func reportDuplicates(_ names: [Located<String>], _ what: String) {
             for (index, name) in names.enumerated() where names[..<index].contains(where: { $0.value == name.value }) {
-                add(name.place, name.key, "there is already a \(what) '\(name.value)'")
+                add(name.location, name.key, "there is already a \(what) '\(name.value)'")
             }
         }
-        twice(settings.ladders.map(\.name), "ladder")
-        twice(settings.warnings.map(\.name), "warning")
+        reportDuplicates(settings.ladders.map(\.name), "ladder")
+        reportDuplicates(settings.warnings.map(\.name), "warning")
         if ladderCount > Limits.ladders, let last = settings.ladders.last {
             add(
-                last.name.place, last.name.key,
+                last.name.location, last.name.key,
                 "there are \(ladderCount) ladders, including the preset's; at most \(Limits.ladders) are allowed")
         }
         if warningCount > Limits.warnings, let last = settings.warnings.last {
             add(
-                last.name.place, last.name.key,
+                last.name.location, last.name.key,
                 "there are \(warningCount) warnings, including the preset's; at most \(Limits.warnings) are allowed")
         }
         for ladder in settings.ladders where ladder.rungs.count > Limits.rungsPerLadder {
             add(
-                ladder.name.place, ladder.name.key,
+                ladder.name.location, ladder.name.key,
                 "the ladder has \(ladder.rungs.count) rungs; at most \(Limits.rungsPerLadder) are allowed")
         }
     }
@@ -434,8 +441,8 @@ private struct Check {
     }
 
     private func add(_ when: Located<String>?, _ rule: String, _ problem: RuleProblem, fallback: String) {
-        let place = when?.place(atByte: problem.offset, of: rule) ?? FileLocation(line: 1, column: 1)
-        add(place, when?.key ?? fallback, problem.message)
+        let location = when?.location(atByte: problem.offset, of: rule) ?? FileLocation(line: 1, column: 1)
+        add(location, when?.key ?? fallback, problem.message)
     }
 
     func emitFrom(_ settings: Settings) -> Int64? {
@@ -443,9 +450,9 @@ private struct Check {
         case nil: return settings.time.usesEventClock ? .min : nil
         case .firstStart: return nil
         case .earliest: return .min
-        case .instant(let text, let place):
-            if let instant = CivilTime.parse(text) { return instant }
-            add(place, "emit_from", "expected first-start, earliest or a time such as 2026-11-23T00:00:00Z")
+        case .timestamp(let text, let location):
+            if let time = CivilTime.parse(text) { return time }
+            add(location, "emit_from", "expected first-start, earliest or a time such as 2026-11-23T00:00:00Z")
             return nil
         }
     }

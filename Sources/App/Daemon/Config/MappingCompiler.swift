@@ -17,24 +17,24 @@ final class MappingCompiler {
     private var zones: [String: ZoneTable] = [:]
     private var zone: ZoneTable? { (own.zone ?? format?.zone).flatMap(zone) }
     /// The `zone` value that refers to the input's zone. Numeric times are then also read as local times in that zone.
-    private static let zoneOfInput = "input"
+    private static let inputZoneKeyword = "input"
 
     /// Compiles the mapping of one input. Returns nil if it has any problem.
     static func mapping(
         _ input: InputSettings, _ intake: IntakeSettings, _ key: String, _ money: MoneyRules, calendar: ZoneTable,
         _ problems: Problems
     ) -> SourceMapping? {
-        let before = problems.list.count
+        let problemsBefore = problems.list.count
         let compiler = MappingCompiler(intake, key, problems)
         let events = compiler.events()
-        if events.isEmpty && problems.list.count == before {
+        if events.isEmpty && problems.list.count == problemsBefore {
             problems.add(
-                intake.own.place, "\(key).events",
+                intake.own.location, "\(key).events",
                 "is required for this format: the events that a record contains, such as [{ type: order, fields: { … } }]"
             )
         }
-        let ready = intake.formatName == InputSettings.Format.mapped.rawValue ? nil : intake.formatName
-        let shop = (intake.own.shop ?? intake.format?.shop)?.value ?? ready ?? input.topic.value
+        let formatName = intake.formatName == InputSettings.Format.mapped.rawValue ? nil : intake.formatName
+        let shop = (intake.own.shop ?? intake.format?.shop)?.value ?? formatName ?? input.topic.value
         var mapping = SourceMapping(topic: input.topic.value, shop: shop, events: events, money: money)
         let layers = [intake.own, intake.format].compactMap { $0 }
         mapping.each = compiler.paths(layers.first { !$0.each.isEmpty }?.each ?? [])
@@ -43,7 +43,7 @@ final class MappingCompiler {
         mapping.backfills = (layers.lazy.compactMap(\.backfills).first ?? []).map(compiler.conditions)
         mapping.calendar = calendar
         compiler.checkMoney(mapping)
-        return problems.list.count == before ? mapping : nil
+        return problems.list.count == problemsBefore ? mapping : nil
     }
 
     private init(_ intake: IntakeSettings, _ key: String, _ problems: Problems) {
@@ -51,9 +51,9 @@ final class MappingCompiler {
     }
 
     /// Reports a problem unless it has already been reported, which happens if several events share a field.
-    private func add(_ place: FileLocation, _ key: String, _ message: String) {
-        let isTold = problems.list.contains { $0.place == place && $0.key == key && $0.message == message }
-        if !isTold { problems.add(place, key, message) }
+    private func add(_ location: FileLocation, _ key: String, _ message: String) {
+        let isReported = problems.list.contains { $0.location == location && $0.key == key && $0.message == message }
+        if !isReported { problems.add(location, key, message) }
     }
 
     private func zone(_ name: Located<String>) -> ZoneTable? {
@@ -62,7 +62,7 @@ final class MappingCompiler {
             return zone
         }
         add(
-            name.place, name.key,
+            name.location, name.key,
             "unknown time zone '\(name.value)': use a name such as Europe/Berlin (package tzdata)")
         return nil
     }
@@ -71,37 +71,39 @@ final class MappingCompiler {
 
     private func events() -> [SourceMapping.Event] {
         var events = own.events.map { event($0, [$0.fields, own.fields, format?.fields ?? [:]]) }
-        events += named(own, at: own.kindAt.isEmpty ? format?.kindAt ?? [] : own.kindAt, isOwn: true)
+        events += shortFormEvents(own, at: own.kindAt.isEmpty ? format?.kindAt ?? [] : own.kindAt, isOwn: true)
         guard let format else { return events }
         events += format.events.map { event($0, [own.fields, $0.fields, format.fields]) }
-        events += named(format, at: own.kindAt.isEmpty ? format.kindAt : own.kindAt, isOwn: false)
+        events += shortFormEvents(format, at: own.kindAt.isEmpty ? format.kindAt : own.kindAt, isOwn: false)
         return events
     }
 
     private func event(_ written: Written.Event, _ layers: [[String: [Written.Source]]]) -> SourceMapping.Event {
         let kind = SourceMapping.Kind(rawValue: written.kind) ?? .skip
-        var event = make(kind, written.when.map(conditions), layers, written.place, written.key)
+        var event = makeEvent(kind, written.when.map(conditions), layers, written.location, written.key)
         event.addsToOrder = written.addsToOrder
         return event
     }
 
     /// Builds the events of the short form, in which `kind` lists the names for each kind.
-    private func named(_ written: Written, at places: [Located<String>], isOwn: Bool) -> [SourceMapping.Event] {
+    private func shortFormEvents(_ written: Written, at writtenPaths: [Located<String>], isOwn: Bool) -> [SourceMapping
+        .Event]
+    {
         if let constant = own.constantKind ?? written.constantKind { return constantKind(constant, isOwn: isOwn) }
         let kinds = Written.eventKinds.filter { written.kinds[$0]?.isEmpty == false }
         if kinds.isEmpty { return [] }
-        if places.isEmpty {
+        if writtenPaths.isEmpty {
             add(
-                written.place, "\(key).kind.at",
+                written.location, "\(key).kind.at",
                 "is required: the path of the value that identifies a record's kind, such as /event")
             return []
         }
-        let paths = paths(places)
+        let paths = paths(writtenPaths)
         return kinds.compactMap { name in
             // The input's own names for a kind replace the format's names.
             guard let kind = SourceMapping.Kind(rawValue: name), isOwn || own.kinds[name] == nil else { return nil }
-            let condition = SourceMapping.Condition(places: paths, patterns: patterns(written.kinds[name] ?? []))
-            return make(kind, [[condition]], layers(of: name), written.place, "\(key).kind.\(name)")
+            let condition = SourceMapping.Condition(paths: paths, patterns: patterns(written.kinds[name] ?? []))
+            return makeEvent(kind, [[condition]], layers(of: name), written.location, "\(key).kind.\(name)")
         }
     }
 
@@ -110,28 +112,28 @@ final class MappingCompiler {
         guard isOwn == (own.constantKind != nil) else { return [] }
         guard let kind = SourceMapping.Kind(rawValue: name.value) else {
             add(
-                name.place, name.key, "'\(name.value)' is not one of \(Written.eventKinds.joined(separator: ", "))")
+                name.location, name.key, "'\(name.value)' is not one of \(Written.eventKinds.joined(separator: ", "))")
             return []
         }
-        return [make(kind, [], layers(of: name.value), name.place, name.key)]
+        return [makeEvent(kind, [], layers(of: name.value), name.location, name.key)]
     }
 
     /// Returns the field layers for a kind in the short form. They include the fields of the format's event of that
     /// kind.
     private func layers(of kind: String) -> [[String: [Written.Source]]] {
-        let ready = format?.events.first { $0.kind == kind }?.fields ?? [:]
-        return [own.fields, ready, format?.fields ?? [:]]
+        let formatFields = format?.events.first { $0.kind == kind }?.fields ?? [:]
+        return [own.fields, formatFields, format?.fields ?? [:]]
     }
 
-    private func make(
+    private func makeEvent(
         _ kind: SourceMapping.Kind, _ when: [[SourceMapping.Condition]], _ layers: [[String: [Written.Source]]],
-        _ place: FileLocation, _ key: String
+        _ location: FileLocation, _ key: String
     ) -> SourceMapping.Event {
         var event = SourceMapping.Event(kind: kind, when: when)
         if kind == .skip { return event }
         for field in Field.allCases {
             let sources = layers.flatMap { layer in
-                (layer[field.name] ?? []).compactMap { source(inUnit($0, field, layer), field) }
+                (layer[field.name] ?? []).compactMap { source(resolvingUnit($0, field, layer), field) }
             }
             if !sources.isEmpty { event.fields[field] = sources }
         }
@@ -144,7 +146,7 @@ final class MappingCompiler {
         }
         for field in required where !layers.contains(where: { $0[field.name]?.isEmpty == false }) {
             add(
-                place, key,
+                location, key,
                 "an event of type \(kind.rawValue) needs the field '\(field.name)': set its path under 'fields'")
         }
         return event
@@ -154,7 +156,7 @@ final class MappingCompiler {
 
     /// Handles a source without a unit, which probably has the unit of its related field. `updated_at` inherits the
     /// unit of `occurred_at`. `returned` must state its unit if `amount` is in minor units.
-    private func inUnit(_ written: Written.Source, _ field: Field, _ layer: [String: [Written.Source]])
+    private func resolvingUnit(_ written: Written.Source, _ field: Field, _ layer: [String: [Written.Source]])
         -> Written.Source
     {
         var written = written
@@ -162,74 +164,76 @@ final class MappingCompiler {
         if field == .updatedAt { written.unit = layer[Field.occurredAt.name]?.lazy.compactMap(\.unit).first }
         if field == .returned, layer[Field.amount.name]?.contains(where: { $0.unit == "minor" }) == true {
             switch written.origin {
-            case .at(let places): if let place = places.first { addUnclear(place) }
-            case .sum(let places, _): if let place = places.first { addUnclear(place) }
+            case .at(let writtenPaths): if let writtenPath = writtenPaths.first { reportMissingUnit(writtenPath) }
+            case .sum(let writtenPaths, _): if let writtenPath = writtenPaths.first { reportMissingUnit(writtenPath) }
             case .constant, .join, .owner, .nobody: break
             }
         }
         return written
     }
 
-    private func addUnclear(_ returned: Located<String>) {
-        add(returned.place, returned.key, "the amount is in 'unit: minor': set 'unit: minor' or 'unit: major' here too")
+    private func reportMissingUnit(_ returned: Located<String>) {
+        add(
+            returned.location, returned.key,
+            "the amount is in 'unit: minor': set 'unit: minor' or 'unit: major' here too")
     }
 
     private func source(_ written: Written.Source, _ field: Field) -> SourceMapping.Source? {
-        var reading = SourceMapping.Reading()
+        var reading = SourceMapping.ReadOptions()
         reading.scale = written.unit.flatMap(TimeScale.init(rawValue:))
-        reading.hasAnyScale = written.unit == "any"
-        let isOfInput = written.zone?.value == MappingCompiler.zoneOfInput
-        reading.zone = written.unit == "utc" ? .utc : isOfInput ? zone : written.zone.flatMap(zone) ?? zone
-        reading.isLocal = written.zone != nil && !isOfInput
-        reading.isLocalUnlessTold = isOfInput && zone != nil
+        reading.infersScale = written.unit == "any"
+        let usesInputZone = written.zone?.value == MappingCompiler.inputZoneKeyword
+        reading.zone = written.unit == "utc" ? .utc : usesInputZone ? zone : written.zone.flatMap(zone) ?? zone
+        reading.isLocal = written.zone != nil && !usesInputZone
+        reading.isLocalUnlessTyped = usesInputZone && zone != nil
         reading.earlier = written.earlier ?? 0
         reading.decimalScale = written.scale
-        reading.decimalSign = written.decimal?.utf8.first
+        reading.decimalSeparator = written.decimal?.utf8.first
         reading.isMinor = written.unit == "minor"
         reading.digits = written.digits
         reading.isLowercased = written.isLowercased
-        reading.idSign = written.after?.utf8.first
+        reading.idSeparator = written.after?.utf8.first
         // A lower-cased customer id is an email address, which identifies the same person in every shop, so it does not
         // get the shop's prefix.
-        let isOfShop = field == .orderID || field == .customerID && !written.isLowercased
-        reading.prefix = (written.prefix ?? (isOfShop ? own.prefix ?? format?.prefix : nil))?.value ?? ""
+        let usesShopPrefix = field == .orderID || field == .customerID && !written.isLowercased
+        reading.prefix = (written.prefix ?? (usesShopPrefix ? own.prefix ?? format?.prefix : nil))?.value ?? ""
         if !written.statuses.isEmpty {
             func names(_ kind: String) -> [TextPattern] { patterns(written.statuses[kind] ?? []) }
             reading.statuses = .init(counts: names("counts"), gone: names("gone"), pending: names("pending"))
-            reading.statuses.leavesOthers = written.leavesOthers
+            reading.statuses.fallsThrough = written.fallsThrough
         }
         switch written.origin {
-        case .at(let places):
-            let paths = paths(places)
+        case .at(let writtenPaths):
+            let paths = paths(writtenPaths)
             return paths.isEmpty ? nil : .at(paths, reading)
         case .constant(let text): return .constant(text.value)
-        case .sum(let places, let times):
-            let paths = paths(places)
-            if times != nil, let place = zip(places, paths).first(where: { !$1.endsInName })?.0 {
+        case .sum(let writtenPaths, let times):
+            let paths = paths(writtenPaths)
+            if times != nil, let writtenPath = zip(writtenPaths, paths).first(where: { !$1.endsInName })?.0 {
                 add(
-                    place.place, place.key,
+                    writtenPath.location, writtenPath.key,
                     "with 'times', the path must end in a member name, such as /products/*/price")
             }
-            return paths.isEmpty ? nil : .sum(paths, times: times.map { Name($0.value.utf8) }, reading)
-        case .join(let places): return .join(paths(places))
+            return paths.isEmpty ? nil : .sum(paths, times: times.map { MemberName($0.value.utf8) }, reading)
+        case .join(let writtenPaths): return .join(paths(writtenPaths))
         case .owner: return .owner
-        case .nobody: return .nobody
+        case .nobody: return .anonymous
         }
     }
 
     private func patterns(_ values: [Written.Value]) -> [TextPattern] {
-        values.map { $0.value.map { TextPattern($0) } ?? .nothing }
+        values.map { $0.value.map { TextPattern($0) } ?? .absent }
     }
 
     private func conditions(_ written: [Written.Condition]) -> [SourceMapping.Condition] {
-        written.map { .init(places: paths($0.places), patterns: patterns($0.values), unlike: paths($0.unlike)) }
+        written.map { .init(paths: paths($0.paths), patterns: patterns($0.values), unlike: paths($0.unlike)) }
     }
 
-    private func paths(_ places: [Located<String>]) -> [RecordPath] { places.compactMap(path) }
+    private func paths(_ writtenPaths: [Located<String>]) -> [RecordPath] { writtenPaths.compactMap(path) }
 
-    private func path(_ place: Located<String>) -> RecordPath? {
-        do throws(RecordPath.Problem) { return try RecordPath(place.value) } catch {
-            add(place.place(atByte: error.offset, of: place.value), place.key, error.message)
+    private func path(_ writtenPath: Located<String>) -> RecordPath? {
+        do throws(RecordPath.Problem) { return try RecordPath(writtenPath.value) } catch {
+            add(writtenPath.location(atByte: error.offset, of: writtenPath.value), writtenPath.key, error.message)
             return nil
         }
     }
@@ -242,15 +246,15 @@ final class MappingCompiler {
             guard case .constant(let code) = source.origin else { continue }
             if code.value != mapping.money.currency && mapping.money.rates[code.value] == nil {
                 add(
-                    code.place, code.key,
+                    code.location, code.key,
                     "'\(code.value)' is neither money.currency (\(mapping.money.currency)) nor in money.rates: every amount would be rejected"
                 )
             }
         }
-        let isOpen = mapping.events.contains { $0.fields[.amount] != nil && $0.fields[.currency] == nil }
-        if isOpen && !mapping.money.rates.isEmpty {
+        let lacksCurrency = mapping.events.contains { $0.fields[.amount] != nil && $0.fields[.currency] == nil }
+        if lacksCurrency && !mapping.money.rates.isEmpty {
             add(
-                own.place, "\(key).fields.currency",
+                own.location, "\(key).fields.currency",
                 "is required with money.rates: a path such as /currency, or { value: \(mapping.money.currency) } if all amounts are in it"
             )
         }

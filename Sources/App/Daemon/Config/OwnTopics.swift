@@ -9,29 +9,29 @@ struct OwnTopics {
     /// Whether any input goes through the intake.
     let hasIntake: Bool
 
-    /// Returns the topics to create. The settings that `TopicPreparation.ownTopic` checks are explicit, so they do not
+    /// Returns the topics to create. The settings that `TopicPreparation.ownTopicProblem` checks are explicit, so they do not
     /// depend on the brokers' defaults.
     func specifications(
         partitions: Int32, largestInput: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {
-        let stamped = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
+        let baseSettings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
         let events = outputs.eventTopics(ladders: ladders).sorted()
-        return events.map { TopicSpecification(name: $0, partitions: partitions, configuration: stamped) } + [
+        return events.map { TopicSpecification(name: $0, partitions: partitions, configuration: baseSettings) } + [
             TopicSpecification(
                 name: outputs.deadLetters, partitions: partitions,
-                configuration: stamped + [
-                    ("max.message.bytes", String(largestInput + Limits.letterMarginBytes))
+                configuration: baseSettings + [
+                    ("max.message.bytes", String(largestInput + Limits.deadLetterMarginBytes))
                 ]),
             TopicSpecification(
                 name: outputs.journal, partitions: partitions,
-                configuration: stamped + [("retention.ms", "-1"), ("retention.bytes", "-1")]),
+                configuration: baseSettings + [("retention.ms", "-1"), ("retention.bytes", "-1")]),
             TopicSpecification(
                 name: outputs.versions, partitions: 1,
-                configuration: [stamped[0], ("cleanup.policy", "compact")]),
-        ] + (hasIntake ? ofTheIntake(partitions, brokers) : [])
+                configuration: [baseSettings[0], ("cleanup.policy", "compact")]),
+        ] + (hasIntake ? intakeTopics(partitions, brokers) : [])
     }
 
-    private func ofTheIntake(_ partitions: Int32, _ brokers: [String: String]) -> [TopicSpecification] {
+    private func intakeTopics(_ partitions: Int32, _ brokers: [String: String]) -> [TopicSpecification] {
         // Events keep the timestamps of their source records, which may be years old, so the timestamp bounds are
         // lifted. Brokers before 3.6 have a single bound for both directions, which is unlimited by default.
         let bounds = ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"].filter {

@@ -5,23 +5,23 @@ import Synchronization
 
 enum ZoneLoader {
     /// Serialises loading, because each load briefly changes the time zone of the whole process.
-    private static let zone = Mutex(())
+    private static let lock = Mutex(())
 
     /// Returns the zone's table, or nil if the system has no such zone. This briefly sets TZ, so the daemon calls it
     /// before it starts any thread.
     static func load(_ name: String) -> ZoneTable? {
         if name == "UTC" { return .utc }
-        return zone.withLock { _ in read(name) }
+        return lock.withLock { _ in read(name) }
     }
 
     private static func read(_ name: String) -> ZoneTable? {
         let isName = !name.isEmpty && !name.contains("..") && !name.hasPrefix("/") && !name.hasPrefix(":")
         guard isName, isZoneFile("/usr/share/zoneinfo/\(name)") else { return nil }
-        let before = getenv("TZ").map { String(cString: $0) }
+        let previousZone = getenv("TZ").map { String(cString: $0) }
         setenv("TZ", ":\(name)", 1)
         tzset()
         defer {
-            if let before { setenv("TZ", before, 1) } else { unsetenv("TZ") }
+            if let previousZone { setenv("TZ", previousZone, 1) } else { unsetenv("TZ") }
             tzset()
         }
         // Sample the offset once a day. Where two days differ, a binary search finds the transition to the second.

@@ -67,8 +67,10 @@ extension DaemonMetrics {
     /// The lag of every partition. A partition with no fetched record takes the lag time of the shard or intake that
     /// reads it.
     private var lags: [PartitionLag] {
-        var readers = workers.flatMap(\.shards).sorted { $0.index < $1.index }.map { ($0.inputs, $0.waitsSince) }
-        if let intake = intake?.intake, intake.isHere { readers.append((intake.sources, intake.waitsSince)) }
+        var readers = workers.flatMap(\.shards).sorted { $0.index < $1.index }.map { ($0.inputs, $0.waitingSince) }
+        if let intake = intake?.intake, intake.isLocal {
+            readers.append((intake.sources, intake.oldestPendingTimestamp))
+        }
         return readers.flatMap { lags, since in
             lags.map {
                 var lag = $0
@@ -111,6 +113,6 @@ extension DaemonMetrics {
         metrics.add("rfmd_emission_errors_total", .counter, "Failed worker transactions.", errors.samples)
         metrics.add(
             "rfmd_dlq_records_total", .counter, "Dead letters that were sent, including the intake's.",
-            byReason { totals.sent.letters[$0] ?? 0 })
+            byReason { totals.sent.deadLetters[$0] ?? 0 })
     }
 }

@@ -13,13 +13,13 @@ struct DaemonMetrics {
         /// The memory limit of this process, in bytes.
         var memory: Int
         /// `limits.bytes_per_shard`, or nil if it is not set.
-        var shardState: Int?
+        var bytesPerShard: Int?
         /// The snapshot interval in milliseconds.
         var snapshotEvery: Int64
         /// When the configuration was loaded, in milliseconds since the Unix epoch.
-        var readAt = TrustedClock.machine().real
+        var loadedAt = TrustedClock.systemClocks().real
         /// Whether a newer configuration was rejected.
-        var isOutdated = false
+        var lastReloadFailed = false
     }
 
     var workers: [WorkerStatus]
@@ -27,7 +27,7 @@ struct DaemonMetrics {
     var isReady: Bool
     var settings: Settings
     /// The wall-clock time in milliseconds since the Unix epoch. `elapsed` is the monotonic time, for intervals.
-    var now = TrustedClock.machine().real
+    var now = TrustedClock.systemClocks().real
     var elapsed = TrustedClock.monotonic()
 
     var text: String {
@@ -38,14 +38,14 @@ struct DaemonMetrics {
         metrics.add("rfmd_ready", .gauge, "1 if /readyz reports that records are being processed.", isReady ? 1 : 0)
         metrics.add(
             "rfmd_config_last_reload_successful", .gauge, "0 if the last configuration reload was rejected.",
-            settings.isOutdated ? 0 : 1)
+            settings.lastReloadFailed ? 0 : 1)
         metrics.add(
             "rfmd_config_last_reload_success_timestamp_seconds", .gauge,
-            "When the active configuration was loaded.", Double(settings.readAt) / 1_000)
+            "When the active configuration was loaded.", Double(settings.loadedAt) / 1_000)
         addRecords(to: &metrics)
         addInputs(to: &metrics)
         addOutputs(to: &metrics)
-        addTrouble(to: &metrics)
+        addRecoveries(to: &metrics)
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
         if let intake { addIntake(intake, to: &metrics) }
@@ -75,7 +75,7 @@ struct DaemonMetrics {
             "rfmd_records_rejected_total", .counter, "Records that shards rejected, by reason.", byReason { counts[$0] }
         )
         metrics.add("rfmd_events_total", .counter, "Events that were sent.", Double(totals.events))
-        metrics.add("rfmd_dead_letters_total", .counter, "Dead letters that were sent.", Double(totals.letters))
+        metrics.add("rfmd_dead_letters_total", .counter, "Dead letters that were sent.", Double(totals.deadLetters))
         metrics.add(
             "rfmd_deadlines_fired_total", .counter, "Customer re-evaluations that a timer triggered.",
             Double(totals.deadlines))
@@ -95,7 +95,7 @@ struct DaemonMetrics {
             totals.emissions)
     }
 
-    private func addTrouble(to metrics: inout MetricsText) {
+    private func addRecoveries(to metrics: inout MetricsText) {
         let totals = StatusLine.sum(workers).1
         metrics.add(
             "rfmd_recoveries_total", .counter, "Worker restarts from the last commit.",
@@ -135,7 +135,7 @@ struct DaemonMetrics {
         add("rfmd_customers", "Customers in a shard.", to: &metrics) { Double($0.customers) }
         add("rfmd_timers_pending", "Customers in a shard with a pending timer.", to: &metrics) { Double($0.deadlines) }
         add("rfmd_state_bytes", "Memory used by a shard's state.", to: &metrics) { Double($0.stateBytes) }
-        if let limit = settings.shardState {
+        if let limit = settings.bytesPerShard {
             metrics.add(
                 "rfmd_state_limit_bytes", .gauge, "Memory limit for a shard's state (limits.bytes_per_shard).",
                 Double(limit))
@@ -147,7 +147,7 @@ struct DaemonMetrics {
         add(
             "rfmd_lag_seconds", "Age of a shard's oldest uncommitted record; 0 if there is none, absent while unknown.",
             to: &metrics
-        ) { shard in shard.lag.flatMap { seconds(lag: $0, since: shard.waitsSince) } }
+        ) { shard in shard.lag.flatMap { seconds(lag: $0, since: shard.waitingSince) } }
         add("rfmd_clock_timestamp_seconds", "Time up to which a shard has evaluated its customers.", to: &metrics) {
             $0.clock.map { Double($0) / 1_000 }
         }
@@ -186,7 +186,7 @@ struct DaemonMetrics {
     private func addIntake(_ status: WorkerStatus, to metrics: inout MetricsText) {
         let intake = status.intake ?? IntakeStatus()
         let unused = intake.unused.total
-        metrics.add("rfmd_intake_here", .gauge, "1 if this process runs the intake.", intake.isHere ? 1 : 0)
+        metrics.add("rfmd_intake_here", .gauge, "1 if this process runs the intake.", intake.isLocal ? 1 : 0)
         metrics.add(
             "rfmd_intake_records_total", .counter, "Source records that the intake has read, by result.",
             [
@@ -199,20 +199,20 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_intake_events_total", .counter, "Events that the intake produced from source records.",
             Double(intake.events))
-        guard intake.isHere else { return }
+        guard intake.isLocal else { return }
         metrics.add(
             "rfmd_intake_waits", .gauge, "1 if the intake is blocked by a record that it cannot read yet.",
             intake.problem == nil ? 0 : 1)
         if let lag = intake.lag {
             metrics.add("rfmd_intake_lag_records", .gauge, "Unprocessed records in the sources.", Double(lag))
-            if let seconds = seconds(lag: lag, since: intake.waitsSince) {
+            if let seconds = seconds(lag: lag, since: intake.oldestPendingTimestamp) {
                 metrics.add("rfmd_intake_lag_seconds", .gauge, "Age of the oldest unprocessed source record.", seconds)
             }
         }
-        if let instant = intake.readUntil {
+        if let watermark = intake.readUntil {
             metrics.add(
                 "rfmd_intake_read_until_timestamp_seconds", .gauge, "When every source was last read to its end.",
-                Double(instant) / 1_000)
+                Double(watermark) / 1_000)
         }
     }
 }
@@ -220,7 +220,7 @@ struct DaemonMetrics {
 extension DaemonMetrics.Settings {
     init(_ configuration: Configuration) {
         self.init(
-            memory: MemoryLimit.bytes(), shardState: configuration.version.limits.bytes,
+            memory: MemoryLimit.bytes(), bytesPerShard: configuration.version.limits.bytes,
             snapshotEvery: configuration.settings.snapshots.every)
     }
 }

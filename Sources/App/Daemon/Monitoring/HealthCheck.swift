@@ -8,9 +8,9 @@ struct HealthCheck {
 
     init(_ name: String, _ problem: String?) { (self.name, self.problem) = (name, problem) }
 
-    static func answer(_ checks: [HealthCheck], _ question: HTTPRequest) -> HTTPResponse {
+    static func response(_ checks: [HealthCheck], _ request: HTTPRequest) -> HTTPResponse {
         let failed = checks.contains { $0.problem != nil }
-        if !failed && question.parameters["verbose"] == nil { return HTTPResponse(200, "ok\n") }
+        if !failed && request.parameters["verbose"] == nil { return HTTPResponse(200, "ok\n") }
         let lines = checks.map { check in
             check.problem.map { "[-]\(check.name) failed: \($0)\n" } ?? "[+]\(check.name) ok\n"
         }
@@ -19,8 +19,8 @@ struct HealthCheck {
 
     /// Returns the threshold in the query parameter, `.max` if it is absent, or nil if it is not a non-negative
     /// integer.
-    static func most(_ parameter: String, _ question: HTTPRequest) -> Int64? {
-        guard let text = question.parameters[parameter] else { return .max }
+    static func threshold(_ parameter: String, _ request: HTTPRequest) -> Int64? {
+        guard let text = request.parameters[parameter] else { return .max }
         return Int64(text).flatMap { $0 < 0 ? nil : $0 }
     }
 }

@@ -6,14 +6,14 @@ struct ProcessMetrics {
     var cpuSeconds: Double
     var residentBytes: Double
     var openFiles: Double
-    var mostFiles: Double
+    var maxFiles: Double
     /// The start time in seconds since the Unix epoch.
     var startedAt: Double
 
     /// The Unix time of the first access. `recordStart` triggers that access during start-up.
     private static let start = Double(time(nil))
 
-    static func noteStart() { _ = start }
+    static func recordStart() { _ = start }
 
     static func now() -> ProcessMetrics {
         var usage = rusage()
@@ -23,13 +23,13 @@ struct ProcessMetrics {
         func seconds(_ time: timeval) -> Double { Double(time.tv_sec) + Double(time.tv_usec) / 1e6 }
         return ProcessMetrics(
             cpuSeconds: seconds(usage.ru_utime) + seconds(usage.ru_stime), residentBytes: residentBytes(),
-            openFiles: openFiles(), mostFiles: Double(files.rlim_cur), startedAt: start)
+            openFiles: openFiles(), maxFiles: Double(files.rlim_cur), startedAt: start)
     }
 
     /// Returns the resident set size. It is the second field of /proc/self/statm, which counts pages.
     private static func residentBytes() -> Double {
-        let figures = MemoryLimit.text(of: "/proc/self/statm")?.split(separator: " ") ?? []
-        return figures.count > 1 ? (Double(figures[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
+        let fields = MemoryLimit.contents(of: "/proc/self/statm")?.split(separator: " ") ?? []
+        return fields.count > 1 ? (Double(fields[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
     }
 
     private static func openFiles() -> Double {
@@ -46,7 +46,7 @@ struct ProcessMetrics {
             "process_cpu_seconds_total", .counter, "Total user and system CPU time spent in seconds.", cpuSeconds)
         metrics.add("process_resident_memory_bytes", .gauge, "Resident memory size in bytes.", residentBytes)
         metrics.add("process_open_fds", .gauge, "Number of open file descriptors.", openFiles)
-        metrics.add("process_max_fds", .gauge, "Maximum number of open file descriptors.", mostFiles)
+        metrics.add("process_max_fds", .gauge, "Maximum number of open file descriptors.", maxFiles)
         metrics.add(
             "process_start_time_seconds", .gauge, "Start time of the process since unix epoch in seconds.", startedAt)
     }

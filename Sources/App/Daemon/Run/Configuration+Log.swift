@@ -6,7 +6,9 @@ import Telemetry
 extension Configuration {
     /// Logs the same warnings that `rfmd validate` prints.
     func logWarnings(to logger: Logger) {
-        for warning in doubts { logger.warning(logCode(forKey: warning.key), warning.message, [("key", warning.key)]) }
+        for warning in validationWarnings {
+            logger.warning(logCode(forKey: warning.key), warning.message, [("key", warning.key)])
+        }
     }
 
     /// Returns the code of the warning about `key`. The key identifies the warning, because its text may be reworded.
@@ -15,7 +17,8 @@ extension Configuration {
         case "kafka.properties.transaction.timeout.ms":
             let property = settings.kafka.properties.first { $0.name == "transaction.timeout.ms" }
             let timeout = Int64(property?.value.value ?? "") ?? 0
-            return timeout < ClientOptions.transactionTimeout ? .transactionTimeoutShort : .transactionTimeoutLong
+            return timeout < ClientOptions.defaultTransactionTimeout
+                ? .transactionTimeoutShort : .transactionTimeoutLong
         case "kafka.properties.statistics.interval.ms": return .statisticsIgnored
         case "kafka.properties.sasl.mechanism", "kafka.properties.sasl.mechanisms": return .scramUnsupported
         case "schema_registry.url": return .registryPasswordUnencrypted

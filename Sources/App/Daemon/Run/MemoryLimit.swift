@@ -9,12 +9,12 @@ enum MemoryLimit {
     static func bytes(root: String = "", machine: Int = sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)))
         -> Int
     {
-        ([machine] + groupLimits(root)).min() ?? machine
+        ([machine] + cgroupLimits(root)).min() ?? machine
     }
 
     /// Returns the memory limits of this process's cgroups and their ancestors, for cgroup v2 and v1.
-    private static func groupLimits(_ root: String) -> [Int] {
-        guard let groups = text(of: root + "/proc/self/cgroup") else { return [] }
+    private static func cgroupLimits(_ root: String) -> [Int] {
+        guard let groups = contents(of: root + "/proc/self/cgroup") else { return [] }
         var limits: [Int] = []
         for line in groups.split(separator: "\n") {
             let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
@@ -29,7 +29,7 @@ enum MemoryLimit {
                 let folder = ([mount] + path.map(String.init)).joined(separator: "/")
                 // A file may contain `max`, which means no limit.
                 limits += files.compactMap {
-                    text(of: "\(folder)/\($0)")?.split(separator: "\n").first.flatMap { Int($0) }
+                    contents(of: "\(folder)/\($0)")?.split(separator: "\n").first.flatMap { Int($0) }
                 }
                 if path.popLast() == nil { break }
             }
@@ -38,7 +38,7 @@ enum MemoryLimit {
     }
 
     /// Reads up to 16 KiB of a file. The size is fixed because files in /proc and /sys report a size of 0.
-    static func text(of path: String) -> String? {
+    static func contents(of path: String) -> String? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
         var bytes = [UInt8](repeating: 0, count: 16_384)
@@ -47,42 +47,43 @@ enum MemoryLimit {
 
     /// Returns a value for `limits.bytes_per_shard` that lets one process hold all partitions and leaves a quarter of
     /// the memory for everything else.
-    static func fitting(partitions: Int, memory: Int) -> String {
+    static func suggestedBudget(partitions: Int, memory: Int) -> String {
         ByteSize.text(max(1, (memory / 4 * 3 / max(1, partitions)) >> 20) << 20)
     }
 
     /// Checks `limits.bytes_per_shard` against the memory of one process that owns all partitions, as it does when the
     /// other members of its group are gone.
-    static func word(bytesPerShard: Int, partitions: Int, memory: Int) -> (isTooMuch: Bool, fields: [(String, String)])
-    {
-        let (together, overflow) = bytesPerShard.multipliedReportingOverflow(by: partitions)
+    static func checkBudget(bytesPerShard: Int, partitions: Int, memory: Int) -> (
+        exceedsMemory: Bool, fields: [(String, String)]
+    ) {
+        let (total, overflow) = bytesPerShard.multipliedReportingOverflow(by: partitions)
         return (
-            overflow || together > memory,
+            overflow || total > memory,
             [
                 ("bytes_per_shard", ByteSize.text(bytesPerShard)), ("partitions", String(partitions)),
-                ("together", overflow ? "more than can be counted" : ByteSize.text(together)),
+                ("together", overflow ? "more than can be counted" : ByteSize.text(total)),
                 ("memory_mib", String(memory >> 20)),
             ]
         )
     }
 
-    static func tellBudget(_ limits: StateLimits, partitions: Int, _ logger: Logger) {
+    static func logBudget(_ limits: StateLimits, partitions: Int, _ logger: Logger) {
         let memory = bytes()
         guard let budget = limits.bytes else {
             logger.notice(
                 .stateUnbounded,
                 "the state is not bounded: running out of memory ends this process; set limits.bytes_per_shard to reject records instead",
-                [("fits", fitting(partitions: partitions, memory: memory)), ("partitions", String(partitions))])
+                [("fits", suggestedBudget(partitions: partitions, memory: memory)), ("partitions", String(partitions))])
             return
         }
-        let word = word(bytesPerShard: budget, partitions: partitions, memory: memory)
-        if word.isTooMuch {
+        let check = checkBudget(bytesPerShard: budget, partitions: partitions, memory: memory)
+        if check.exceedsMemory {
             logger.warning(
                 .stateLimitExceedsMemory,
                 "limits.bytes_per_shard is too high: the state of all partitions may exceed the available memory",
-                word.fields)
+                check.fields)
         } else {
-            logger.notice(.stateBounded, "the state is bounded", word.fields)
+            logger.notice(.stateBounded, "the state is bounded", check.fields)
         }
     }
 }

@@ -6,7 +6,7 @@ import Model
 enum ProcessSetup {
     /// Opens /dev/null on each closed standard stream. Otherwise the next file or socket would get that descriptor and
     /// receive the program's output. Writing to such a stream still fails, as it should.
-    static func keepStandardStreams() {
+    static func reserveStandardStreams() {
         for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
             _ = open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY)
         }
@@ -14,13 +14,13 @@ enum ProcessSetup {
 
     /// Makes a crash (a bug, or out of memory) print one line instead of a stack trace. The system still writes a core
     /// file if it is configured to. Set $SWIFT_BACKTRACE to get the stack trace.
-    static func endCrashesPlainly() {
-        if let wish = getenv("SWIFT_BACKTRACE"), !String(cString: wish).contains("enable=no") { return }
+    static func installCrashHandler() {
+        if let setting = getenv("SWIFT_BACKTRACE"), !String(cString: setting).contains("enable=no") { return }
         var all = sigset_t()
         sigemptyset(&all)
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV] {
             var action = sigaction()
-            action.__sigaction_handler.sa_handler = ProcessSetup.crashed
+            action.__sigaction_handler.sa_handler = ProcessSetup.crashHandler
             action.sa_flags = Int32(bitPattern: UInt32(SA_RESETHAND)) | SA_ONSTACK
             sigaction(number, &action, nil)
             sigaddset(&all, number)
@@ -32,7 +32,7 @@ enum ProcessSetup {
     /// The crash handler, which may only call async-signal-safe functions. It raises the signal again, so that the
     /// default action terminates the process when the handler returns. This is needed for external signals, such as
     /// that of systemd's watchdog, because they have no faulting instruction that would run again.
-    private static let crashed: @convention(c) (Int32) -> Void = { number in
+    private static let crashHandler: @convention(c) (Int32) -> Void = { number in
         let text: StaticString =
             "rfmd: crashed because of a bug or a lack of memory. Set SWIFT_BACKTRACE=enable=yes for a stack trace.\n"
         _ = write(STDERR_FILENO, text.utf8Start, text.utf8CodeUnitCount)
@@ -46,23 +46,23 @@ enum ProcessSetup {
 
     /// Raises the open file limit to its maximum. Returns an error message if that limit or the address space limit is
     /// too low for the broker connections and workers.
-    static func limitProblem() -> String? {
+    static func checkResourceLimits() -> String? {
         var files = rlimit()
         let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
         if getrlimit(kind, &files) == 0 {
             files.rlim_cur = files.rlim_max
             _ = setrlimit(kind, &files)
-            if files.rlim_max < UInt(Limits.leastOpenFiles) {
-                return "only \(files.rlim_max) files may be open, and at least \(Limits.leastOpenFiles) are needed: "
+            if files.rlim_max < UInt(Limits.minOpenFiles) {
+                return "only \(files.rlim_max) files may be open, and at least \(Limits.minOpenFiles) are needed: "
                     + "raise LimitNOFILE= of the service, or ulimit -n"
             }
         }
         var memory = rlimit()
         if getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &memory) == 0,
-            memory.rlim_cur < UInt(Limits.leastAddressBytes)
+            memory.rlim_cur < UInt(Limits.minAddressSpaceBytes)
         {
             return
-                "the address space is limited to \(memory.rlim_cur >> 20) MiB, and at least \(Limits.leastAddressBytes >> 20) MiB are needed "
+                "the address space is limited to \(memory.rlim_cur >> 20) MiB, and at least \(Limits.minAddressSpaceBytes >> 20) MiB are needed "
                 + "for threads and buffers: raise LimitAS= of the service, or ulimit -v. To bound memory, use MemoryMax="
         }
         return nil

@@ -14,126 +14,127 @@ final class Reload {
     private var running: Configuration
     private let logger: Logger
     private let notifier: ServiceNotifier
-    private let start: StartNotice
+    private let startup: StartupNotifier
     /// The components that a new configuration is applied to. This is nil until the brokers have responded at start-up.
-    private var target: (service: Service, health: HealthAnswers)?
-    private var isAsked = false
+    private var target: (service: Service, health: HealthEndpoints)?
+    private var isRequested = false
     /// The processes that are waiting for the result.
-    private var askers: [pid_t] = []
+    private var requesters: [pid_t] = []
     private var attempt: Attempt?
 
     /// A new configuration whose topics are being created or checked.
     private struct Attempt {
         let next: Configuration
         let admin: KafkaAdmin
-        let question: TopicLookup
-        let endsAt: Int64
+        let lookup: TopicLookup
+        let deadline: Int64
     }
 
     /// How long the brokers may take to respond, in milliseconds. It is limited because the requester is waiting.
-    private static let patience: Int64 = 20_000
+    private static let brokerTimeout: Int64 = 20_000
 
     init(
-        _ running: Configuration, from path: String, _ logger: Logger, _ notifier: ServiceNotifier, _ start: StartNotice
+        _ running: Configuration, from path: String, _ logger: Logger, _ notifier: ServiceNotifier,
+        _ startup: StartupNotifier
     ) {
         (self.running, self.path) = (running, path)
-        (self.logger, self.notifier, self.start) = (logger, notifier, start)
+        (self.logger, self.notifier, self.startup) = (logger, notifier, startup)
     }
 
-    func begin(_ service: Service, _ health: HealthAnswers) { target = (service, health) }
+    func attach(_ service: Service, _ health: HealthEndpoints) { target = (service, health) }
 
-    func ask(by process: pid_t) {
-        isAsked = true
-        askers.append(process)
+    func request(by process: pid_t) {
+        isRequested = true
+        requesters.append(process)
     }
 
     /// Advances a pending reload. Call it several times a second.
-    func goOn() {
-        if isAsked {
-            isAsked = false
-            endAttempt()
-            read()
+    func poll() {
+        if isRequested {
+            isRequested = false
+            closeAttempt()
+            loadAndValidate()
         }
         guard let attempt else { return }
         attempt.admin.poll()
-        switch attempt.question.word() {
-        case .prepared?: take(attempt.next)
-        case .refused(let text)?: refuse([text])
-        case nil, .noBroker?, .looksAgain?:
-            if TrustedClock.monotonic() >= attempt.endsAt {
-                refuse(["no broker responds: cannot create the topics of the new ladders"])
+        switch attempt.lookup.poll() {
+        case .prepared?: apply(attempt.next)
+        case .refused(let text)?: reject([text])
+        case nil, .noBroker?, .retrying?:
+            if TrustedClock.monotonic() >= attempt.deadline {
+                reject(["no broker responds: cannot create the topics of the new ladders"])
             }
         }
     }
 
     // MARK: Validation
 
-    private func read() {
-        if start.isOver { notifier.reloading() }
+    private func loadAndValidate() {
+        if startup.isComplete { notifier.reloading() }
         let next: Configuration
         do throws(SettingsProblems) { next = try Configuration.load(path) } catch {
-            return refuse(error.problems.map(\.description))
+            return reject(error.problems.map(\.description))
         }
         guard let target else {
-            return refuse(["rfmd is still starting: restart it to use the new configuration"])
+            return reject(["rfmd is still starting: restart it to use the new configuration"])
         }
-        let keys = next.keysThatWantARestart(after: running)
+        let keys = next.keysRequiringRestart(after: running)
         if !keys.isEmpty {
-            return refuse([
+            return reject([
                 "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
             ])
         }
         let problem = VersionSuccession.problem(
             of: (next.version, next.rules), after: (running.version, running.rules))
         if let problem {
-            return refuse([problem + ". If there are no customers yet, a restart applies the change"])
+            return reject([problem + ". If there are no customers yet, a restart applies the change"])
         }
         let known = running.version.ladders.map(\.name)
-        if next.version.ladders.allSatisfy({ known.contains($0.name) }) { return take(next) }
+        if next.version.ladders.allSatisfy({ known.contains($0.name) }) { return apply(next) }
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(target.service.environment.client)
             attempt = Attempt(
-                next: next, admin: admin, question: TopicLookup(TopicPreparation(next, admin)),
-                endsAt: TrustedClock.monotonic() + Reload.patience)
-        } catch { refuse([error.text]) }
+                next: next, admin: admin, lookup: TopicLookup(TopicPreparation(next, admin)),
+                deadline: TrustedClock.monotonic() + Reload.brokerTimeout)
+        } catch { reject([error.text]) }
     }
 
     // MARK: Outcome
 
-    private func take(_ next: Configuration) {
+    private func apply(_ next: Configuration) {
         guard let target else { preconditionFailure("a configuration was applied before the service started") }
         next.logWarnings(to: logger)
         if next.version.limits != running.version.limits {
-            MemoryLimit.tellBudget(
+            MemoryLimit.logBudget(
                 next.version.limits, partitions: Int(target.service.environment.partitions), logger)
         }
-        target.service.take(next)
-        target.health.noteTaken(next)
+        target.service.apply(next)
+        target.health.recordReload(next)
         running = next
         logger.notice(.configReloaded, "configuration reloaded", [("rules", next.version.digest.short)])
-        end(ReloadAnswer.taken)
+        finish(ReloadResponse.applied)
     }
 
-    private func refuse(_ reasons: [String]) {
+    private func reject(_ reasons: [String]) {
         for reason in reasons {
             logger.log(
                 .error, .configRejected, "new configuration rejected: the previous one stays active",
                 [("reason", reason)],
                 id: "refused \(reason)")
         }
-        target?.health.noteRefused()
-        end(reasons.joined(separator: "\n"))
+        target?.health.recordFailedReload()
+        finish(reasons.joined(separator: "\n"))
     }
 
-    private func end(_ answer: String) {
-        endAttempt()
-        if start.isOver { notifier.ready() }
-        for process in askers { ReloadAnswer.send(answer, to: process) }
-        askers = []
+    private func finish(_ response: String) {
+        closeAttempt()
+        if startup.isComplete { notifier.ready() }
+        for process in requesters { ReloadResponse.send(response, to: process) }
+        requesters = []
     }
 
-    private func endAttempt() {
-        attempt?.question.end()
+    private func closeAttempt() {
+        attempt?.lookup.stop()
         attempt?.admin.close()
         attempt = nil
     }

@@ -14,7 +14,7 @@ final class Service: Sendable {
     let workers: [Worker]
     /// The intake, or nil if every input is read directly.
     let intake: IntakeStage?
-    private let follower: IntakeFollower?
+    private let follower: IntakeProgressReader?
     private let trimmer: JournalTrimmer
     let environment: Environment
 
@@ -31,25 +31,25 @@ final class Service: Sendable {
         var rebuilds: Bool
     }
 
-    init(_ configuration: Configuration, _ environment: Environment, vault: FileSnapshotStorage, logger: Logger) {
+    init(_ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger) {
         let settings = configuration.settings
         let clock = TrustedClock()
         self.environment = environment
         trimmer = JournalTrimmer(
-            environment.client, vault: vault,
+            environment.client, storage: storage,
             isCurrent: { identity, genesis in
                 identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
             },
             onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
-        let most = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
-        let ahead = FetchAhead(partitions: most)
+        let partitionsPerWorker = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
+        let fetchAhead = PrefetchLimits(partitions: partitionsPerWorker)
         let client = environment.client
         let messageBytes = environment.messageBytes
         let log = WorkerLog(logger: logger)
         let events = environment.outputs.events
         let follower =
-            configuration.sources.isEmpty ? nil : IntakeFollower(client, topic: environment.outputs.intake)
+            configuration.sources.isEmpty ? nil : IntakeProgressReader(client, topic: environment.outputs.intake)
         self.follower = follower
         intake =
             configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log)
@@ -63,7 +63,8 @@ final class Service: Sendable {
                 emitFrom: configuration.emitFrom, snapshotEvery: settings.snapshots.every,
                 snapshotsKept: settings.snapshots.keep,
                 rebuilds: environment.rebuilds)
-            options.bounds.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionMilliseconds)
+            options.bounds.commitMilliseconds = max(
+                Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencedMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
             options.bootstrap = client.bootstrap
             return Worker(
@@ -71,15 +72,16 @@ final class Service: Sendable {
                 WorkerPorts(
                     source: { () throws(TransportFailure) in
                         try GroupConsumer(
-                            client, worker: number, topics: topics, ahead: ahead,
-                            intake: follower.map { IntakeInput(topic: events, follower: $0) }, now: { clock.now() })
+                            client, worker: number, topics: topics, prefetch: fetchAhead,
+                            intake: follower.map { IntakeInput(topic: events, progressReader: $0) },
+                            now: { clock.now() })
                     },
                     sink: { () throws(TransportFailure) in
                         try TransactionalProducer(client, worker: number, messageBytes: messageBytes)
                     },
                     reader: { () throws(TransportFailure) in
                         try PartitionReader(client, name: "\(client.instance)-\(number)-reader")
-                    }, lanes: ThreadExecutorFactory(), vault: vault, housekeeper: trimmer, clock: clock,
+                    }, executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
                     randomID: Service.randomID, observer: log))
         }
     }
@@ -96,7 +98,7 @@ final class Service: Sendable {
         var member = client
         member.group = intakeGroup(client.group)
         let memberOptions = member
-        let counts = SourceCounts(client, topics: configuration.sources.map(\.topic))
+        let counts = SourcePartitionCounter(client, topics: configuration.sources.map(\.topic))
         var schemas: (@Sendable () -> any SchemaSource)?
         if let registry = configuration.registry {
             schemas = { SchemaRegistry(registry, clock: { clock.elapsed() }) }
@@ -107,20 +109,20 @@ final class Service: Sendable {
                 source: { () throws(TransportFailure) in
                     try GroupConsumer(
                         memberOptions, name: "\(client.instance)-intake", topics: [topics.intake],
-                        ahead: FetchAhead(partitions: environment.sourcePartitions), now: { clock.now() })
+                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), now: { clock.now() })
                 },
                 sink: { () throws(TransportFailure) in
                     try TransactionalProducer(client, name: "intake", messageBytes: environment.messageBytes)
                 },
                 reader: { () throws(TransportFailure) in
                     try PartitionReader(client, name: "\(client.instance)-intake-reader")
-                }, partitionCounts: { () throws(TransportFailure) in try counts.ask() },
+                }, partitionCounts: { () throws(TransportFailure) in try counts.fetch() },
                 directPositions: { partitions throws(TransportFailure) in
                     let reader = try PartitionReader(client, name: "\(client.instance)-intake-positions")
                     defer { reader.close() }
                     return try reader.committed(partitions)
                 },
-                schemas: schemas, lanes: ThreadExecutorFactory(), clock: clock, observer: log))
+                schemas: schemas, executors: ThreadExecutorFactory(), clock: clock, observer: log))
     }
 
     private static func intakeOptions(_ configuration: Configuration, _ environment: Environment) -> IntakeOptions {
@@ -129,15 +131,15 @@ final class Service: Sendable {
             sources: configuration.sources, group: client.group, directInputs: configuration.directInputs,
             maxFuture: configuration.version.maxFuture, topics: environment.outputs, partitions: environment.partitions,
             rebuilds: environment.rebuilds)
-        options.followsTheWall = configuration.version.clockMode == .wall
-        options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionMilliseconds)
+        options.usesWallClock = configuration.version.clockMode == .wall
+        options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
         return options
     }
 
     /// Applies new rules and mappings while processing continues. The configuration must read the same topics.
-    func take(_ configuration: Configuration) {
-        intake?.take(Service.intakeOptions(configuration, environment))
-        for worker in workers { worker.take(configuration.version) }
+    func apply(_ configuration: Configuration) {
+        intake?.reconfigure(Service.intakeOptions(configuration, environment))
+        for worker in workers { worker.reload(configuration.version) }
     }
 
     private static let randomID: @Sendable () -> Digest = {
@@ -165,13 +167,13 @@ final class Service: Sendable {
     private var allEndings: [WorkerEnding?] { workers.map(\.ending) + (intake.map { [$0.ending] } ?? []) }
 
     /// Whether a worker or the intake has ended. If no stop was requested, the others must then be stopped.
-    var failed: Bool { allEndings.contains { $0 != nil } }
+    var hasFailed: Bool { allEndings.contains { $0 != nil } }
 
     /// The longest time since any loop completed an iteration, in milliseconds. Loops that have ended count as 0.
-    var longestSinceTick: Int64 {
-        let ticks = workers.map { $0.ending == nil ? $0.sinceTick : 0 }
+    var longestStall: Int64 {
+        let stalls = workers.map { $0.ending == nil ? $0.sinceTick : 0 }
         let intake = intake.map { $0.ending == nil ? $0.sinceTick : 0 }
-        return (ticks + [intake ?? 0]).max() ?? 0
+        return (stalls + [intake ?? 0]).max() ?? 0
     }
 
     /// The reason of the first worker or intake that ended with an error.

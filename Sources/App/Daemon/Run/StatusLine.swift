@@ -10,17 +10,17 @@ enum StatusLine {
         let lags = shards.map(\.lag)
         let lag = lags.contains(nil) ? "unknown" : String(lags.compactMap { $0 }.reduce(0, +))
         let phases = Set(workers.map(\.phase.rawValue)).sorted().joined(separator: ", ")
-        let redoing = shards.filter(\.isRedoing).count
+        let replaying = shards.filter(\.isReplaying).count
         let (counts, totals) = sum(workers)
         var line =
-            "\(phases); \(shards.count) shards\(redoing > 0 ? " (\(redoing) catching up)" : ""), "
+            "\(phases); \(shards.count) shards\(replaying > 0 ? " (\(replaying) catching up)" : ""), "
             + "\(shards.map(\.customers).reduce(0, +)) customers, lag \(lag); "
-            + "records \(counts.consumed), events \(totals.events), dead letters \(totals.letters)"
+            + "records \(counts.consumed), events \(totals.events), dead letters \(totals.deadLetters)"
         // The remaining counters only appear when something is wrong.
         if totals.recoveries > 0 { line += ", recoveries \(totals.recoveries)" }
-        for reason in RejectionReason.ofTheState where counts[reason] > 0 {
-            let full = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
-            line += ", \(reason.name) \(counts[reason]) in \(full) shards"
+        for reason in RejectionReason.shardLimits where counts[reason] > 0 {
+            let fullShards = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
+            line += ", \(reason.name) \(counts[reason]) in \(fullShards) shards"
         }
         if totals.snapshotWaits > 0 { line += ", waits for a slow snapshot \(totals.snapshotWaits)" }
         if let intake { line += "; \(text(intake: intake))" }
@@ -28,7 +28,7 @@ enum StatusLine {
     }
 
     private static func text(intake status: WorkerStatus) -> String {
-        guard let intake = status.intake, intake.isHere else {
+        guard let intake = status.intake, intake.isLocal else {
             return status.phase == .running ? "intake elsewhere" : "intake \(status.phase.rawValue)"
         }
         let lag = intake.lag.map { String($0) } ?? "unknown"
@@ -45,9 +45,9 @@ enum StatusLine {
         return [
             ("records", counts.consumed), ("accepted", counts.accepted), ("duplicates", counts.duplicates),
             ("skipped", counts.skipped), ("rejected", counts.rejected), ("refunds_unmatched", counts.unmatchedRefunds),
-            ("events", totals.events), ("dead_letters", totals.letters), ("batches", totals.batches),
+            ("events", totals.events), ("dead_letters", totals.deadLetters), ("batches", totals.batches),
             ("recoveries", totals.recoveries), ("snapshot_waits", totals.snapshotWaits),
-            ("refused_at_limits", RejectionReason.ofTheState.reduce(0) { $0 + counts[$1] }),
+            ("refused_at_limits", RejectionReason.shardLimits.reduce(0) { $0 + counts[$1] }),
         ].map { ($0.0, String($0.1)) }
     }
 

@@ -5,9 +5,9 @@ struct StopSignals {
     private var set = sigset_t()
     private let onHangup: ((pid_t) -> Void)?
     /// The action for a SIGHUP that does not come from `rfmd reload`.
-    private let plainHangup: Meaning
+    private let defaultHangupAction: HangupAction
 
-    private enum Meaning { case nothing, stop, reload }
+    private enum HangupAction { case ignore, stop, reload }
 
     /// Blocks the signals in this thread and in all threads that it starts, so that only `wait` receives them.
     ///
@@ -17,18 +17,18 @@ struct StopSignals {
     init(onHangup: ((pid_t) -> Void)? = nil) {
         self.onHangup = onHangup
         let isService = onHangup != nil && !StopSignals.hasTerminal
-        plainHangup = isService ? .reload : StopSignals.isIgnored(SIGHUP) ? .nothing : .stop
+        defaultHangupAction = isService ? .reload : StopSignals.isIgnored(SIGHUP) ? .ignore : .stop
         sigemptyset(&set)
         // A blocked signal is received even if its disposition is to ignore it.
         for number in [SIGTERM, SIGINT, SIGHUP] { sigaddset(&set, number) }
         pthread_sigmask(SIG_BLOCK, &set, nil)
-        for number in StopSignals.meaningless where StopSignals.hasNoHandler(number) { signal(number, SIG_IGN) }
+        for number in StopSignals.ignoredSignals where StopSignals.hasNoHandler(number) { signal(number, SIG_IGN) }
     }
 
     /// The signals to ignore. By default each of them terminates a process, and some tools send one to every daemon,
     /// for example to make it reopen its log. SIGQUIT is not ignored, because its sender wants termination and a core
     /// file.
-    private static var meaningless: [Int32] {
+    private static var ignoredSignals: [Int32] {
         [SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGPWR, SIGSTKFLT, SIGXFSZ]
             + (__libc_current_sigrtmin()...__libc_current_sigrtmax())
     }
@@ -59,11 +59,11 @@ struct StopSignals {
     func wait(milliseconds: Int) -> Bool {
         var set = set
         var time = timespec(tv_sec: milliseconds / 1_000, tv_nsec: milliseconds % 1_000 * 1_000_000)
-        var origin = siginfo_t()
-        let number = sigtimedwait(&set, &origin, &time)
+        var info = siginfo_t()
+        let number = sigtimedwait(&set, &info, &time)
         guard number == SIGHUP else { return number > 0 }
-        let meaning = origin.si_code == SI_QUEUE ? .reload : plainHangup
-        if meaning == .reload { onHangup?(origin._sifields._kill.si_pid) }
-        return meaning == .stop
+        let action = info.si_code == SI_QUEUE ? .reload : defaultHangupAction
+        if action == .reload { onHangup?(info._sifields._kill.si_pid) }
+        return action == .stop
     }
 }

@@ -7,62 +7,62 @@ import Worker
 /// handled.
 final class TopicLookup {
     /// The result of one attempt.
-    enum Word {
+    enum Outcome {
         case prepared(TopicPreparation.Result, cluster: String)
         /// No broker responded. The attempt will be retried.
         case noBroker(String)
         /// The check failed, but will be retried in case the brokers' metadata is incomplete.
-        case looksAgain(String)
+        case retrying(String)
         case refused(String)
     }
 
-    private let lane = ThreadExecutorFactory().lane("question", .normal)
-    private let found = Found()
+    private let executor = ThreadExecutorFactory().makeExecutor("question", .normal)
+    private let box = ResponseBox()
     private let preparation: TopicPreparation
-    private var askAgainAt: Int64?
+    private var retryAt: Int64?
     private var refusedSince: Int64?
     /// How long a failed check must persist before it is final, in milliseconds. A broker that has just started, or
     /// that learned of a topic late, does not know every topic yet.
     private static let refusalMilliseconds: Int64 = 3_000
 
-    private final class Found: Sendable {
-        let answer = Mutex<TopicPreparation.Answer?>(nil)
+    private final class ResponseBox: Sendable {
+        let response = Mutex<TopicPreparation.Outcome?>(nil)
     }
 
     init(_ preparation: TopicPreparation) {
         self.preparation = preparation
-        ask()
+        startAttempt()
     }
 
-    private func ask() {
-        lane.run { [preparation, found] in
-            let answer = preparation.answer()
-            found.answer.withLock { $0 = answer }
+    private func startAttempt() {
+        executor.run { [preparation, box] in
+            let response = preparation.prepare()
+            box.response.withLock { $0 = response }
         }
     }
 
     /// Returns the result of the latest attempt, or nil if there is no new result. Call it several times a second.
-    func word() -> Word? {
+    func poll() -> Outcome? {
         let now = TrustedClock.monotonic()
-        if let at = askAgainAt, now >= at {
-            askAgainAt = nil
-            ask()
+        if let at = retryAt, now >= at {
+            retryAt = nil
+            startAttempt()
         }
-        let answer = found.answer.withLock { answer in
-            defer { answer = nil }
-            return answer
+        let response = box.response.withLock { response in
+            defer { response = nil }
+            return response
         }
-        switch answer {
+        switch response {
         case nil: return nil
         case .success(let (result, cluster)): return .prepared(result, cluster: cluster)
         case .failure(.transport(.retriable(let text))):
-            askAgainAt = now + 500
+            retryAt = now + 500
             return .noBroker(text)
         case .failure(.refused(let text)):
             let since = refusedSince ?? now
             if now - since >= TopicLookup.refusalMilliseconds { return .refused(text) }
-            (refusedSince, askAgainAt) = (since, now + 500)
-            return .looksAgain(text)
+            (refusedSince, retryAt) = (since, now + 500)
+            return .retrying(text)
         case .failure(.transport(.abort(let text))), .failure(.transport(.fenced(let text))),
             .failure(.transport(.missing(let text))), .failure(.transport(.fatal(let text))),
             .failure(.transport(.denied(let text))):
@@ -70,11 +70,11 @@ final class TopicLookup {
         }
     }
 
-    func end() { lane.end() }
+    func stop() { executor.end() }
 }
 
 /// Reports that the brokers are unreachable, and limits how often that is logged.
-final class WaitingForBrokers {
+final class BrokerWaitReporter {
     private let bootstrap: String
     private let logger: Logger
     private let notifier: ServiceNotifier
@@ -87,7 +87,7 @@ final class WaitingForBrokers {
         (self.bootstrap, self.logger, self.notifier) = (bootstrap, logger, notifier)
     }
 
-    func tell(_ problem: String) {
+    func report(_ problem: String) {
         (reason, isWaiting) = (problem, true)
         notifier.status("waiting for the brokers at \(bootstrap): \(problem)")
         guard reminder.isDue(at: TrustedClock.monotonic()) else { return }
@@ -96,7 +96,7 @@ final class WaitingForBrokers {
     }
 
     /// Reports again. It prefers the connection error from librdkafka, if there was one, to a mere request timeout.
-    func tellAgain(_ problem: String) { tell(reason ?? problem) }
+    func reportAgain(_ problem: String) { report(reason ?? problem) }
 
-    func end() { if reminder.end() { logger.notice(.brokersReachable, "brokers can be reached") } }
+    func finish() { if reminder.end() { logger.notice(.brokersReachable, "brokers can be reached") } }
 }

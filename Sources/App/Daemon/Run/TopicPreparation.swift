@@ -33,12 +33,12 @@ struct TopicPreparation: Sendable {
         var largestInput: Int
         /// The largest record batch that all existing output topics accept, in bytes.
         var largestBatch = Int.max
-        var notes: [Warning] = []
+        var warnings: [Warning] = []
 
         /// Raises `largestInput` for a topic whose records may become dead letters. `configuration` is that topic's.
-        mutating func noteLargest(_ configuration: [String: String]) {
+        mutating func updateLargestInput(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
-            largestInput = min(max(largestInput, largest), ClientOptions.mostMessageBytes - Limits.letterMarginBytes)
+            largestInput = min(max(largestInput, largest), ClientOptions.maxMessageBytes - Limits.deadLetterMarginBytes)
         }
     }
 
@@ -54,12 +54,12 @@ struct TopicPreparation: Sendable {
     let snapshotEvery: Int64
     let admin: KafkaAdmin
 
-    static let usualPartitions: Int32 = 12
+    static let defaultPartitions: Int32 = 12
 
-    typealias Answer = Swift.Result<(Result, cluster: String), Problem>
+    typealias Outcome = Swift.Result<(Result, cluster: String), Problem>
 
     /// Creates or checks the topics. Blocks until the brokers respond or the requests time out.
-    func answer() -> Answer {
+    func prepare() -> Outcome {
         do throws(TransportFailure) {
             let cluster = try admin.clusterID()
             return try check(try admin.topics()).map { ($0, cluster) }
@@ -85,8 +85,8 @@ struct TopicPreparation: Sendable {
                     ))
             }
             let configuration = try admin.configuration(of: input)
-            result.noteLargest(configuration)
-            if let refusal = compaction(input, configuration) { return .failure(.refused(refusal)) }
+            result.updateLargestInput(configuration)
+            if let refusal = compactionProblem(input, configuration) { return .failure(.refused(refusal)) }
         }
         for source in sources {
             guard let partitions = existing[source] else {
@@ -96,14 +96,14 @@ struct TopicPreparation: Sendable {
                             + "it: docs/operating.md lists the required ACLs"))
             }
             result.sourcePartitions += Int(partitions)
-            result.noteLargest(try admin.configuration(of: source))
+            result.updateLargestInput(try admin.configuration(of: source))
         }
         if inputs.isEmpty {
             // If state already exists because these inputs used to be read directly, the partition count stays the
             // same. Subscribers' topics outlive the state.
             result.partitions =
                 existing[outputs.events] ?? eventPartitions ?? existing[outputs.journal]
-                ?? existing[outputs.deadLetters] ?? TopicPreparation.usualPartitions
+                ?? existing[outputs.deadLetters] ?? TopicPreparation.defaultPartitions
         } else if let events = existing[outputs.events], !sources.isEmpty, events != result.partitions {
             return .failure(
                 .refused(
@@ -118,9 +118,9 @@ struct TopicPreparation: Sendable {
                         + "kafka.group and new outputs.topics"))
         }
         let brokers = admin.brokerConfiguration() ?? [:]
-        let wanted = specifications(result, brokers)
+        let requiredTopics = specifications(result, brokers)
         var configurations: [String: [String: String]] = [:]
-        for topic in wanted {
+        for topic in requiredTopics {
             guard let partitions = existing[topic.name] else { continue }
             if partitions != topic.partitions {
                 return .failure(
@@ -130,31 +130,32 @@ struct TopicPreparation: Sendable {
                             + ": delete it, or choose another topic in outputs.topics"))
             }
             let configuration = try admin.configuration(of: topic.name)
-            if let refusal = ownTopic(topic.name, configuration) { return .failure(.refused(refusal)) }
+            if let refusal = ownTopicProblem(topic.name, configuration) { return .failure(.refused(refusal)) }
             configurations[topic.name] = configuration
-            guard let most = Int(configuration["max.message.bytes"] ?? "") else { continue }
-            result.largestBatch = min(result.largestBatch, most)
-            if topic.name == outputs.deadLetters, most < result.largestInput + Limits.letterMarginBytes {
+            guard let maxBytes = Int(configuration["max.message.bytes"] ?? "") else { continue }
+            result.largestBatch = min(result.largestBatch, maxBytes)
+            if topic.name == outputs.deadLetters, maxBytes < result.largestInput + Limits.deadLetterMarginBytes {
                 let message =
-                    "max.message.bytes of '\(topic.name)' is \(most): a record that is nearly as large as an input takes is cut short there. "
-                    + "Raise it to \(result.largestInput + Limits.letterMarginBytes)"
-                result.notes.append(Warning(code: .deadLetterTopicTooSmall, message: message))
+                    "max.message.bytes of '\(topic.name)' is \(maxBytes): a record that is nearly as large as an input takes is cut short there. "
+                    + "Raise it to \(result.largestInput + Limits.deadLetterMarginBytes)"
+                result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
             }
         }
-        let absent = wanted.filter { existing[$0.name] == nil }
-        if !absent.isEmpty {
-            try admin.create(absent.map { TopicPreparation.durable($0, brokers) })
-            try awaitTopics(absent.map(\.name))
-            for topic in absent { configurations[topic.name] = try admin.configuration(of: topic.name) }
+        let missingTopics = requiredTopics.filter { existing[$0.name] == nil }
+        if !missingTopics.isEmpty {
+            try admin.create(missingTopics.map { TopicPreparation.withDurableReplication($0, brokers) })
+            try awaitTopics(missingTopics.map(\.name))
+            for topic in missingTopics { configurations[topic.name] = try admin.configuration(of: topic.name) }
         }
-        result.notes += TopicPreparation.weaknesses(wanted.map(\.name), try admin.fewestReplicas(), configurations)
+        result.warnings += TopicPreparation.durabilityWarnings(
+            requiredTopics.map(\.name), try admin.minReplicaCounts(), configurations)
         return .success(result)
     }
 
     /// Waits until the new topics appear in the metadata. A client that requests a topic which no broker knows yet
     /// would conclude that the brokers are unreachable.
     private func awaitTopics(_ names: [String]) throws(TransportFailure) {
-        for _ in 0..<TopicPreparation.mostLooks {
+        for _ in 0..<TopicPreparation.maxMetadataPolls {
             let known = try admin.topics()
             if names.allSatisfy({ known[$0] != nil }) { return }
             usleep(100_000)
@@ -162,11 +163,11 @@ struct TopicPreparation: Sendable {
     }
 
     /// The maximum number of metadata requests, which are 100 ms apart.
-    private static let mostLooks = 50
+    private static let maxMetadataPolls = 50
 
     /// Sets min.insync.replicas=2 if the brokers default to three or more replicas. With Kafka's default of 1, the
     /// leader alone may acknowledge a write.
-    static func durable(_ topic: TopicSpecification, _ brokers: [String: String]) -> TopicSpecification {
+    static func withDurableReplication(_ topic: TopicSpecification, _ brokers: [String: String]) -> TopicSpecification {
         guard let replicas = Int32(brokers["default.replication.factor"] ?? ""), replicas >= 3,
             brokers["min.insync.replicas"] == "1"
         else { return topic }
@@ -177,11 +178,11 @@ struct TopicPreparation: Sendable {
     }
 
     /// Returns a warning for each setting of rfmd's own topics that weakens exactly-once delivery.
-    static func weaknesses(
-        _ own: [String], _ replicas: [String: Int32], _ configurations: [String: [String: String]]
+    static func durabilityWarnings(
+        _ ownTopics: [String], _ replicas: [String: Int32], _ configurations: [String: [String: String]]
     ) -> [Warning] {
-        func note(_ code: LogCode, _ weakness: String, _ isWeak: (String) -> Bool) -> Warning? {
-            let names = own.filter(isWeak)
+        func warning(_ code: LogCode, _ weakness: String, _ isWeak: (String) -> Bool) -> Warning? {
+            let names = ownTopics.filter(isWeak)
             if names.isEmpty { return nil }
             let message =
                 "\(names.map { "'\($0)'" }.joined(separator: ", ")) \(names.count == 1 ? "has" : "have") \(weakness): when a broker goes away, "
@@ -189,11 +190,11 @@ struct TopicPreparation: Sendable {
             return Warning(code: code, message: message)
         }
         return [
-            note(.topicSingleReplica, "one replica") { replicas[$0] == 1 },
-            note(.topicMinInsyncReplicas, "min.insync.replicas=1") {
+            warning(.topicSingleReplica, "one replica") { replicas[$0] == 1 },
+            warning(.topicMinInsyncReplicas, "min.insync.replicas=1") {
                 replicas[$0, default: 0] > 1 && configurations[$0]?["min.insync.replicas"] == "1"
             },
-            note(.topicUncleanElection, "unclean.leader.election.enable=true") {
+            warning(.topicUncleanElection, "unclean.leader.election.enable=true") {
                 replicas[$0, default: 0] > 1 && configurations[$0]?["unclean.leader.election.enable"] == "true"
             },
         ].compactMap(\.self)
@@ -203,7 +204,7 @@ struct TopicPreparation: Sendable {
         Spelling.hint(topic, among: existing.keys.sorted())
     }
 
-    private func compaction(_ input: String, _ configuration: [String: String]) -> String? {
+    private func compactionProblem(_ input: String, _ configuration: [String: String]) -> String? {
         guard configuration["cleanup.policy"]?.contains("compact") ?? false else { return nil }
         if let lag = Int64(configuration["min.compaction.lag.ms"] ?? ""), lag > 2 * snapshotEvery { return nil }
         return
@@ -212,7 +213,7 @@ struct TopicPreparation: Sendable {
     }
 
     /// Returns why one of rfmd's own topics cannot be used with its current configuration, or nil if it can.
-    func ownTopic(_ name: String, _ configuration: [String: String]) -> String? {
+    func ownTopicProblem(_ name: String, _ configuration: [String: String]) -> String? {
         func value(_ key: String) -> String { configuration[key] ?? "" }
         if name == outputs.journal,
             value("cleanup.policy") != "delete" || value("retention.ms") != "-1" || value("retention.bytes") != "-1"

@@ -8,64 +8,64 @@ struct WorkerLog: WorkerObserver {
     let logger: Logger
 
     func observe(_ event: WorkerEvent, worker: Int) {
-        let here = ("worker", worker < 0 ? "intake" : String(worker))
+        let workerField = ("worker", worker < 0 ? "intake" : String(worker))
         switch event {
         case .assigned(let shards):
             logger.notice(
                 .shardsAssigned, "shards assigned",
-                [here, ("shards", shards.map { String($0) }.joined(separator: ","))])
+                [workerField, ("shards", shards.map { String($0) }.joined(separator: ","))])
         case .assignmentUnusable(let missing):
             logger.warning(
                 .groupInputsDiffer, "waiting for the group: every member must have the same inputs",
-                [here, ("missing", "\(missing)")])
+                [workerField, ("missing", "\(missing)")])
         case .waitingForGroup:
             logger.notice(
                 .groupWaiting,
                 "waiting for the group: a stopped member keeps its partitions until session.timeout.ms expires",
-                [here])
-        case .revoked(let lost): logger.notice(.shardsRevoked, "shards revoked", [here, ("lost", String(lost))])
+                [workerField])
+        case .revoked(let lost): logger.notice(.shardsRevoked, "shards revoked", [workerField, ("lost", String(lost))])
         case .recovered(let shard, let point, let batches):
             logger.info(
                 .shardRecovered, "shard recovered",
                 [
-                    here, ("shard", String(shard)), ("from", WorkerLog.text(point)),
+                    workerField, ("shard", String(shard)), ("from", WorkerLog.text(point)),
                     ("batches_to_apply_again", String(batches)),
                 ])
         case .live(let shard, let batch):
             logger.info(
                 .shardCaughtUp, "shard caught up with its journal",
-                [here, ("shard", String(shard)), ("batch", String(batch))])
+                [workerField, ("shard", String(shard)), ("batch", String(batch))])
         case .rebuilt(let shard, let lost):
             logger.log(
                 .warning, .shardRebuilt, "unrecoverable state discarded: rebuilding the shard",
-                [here, ("shard", String(shard)), ("lost", lost)],
+                [workerField, ("shard", String(shard)), ("lost", lost)],
                 id: "rebuilt \(shard)")
-        case .versionInForce(let shard, let version):
+        case .versionInstalled(let shard, let version):
             logger.notice(
                 .rulesVersionActivated, "activating a new rules version",
-                [here, ("shard", String(shard)), ("version", version)])
+                [workerField, ("shard", String(shard)), ("version", version)])
         case .snapshotUnusable(let shard, let reason):
             logger.log(
                 .warning, .snapshotUnusable, "snapshot cannot be used",
-                [here, ("shard", String(shard)), ("reason", reason)],
+                [workerField, ("shard", String(shard)), ("reason", reason)],
                 id: "unusable \(reason)")
         case .snapshotFailed(let shard, let reason):
             logger.error(
                 .snapshotWriteFailed, "snapshot could not be written",
-                [here, ("shard", String(shard)), ("reason", reason)])
+                [workerField, ("shard", String(shard)), ("reason", reason)])
         case .snapshotWritten(let shard, let batch, let customers, let milliseconds):
             logger.debug(
                 .snapshotWritten, "snapshot written",
                 [
-                    here, ("shard", String(shard)), ("batch", String(batch)), ("customers", String(customers)),
+                    workerField, ("shard", String(shard)), ("batch", String(batch)), ("customers", String(customers)),
                     ("ms", String(milliseconds)),
                 ])
-        case .leftOpen(let partitions):
+        case .hangingTransactions(let partitions):
             logger.warning(
                 .hangingTransaction,
                 "hanging transaction: aborting any that an earlier session of this worker left open",
                 [
-                    here,
+                    workerField,
                     (
                         "in",
                         partitions.isEmpty
@@ -73,22 +73,23 @@ struct WorkerLog: WorkerObserver {
                     ),
                 ])
         case .connection(let problem?):
-            logger.warning(.brokersUnreachable, "no broker can be reached: waiting", [here, ("problem", problem)])
-        case .connection(nil): logger.notice(.brokersReconnected, "brokers can be reached again", [here])
+            logger.warning(
+                .brokersUnreachable, "no broker can be reached: waiting", [workerField, ("problem", problem)])
+        case .connection(nil): logger.notice(.brokersReconnected, "brokers can be reached again", [workerField])
         case .reset(let reason, let delay):
             logger.warning(
                 .workerRestarting, "restarting the worker from its last commit",
-                [here, ("reason", reason), ("in_ms", String(delay))])
+                [workerField, ("reason", reason), ("in_ms", String(delay))])
         case .rejected(let reasons):
             let counts = reasons.map { ($0.key.name, String($0.value)) }.sorted { $0.0 < $1.0 }
             let remedy = reasons[.keyMismatch] == nil ? [] : [("remedy", "set intake: true on that input")]
             logger.warning(
-                .recordsRejected, "records were rejected: see the dead-letter topic", [here] + counts + remedy)
+                .recordsRejected, "records were rejected: see the dead-letter topic", [workerField] + counts + remedy)
         case .kindsSkipped(let topic, let kinds):
             logger.notice(
                 .recordKindsSkipped,
                 "skipping records of unlisted kinds: add the kinds that you need to inputs[].kind",
-                [here, ("topic", topic), ("kinds", kinds.joined(separator: ","))])
+                [workerField, ("topic", topic), ("kinds", kinds.joined(separator: ","))])
         case .needsIntake(let topic, let need):
             logger.warning(
                 .inputNeedsIntake, "input needs mapping: set intake: true",
@@ -98,31 +99,34 @@ struct WorkerLog: WorkerObserver {
                 .error, .stateLimitReached,
                 "state limit reached: records that would grow these shards go to the dead-letter topic",
                 [
-                    here, ("limit", reason.name), ("shards", shards.map { String($0) }.joined(separator: ",")),
+                    workerField, ("limit", reason.name), ("shards", shards.map { String($0) }.joined(separator: ",")),
                     ("meaning", reason.message),
                 ], id: "limit \(reason.name)")
-        case .truncated(let letters):
+        case .truncated(let deadLetters):
             logger.error(
                 .deadLettersTruncated, "dead letters were too large for their topic and were truncated",
-                [here, ("letters", String(letters))])
+                [workerField, ("letters", String(deadLetters))])
         case .clockJumped(let by):
             logger.error(
                 .clockJumped, "the system clock jumped: ignoring it until it is stable",
-                [here, ("by_ms", String(by))])
+                [workerField, ("by_ms", String(by))])
         case .waitingForClock(let shard):
             logger.log(
                 .warning, .recordsAheadOfClock,
                 "records are days ahead of the system clock: holding them in case the clock is corrected",
-                [here, ("shard", String(shard))], id: "clock \(shard)")
+                [workerField, ("shard", String(shard))], id: "clock \(shard)")
         case .inputsSilent(let partitions, let milliseconds):
             // Only the first few partitions are listed, because there may be hundreds.
-            let named = partitions.prefix(8).map(\.description).joined(separator: ",")
+            let firstPartitions = partitions.prefix(8).map(\.description).joined(separator: ",")
             logger.log(
                 .error, .inputsUnavailable, "inputs cannot be read: the clocks and timers of their shards are paused",
-                [here, ("partitions", String(partitions.count)), ("first", named), ("for_ms", String(milliseconds))],
+                [
+                    workerField, ("partitions", String(partitions.count)), ("first", firstPartitions),
+                    ("for_ms", String(milliseconds)),
+                ],
                 id: "silent \(worker)")
-        case .inputsAnswer: logger.notice(.inputsAvailable, "all inputs can be read again", [here])
-        case .intakeBegun: logger.notice(.intakeStarted, "this process runs the intake")
+        case .inputsResponding: logger.notice(.inputsAvailable, "all inputs can be read again", [workerField])
+        case .intakeStarted: logger.notice(.intakeStarted, "this process runs the intake")
         case .sourceTakenOver(let topic):
             logger.notice(
                 .intakeInputTakenOver,
@@ -132,7 +136,7 @@ struct WorkerLog: WorkerObserver {
             logger.warning(
                 .intakeNoEvents, "no record of this source maps to an event: check its format",
                 [("topic", topic), ("records", String(records))])
-        case .intakeWaits(let partition, let offset, let reason):
+        case .intakeBlocked(let partition, let offset, let reason):
             logger.log(
                 .error, .intakeBlocked, "the intake is blocked: a record cannot be read yet",
                 [("partition", "\(partition)"), ("offset", String(offset)), ("reason", reason)], id: "intake waits")

@@ -17,65 +17,66 @@ struct MappingReader {
 
     private mutating func mapping() -> MappingSettings {
         var mapping = MappingSettings()
-        mapping.place = section.place
-        if let node = section.node("each") { mapping.each = places(node, section.full("each"), section) }
+        mapping.location = section.location
+        if let node = section.node("each") { mapping.each = recordPaths(node, section.fullKey("each"), section) }
         mapping.namesAreLoose = section.choice("names", Names.self).map { $0 == .loose }
         mapping.zone = section.nonEmpty("zone")
         mapping.shop = section.nonEmpty("shop")
         mapping.prefix = section.nonEmpty("prefix")
-        if let node = section.node("test") { mapping.tests = alternatives(node, section.full("test")) }
-        if let node = section.node("backfill") { mapping.backfills = alternatives(node, section.full("backfill")) }
+        if let node = section.node("test") { mapping.tests = alternatives(node, section.fullKey("test")) }
+        if let node = section.node("backfill") { mapping.backfills = alternatives(node, section.fullKey("backfill")) }
         if var kind = section.section("kind") {
             readKind(&kind, into: &mapping)
             kind.finish()
         }
         if var fields = section.section("fields") { mapping.fields = read(&fields) }
         mapping.events = section.items("events").enumerated().compactMap { index, node in
-            event(node, "\(section.full("events"))[\(index)]")
+            event(node, "\(section.fullKey("events"))[\(index)]")
         }
         return mapping
     }
 
     private func readKind(_ kind: inout Section, into mapping: inout MappingSettings) {
         if let node = kind.node("at") {
-            let path = kind.full("at")
+            let path = kind.fullKey("at")
             if case .mapping = node.content {
                 var inner = Section(node, path: path, problems: problems)
                 mapping.constantKind = inner.nonEmpty("value")
-                if let at = inner.node("at") { mapping.kindAt = places(at, inner.full("at"), inner) }
+                if let at = inner.node("at") { mapping.kindAt = recordPaths(at, inner.fullKey("at"), inner) }
                 inner.finish()
                 if mapping.constantKind == nil && mapping.kindAt.isEmpty {
-                    problems.add(node.place, path, "expected a path, {at: path} or {value: constant}")
+                    problems.add(node.location, path, "expected a path, {at: path} or {value: constant}")
                 }
             } else {
-                mapping.kindAt = places(node, path, kind)
+                mapping.kindAt = recordPaths(node, path, kind)
             }
         }
         for name in MappingSettings.eventKinds where kind.node(name) != nil {
-            mapping.kinds[name] = values(kind.items(name), kind.full(name), kind)
+            mapping.kinds[name] = values(kind.items(name), kind.fullKey(name), kind)
         }
     }
 
     private func event(_ node: YAMLNode, _ path: String) -> MappingSettings.Event? {
         var section = Section(node, path: path, problems: problems)
-        guard let kind = section.required("type", at: node.place) else { return nil }
+        guard let kind = section.required("type", at: node.location) else { return nil }
         if !MappingSettings.eventKinds.contains(kind.value) {
             let hint = Spelling.hint(kind.value, among: MappingSettings.eventKinds)
             problems.add(
-                kind.place, kind.key,
+                kind.location, kind.key,
                 "'\(kind.value)' is not one of \(MappingSettings.eventKinds.joined(separator: ", "))\(hint)")
         }
-        let when = section.node("when").map { alternatives($0, section.full("when")) } ?? []
+        let when = section.node("when").map { alternatives($0, section.fullKey("when")) } ?? []
         let addsToOrder = section.choice("same_order", SettingsLoader.SameOrder.self) == .add
         if section.node("same_order") != nil && kind.value != "purchase" {
             problems.add(
-                section.placeOfKey("same_order"), section.full("same_order"), "applies only to events of type purchase")
+                section.locationOfKey("same_order"), section.fullKey("same_order"),
+                "applies only to events of type purchase")
         }
         var fields: [String: [MappingSettings.Source]] = [:]
         if var inner = section.section("fields") { fields = read(&inner) }
         section.finish()
         return .init(
-            kind: kind.value, addsToOrder: addsToOrder, when: when, fields: fields, place: node.place, key: path)
+            kind: kind.value, addsToOrder: addsToOrder, when: when, fields: fields, location: node.location, key: path)
     }
 
     // MARK: Conditions
@@ -94,40 +95,42 @@ struct MappingReader {
         var section = Section(node, path: path, problems: problems)
         return section.namesWithValue.compactMap { name in
             guard let node = section.node(name) else { return nil }
-            let key = section.full(name)
-            let own = [Located(name, place: section.placeOfKey(name), key: key)]
+            let key = section.fullKey(name)
+            let keyPaths = [Located(name, location: section.locationOfKey(name), key: key)]
             if case .mapping = node.content {
                 var inner = Section(node, path: key, problems: problems)
                 defer { inner.finish() }
-                return inner.required("unlike", at: node.place).map { .init(places: own, values: [], unlike: [$0]) }
+                return inner.required("unlike", at: node.location).map {
+                    .init(paths: keyPaths, values: [], unlike: [$0])
+                }
             }
             let items: [YAMLNode]
             if case .sequence(let list) = node.content { items = list } else { items = [node] }
-            return .init(places: own, values: values(items, key, section))
+            return .init(paths: keyPaths, values: values(items, key, section))
         }
     }
 
     private func values(_ nodes: [YAMLNode], _ key: String, _ section: Section) -> [MappingSettings.Value] {
         nodes.compactMap { node in
             if case .scalar(let text, isPlain: true) = node.content, ["null", "~", "Null", "NULL"].contains(text) {
-                return Located(nil, place: node.place, key: key)
+                return Located(nil, location: node.location, key: key)
             }
-            return section.text(of: node, key: key).map { Located($0.value, place: $0.place, key: key) }
+            return section.text(of: node, key: key).map { Located($0.value, location: $0.location, key: key) }
         }
     }
 
     // MARK: Fields
 
     /// Fields that are accepted but not read yet, because no rule can use them.
-    private static let laterFields = ["channel", "region", "store", "category", "coupon", "action", "product"]
+    private static let unusedFields = ["channel", "region", "store", "category", "coupon", "action", "product"]
 
     private func read(_ section: inout Section) -> [String: [MappingSettings.Source]] {
         var fields: [String: [MappingSettings.Source]] = [:]
         for name in MappingSettings.fieldNames {
-            if let node = section.node(name) { fields[name] = sources(node, section.full(name), name, section) }
+            if let node = section.node(name) { fields[name] = sources(node, section.fullKey(name), name, section) }
         }
-        for name in MappingReader.laterFields {
-            if let node = section.node(name) { _ = sources(node, section.full(name), name, section) }
+        for name in MappingReader.unusedFields {
+            if let node = section.node(name) { _ = sources(node, section.fullKey(name), name, section) }
         }
         section.finish()
         return fields
@@ -137,39 +140,41 @@ struct MappingReader {
         _ node: YAMLNode, _ path: String, _ field: String, _ section: Section
     ) -> [MappingSettings.Source] {
         switch node.content {
-        case .scalar: return place(node, path, section).map { [.init(.at([$0]))] } ?? []
+        case .scalar: return recordPath(node, path, section).map { [.init(.at([$0]))] } ?? []
         case .sequence(let items):
             return items.enumerated().flatMap { sources($1, "\(path)[\($0)]", field, section) }
         case .mapping: return source(node, path, field).map { [$0] } ?? []
         }
     }
 
-    private static let expected =
+    private static let expectedSourceMessage =
         "expected a path such as /order/id, a list of paths, or one of {at: …}, {value: …}, {sum: …}, {join: […]}, {of: order}"
 
     private func source(_ node: YAMLNode, _ path: String, _ field: String) -> MappingSettings.Source? {
         var section = Section(node, path: path, problems: problems)
         var origins: [MappingSettings.Source.Origin] = []
-        if let node = section.node("at") { origins.append(.at(places(node, section.full("at"), section))) }
+        if let node = section.node("at") { origins.append(.at(recordPaths(node, section.fullKey("at"), section))) }
         if let value = section.text("value") { origins.append(.constant(value)) }
         let times = section.nonEmpty("times")
         if let node = section.node("sum") {
-            origins.append(.sum(places(node, section.full("sum"), section), times: times))
+            origins.append(.sum(recordPaths(node, section.fullKey("sum"), section), times: times))
         }
-        if let node = section.node("join") { origins.append(.join(places(node, section.full("join"), section))) }
+        if let node = section.node("join") {
+            origins.append(.join(recordPaths(node, section.fullKey("join"), section)))
+        }
         if let of = section.nonEmpty("of") {
             if field != "customer_id" {
                 problems.add(
-                    of.place, of.key, "'of' is only allowed for the customer, as in customer_id: { of: order }")
+                    of.location, of.key, "'of' is only allowed for the customer, as in customer_id: { of: order }")
             } else if !["order", "nobody"].contains(of.value) {
-                problems.add(of.place, of.key, "'\(of.value)' is neither order nor nobody")
+                problems.add(of.location, of.key, "'\(of.value)' is neither order nor nobody")
             }
             origins.append(of.value == "nobody" ? .nobody : .owner)
         }
         guard origins.count == 1, var source = origins.first.map(MappingSettings.Source.init) else {
             section.finish()
-            if origins.isEmpty { problems.add(node.place, path, MappingReader.expected) }
-            if origins.count > 1 { problems.add(node.place, path, "use only one of at, value, sum, join and of") }
+            if origins.isEmpty { problems.add(node.location, path, MappingReader.expectedSourceMessage) }
+            if origins.count > 1 { problems.add(node.location, path, "use only one of at, value, sum, join and of") }
             return nil
         }
         readOptions(&section, field, &source)
@@ -201,9 +206,9 @@ struct MappingReader {
                 .value
         case "status":
             for name in ["counts", "gone", "pending"] where section.node(name) != nil {
-                source.statuses[name] = values(section.items(name), section.full(name), section)
+                source.statuses[name] = values(section.items(name), section.fullKey(name), section)
             }
-            source.leavesOthers = section.checked("else") { $0 == "next" ? nil : "expected next" } != nil
+            source.fallsThrough = section.checked("else") { $0 == "next" ? nil : "expected next" } != nil
         default: break
         }
     }
@@ -215,14 +220,16 @@ struct MappingReader {
 
     // MARK: Record paths
 
-    private func places(_ node: YAMLNode, _ path: String, _ section: Section) -> [Located<String>] {
-        guard case .sequence(let items) = node.content else { return place(node, path, section).map { [$0] } ?? [] }
-        return items.enumerated().compactMap { place($1, "\(path)[\($0)]", section) }
+    private func recordPaths(_ node: YAMLNode, _ path: String, _ section: Section) -> [Located<String>] {
+        guard case .sequence(let items) = node.content else {
+            return recordPath(node, path, section).map { [$0] } ?? []
+        }
+        return items.enumerated().compactMap { recordPath($1, "\(path)[\($0)]", section) }
     }
 
     /// Reads a record path. JSON member names may start with a dollar sign, so a `$name` that is not an environment
     /// variable is left as it is.
-    private func place(_ node: YAMLNode, _ path: String, _ section: Section) -> Located<String>? {
+    private func recordPath(_ node: YAMLNode, _ path: String, _ section: Section) -> Located<String>? {
         section.text(of: node, key: path, keepsUnknown: true)
     }
 }

@@ -7,7 +7,7 @@ package enum SecretReading: Sendable {
     case all
     /// Reads secret files, and reads systemd credentials only if the process has any. Only the service gets
     /// credentials, whereas `rfmd validate` is run by a user.
-    case reachable
+    case available
     /// Reads no secrets. This is for commands that do not connect to a broker.
     case none
 }
@@ -19,7 +19,7 @@ enum SecretFile {
 
     /// Returns the contents of a secret file without the final line ending. `forbiddenBits` are the permission bits
     /// that must not be set.
-    static func read(_ path: String, others: mode_t = 0o077) throws(Failure) -> String {
+    static func read(_ path: String, forbiddenBits: mode_t = 0o077) throws(Failure) -> String {
         // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
@@ -31,7 +31,7 @@ enum SecretFile {
         else {
             throw Failure(message: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
-        guard status.st_mode & others == 0 else {
+        guard status.st_mode & forbiddenBits == 0 else {
             throw Failure(message: "'\(path)' can be read by others: chmod 600 it")
         }
         var bytes = try content(descriptor, path)
@@ -48,10 +48,10 @@ enum SecretFile {
         var bytes = [UInt8](repeating: 0, count: Limits.secretBytes + 1)
         var count = 0
         while count < bytes.count {
-            let got = bytes[count...].withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
-            if got == 0 { break }
-            if got > 0 {
-                count += got
+            let bytesRead = bytes[count...].withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
+            if bytesRead == 0 { break }
+            if bytesRead > 0 {
+                count += bytesRead
             } else if errno != EINTR {
                 throw Failure(message: "cannot read '\(path)': \(String(cString: strerror(errno)))")
             }
@@ -62,12 +62,12 @@ enum SecretFile {
         return Array(bytes[..<count])
     }
 
-    private static var credentials: String? { getenv("CREDENTIALS_DIRECTORY").map { String(cString: $0) } }
+    private static var credentialsDirectory: String? { getenv("CREDENTIALS_DIRECTORY").map { String(cString: $0) } }
 
-    static var hasCredentials: Bool { credentials != nil }
+    static var hasCredentials: Bool { credentialsDirectory != nil }
 
     static func credential(_ name: String) throws(Failure) -> String {
-        guard !name.contains("/"), let folder = credentials else {
+        guard !name.contains("/"), let folder = credentialsDirectory else {
             throw Failure(
                 message:
                     "there is no credential '\(name)': run rfmd under systemd with LoadCredential=\(name):…, or set CREDENTIALS_DIRECTORY "
@@ -75,6 +75,6 @@ enum SecretFile {
         }
         // Since version 254, systemd gives the service's user access through an ACL, which shows up as group read
         // permission.
-        return try read("\(folder)/\(name)", others: 0o037)
+        return try read("\(folder)/\(name)", forbiddenBits: 0o037)
     }
 }

@@ -14,79 +14,80 @@ package final class Problems {
     }
 
     /// Registers another file and returns the index that its locations use as `FileLocation.file`.
-    func open(_ name: String, _ source: SourceText) -> Int {
+    func addFile(_ name: String, _ source: SourceText) -> Int {
         files.append((name, source))
         return files.count - 1
     }
 
-    package func add(_ place: FileLocation, _ key: String, _ message: String) {
-        let (name, source) = files[place.file]
+    package func add(_ location: FileLocation, _ key: String, _ message: String) {
+        let (name, source) = files[location.file]
         // For a truncated file, libyaml reports the line after the last one, which has no text to show.
-        let place = source.inside(place)
+        let location = source.clamped(location)
         list.append(
-            SettingsProblem(file: name, place: place, key: key, message: message, snippet: source.snippet(place)))
+            SettingsProblem(
+                file: name, location: location, key: key, message: message, snippet: source.snippet(location)))
     }
 
     /// Adds a problem that concerns the whole file.
     func add(_ message: String) {
-        list.append(SettingsProblem(file: file, place: nil, key: "", message: message))
+        list.append(SettingsProblem(file: file, location: nil, key: "", message: message))
     }
 }
 
 struct Section {
     let path: String
-    let place: FileLocation
+    let location: FileLocation
     let problems: Problems
-    private var pairs: [String: (place: FileLocation, value: YAMLNode)] = [:]
-    private var order: [String] = []
-    private var known: Set<String> = []
+    private var pairs: [String: (location: FileLocation, value: YAMLNode)] = [:]
+    private var orderedKeys: [String] = []
+    private var knownKeys: Set<String> = []
 
     /// Creates a section from a mapping. For any other kind of node, it reports a problem and creates an empty section.
     init(_ node: YAMLNode?, path: String, problems: Problems) {
         self.path = path
         self.problems = problems
-        place = node?.place ?? FileLocation(line: 1, column: 1)
+        location = node?.location ?? FileLocation(line: 1, column: 1)
         guard let node else { return }
         guard case .mapping(let pairs) = node.content else {
-            problems.add(node.place, path, "expected a mapping (key: value), found \(node.kind)")
+            problems.add(node.location, path, "expected a mapping (key: value), found \(node.kind)")
             return
         }
         for (key, value) in pairs {
             guard case .scalar(let name, _) = key.content else {
-                problems.add(key.place, path, "a key must be a string")
+                problems.add(key.location, path, "a key must be a string")
                 continue
             }
             if self.pairs[name] != nil {
-                problems.add(key.place, full(name), "duplicate key")
+                problems.add(key.location, fullKey(name), "duplicate key")
             } else {
-                self.pairs[name] = (key.place, value)
-                order.append(name)
+                self.pairs[name] = (key.location, value)
+                orderedKeys.append(name)
             }
         }
     }
 
-    func full(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
+    func fullKey(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
     /// The keys in file order, for sections in which the user chooses the keys.
-    var names: [String] { order }
+    var names: [String] { orderedKeys }
 
     /// The keys that have a value, in file order. A key without a value is reported as a problem. This catches `{ USD:
     /// 1,08 }`, which YAML reads as `USD: 1` followed by the key `08`.
     var namesWithValue: [String] {
-        order.filter { name in
+        orderedKeys.filter { name in
             guard case .scalar("", isPlain: true)? = pairs[name]?.value.content else { return true }
             problems.add(
-                placeOfKey(name), full(name),
+                locationOfKey(name), fullKey(name),
                 "has no value. Inside { }, a comma ends the previous value: write a number as 1.08, and put quotes around a string that contains a comma"
             )
             return false
         }
     }
 
-    func placeOfKey(_ key: String) -> FileLocation { pairs[key]?.place ?? place }
+    func locationOfKey(_ key: String) -> FileLocation { pairs[key]?.location ?? location }
 
     mutating func node(_ key: String) -> YAMLNode? {
-        known.insert(key)
+        knownKeys.insert(key)
         guard let node = pairs[key]?.value else { return nil }
         // A key with nothing after its colon selects the default.
         if case .scalar("", isPlain: true) = node.content { return nil }
@@ -95,26 +96,26 @@ struct Section {
 
     /// Reports every key that was never looked up. `planned` lists the keys that are reserved for a later release.
     func finish(planned: [String] = []) {
-        for name in order where !known.contains(name) {
+        for name in orderedKeys where !knownKeys.contains(name) {
             if planned.contains(name) {
-                problems.add(placeOfKey(name), full(name), "this version does not support it yet: remove it")
+                problems.add(locationOfKey(name), fullKey(name), "this version does not support it yet: remove it")
                 continue
             }
-            let hint = Spelling.hint(name, among: known.sorted())
+            let hint = Spelling.hint(name, among: knownKeys.sorted())
             problems.add(
-                placeOfKey(name), full(name),
-                "there is no such key\(hint); known here: \(known.sorted().joined(separator: ", "))")
+                locationOfKey(name), fullKey(name),
+                "there is no such key\(hint); known here: \(knownKeys.sorted().joined(separator: ", "))")
         }
     }
 
     mutating func section(_ key: String) -> Section? {
-        node(key).map { Section($0, path: full(key), problems: problems) }
+        node(key).map { Section($0, path: fullKey(key), problems: problems) }
     }
 
     mutating func items(_ key: String) -> [YAMLNode] {
         guard let node = node(key) else { return [] }
         guard case .sequence(let items) = node.content else {
-            problems.add(node.place, full(key), "expected a list, found \(node.kind)")
+            problems.add(node.location, fullKey(key), "expected a list, found \(node.kind)")
             return []
         }
         return items
@@ -124,37 +125,38 @@ struct Section {
     /// not a variable is left as it is instead of being reported.
     func text(of node: YAMLNode, key: String, keepsUnknown: Bool = false) -> Located<String>? {
         guard case .scalar(let raw, _) = node.content else {
-            problems.add(node.place, key, "expected a string, found \(node.kind)")
+            problems.add(node.location, key, "expected a string, found \(node.kind)")
             return nil
         }
         // Format files are not expanded. They are meant to be shared, and their author cannot know this machine's
         // variables.
-        if node.place.file != 0 { return Located(raw, place: node.place, places: node.places, key: key) }
+        if node.location.file != 0 { return Located(raw, location: node.location, locations: node.locations, key: key) }
         do {
             let text = try Environment.expand(raw, keepsUnknown: keepsUnknown)
-            return Located(text, place: node.place, places: text == raw ? node.places : [], key: key)
+            return Located(text, location: node.location, locations: text == raw ? node.locations : [], key: key)
         } catch {
-            problems.add(node.place, key, error.message)
+            problems.add(node.location, key, error.message)
             return nil
         }
     }
 
-    mutating func text(_ key: String) -> Located<String>? { node(key).flatMap { text(of: $0, key: full(key)) } }
+    mutating func text(_ key: String) -> Located<String>? { node(key).flatMap { text(of: $0, key: fullKey(key)) } }
 
     mutating func nonEmpty(_ key: String) -> Located<String>? {
         guard let text = text(key) else { return nil }
         if text.value.isEmpty {
-            problems.add(text.place, full(key), "must not be empty")
+            problems.add(text.location, fullKey(key), "must not be empty")
             return nil
         }
         return text
     }
 
     /// Works like `nonEmpty`, but reports a problem at `location` if the key is missing.
-    mutating func required(_ key: String, at place: FileLocation, _ message: String = "is required") -> Located<String>?
-    {
+    mutating func required(_ key: String, at location: FileLocation, _ message: String = "is required") -> Located<
+        String
+    >? {
         if node(key) != nil { return nonEmpty(key) }
-        problems.add(place, full(key), message)
+        problems.add(location, fullKey(key), message)
         return nil
     }
 
@@ -164,7 +166,7 @@ struct Section {
         if let choice = Choice(rawValue: text.value) { return choice }
         let all = Choice.allCases.map(\.rawValue)
         let hint = Spelling.hint(text.value, among: all)
-        problems.add(text.place, full(key), "'\(text.value)' is not one of \(all.joined(separator: ", "))\(hint)")
+        problems.add(text.location, fullKey(key), "'\(text.value)' is not one of \(all.joined(separator: ", "))\(hint)")
         return nil
     }
 
@@ -172,7 +174,7 @@ struct Section {
         guard let text = text(key) else { return nil }
         guard let value = Int(text.value), range.contains(value) else {
             problems.add(
-                text.place, full(key), "expected a whole number from \(range.lowerBound) to \(range.upperBound)")
+                text.location, fullKey(key), "expected a whole number from \(range.lowerBound) to \(range.upperBound)")
             return nil
         }
         return value
@@ -182,7 +184,7 @@ struct Section {
         guard let text = text(key) else { return nil }
         let words = ["true": true, "false": false, "yes": true, "no": false, "on": true, "off": false]
         if let flag = words[text.value.lowercased()] { return flag }
-        problems.add(text.place, full(key), "expected true or false, found '\(text.value)'")
+        problems.add(text.location, fullKey(key), "expected true or false, found '\(text.value)'")
         return nil
     }
 
@@ -190,12 +192,12 @@ struct Section {
     mutating func size(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let text = text(key) else { return nil }
         guard let value = ByteSize.parse(text.value) else {
-            problems.add(text.place, full(key), "expected a size such as 512MiB or 4GiB, found '\(text.value)'")
+            problems.add(text.location, fullKey(key), "expected a size such as 512MiB or 4GiB, found '\(text.value)'")
             return nil
         }
         guard range.contains(value) else {
             problems.add(
-                text.place, full(key),
+                text.location, fullKey(key),
                 "must be between \(ByteSize.text(range.lowerBound)) and \(ByteSize.text(range.upperBound))")
             return nil
         }
@@ -205,23 +207,23 @@ struct Section {
     /// Works like `nonEmpty`, but also reports the message that `problem` returns for the value, if there is one.
     mutating func checked(_ key: String, _ problem: (String) -> String?) -> Located<String>? {
         guard let text = nonEmpty(key) else { return nil }
-        if let problem = problem(text.value) { problems.add(text.place, full(key), problem) }
+        if let problem = problem(text.value) { problems.add(text.location, fullKey(key), problem) }
         return text
     }
 
     /// Reads a duration and returns it in milliseconds.
     mutating func duration(_ key: String, in range: ClosedRange<Int64>) -> Int64? {
-        text(key).flatMap { duration($0, key: full(key), in: range) }
+        text(key).flatMap { duration($0, key: fullKey(key), in: range) }
     }
 
     func duration(_ text: Located<String>, key: String, in range: ClosedRange<Int64>) -> Int64? {
         guard let value = Duration.parse(text.value) else {
-            problems.add(text.place, key, "expected a duration such as 90s, 10m, 36h or 7d, found '\(text.value)'")
+            problems.add(text.location, key, "expected a duration such as 90s, 10m, 36h or 7d, found '\(text.value)'")
             return nil
         }
         guard range.contains(value) else {
             problems.add(
-                text.place, key,
+                text.location, key,
                 "must be between \(Duration.text(range.lowerBound)) and \(Duration.text(range.upperBound))")
             return nil
         }

@@ -4,7 +4,7 @@ import Model
 
 extension SettingsLoader {
     /// The input keys that only the intake supports.
-    private static let keys = ["each", "events", "test", "backfill", "zone", "names", "shop", "prefix"]
+    private static let intakeOnlyKeys = ["each", "events", "test", "backfill", "zone", "names", "shop", "prefix"]
 
     /// Reads the intake settings of an input. Returns nil if the input uses no intake feature, so that shards read it
     /// directly.
@@ -13,48 +13,49 @@ extension SettingsLoader {
             case yes = "true"
             case no = "false"
         }
-        let before = section.problems.list.count
+        let problemsBefore = section.problems.list.count
         let choice = section.choice("intake", Choice.self)
         let name = format(section)
-        guard let reason = choice == .yes ? "intake" : reason(node, section, name) else {
+        guard let intakeKey = choice == .yes ? "intake" : keyRequiringIntake(node, section, name) else {
             // None of these keys is present. Looking them up marks them as known, so that error messages can suggest
             // them.
-            for key in keys { _ = section.node(key) }
+            for key in intakeOnlyKeys { _ = section.node(key) }
             return nil
         }
         if choice == .no {
             section.problems.add(
-                section.placeOfKey(reason), section.full(reason),
+                section.locationOfKey(intakeKey), section.fullKey(intakeKey),
                 "this setting needs the intake: remove 'intake: false'")
         }
         let format = section.nonEmpty("format")
         let own = MappingReader.read(&section)
         for key in ["same_order", "click_dedup"] where section.node(key) != nil {
             section.problems.add(
-                section.placeOfKey(key), section.full(key),
+                section.locationOfKey(key), section.fullKey(key),
                 "applies only to inputs that are read directly, but this input goes through the intake"
                     + (key == "same_order" ? ": set it on a purchase under 'events' instead" : ""))
         }
-        let formatName = format ?? Located(InputSettings.Format.native.rawValue, place: section.place)
-        let ready = file(formatName, section)
+        let formatName = format ?? Located(InputSettings.Format.native.rawValue, location: section.location)
+        let formatMapping = loadFormat(formatName, section)
         return IntakeSettings(
-            own: own, format: ready, formatName: formatName.value, isWhole: section.problems.list.count == before)
+            own: own, format: formatMapping, formatName: formatName.value,
+            isValid: section.problems.list.count == problemsBefore)
     }
 
     /// Reads the format of an input that shards read directly.
     static func directFormat(_ section: inout Section) -> InputSettings.Format {
         guard let name = section.text("format") else { return .native }
         if let format = InputSettings.Format(rawValue: name.value) { return format }
-        addUnknown(name, section.problems)
+        reportUnknownFormat(name, section.problems)
         return .native
     }
 
-    private static func addUnknown(_ format: Located<String>, _ problems: Problems) {
+    private static func reportUnknownFormat(_ format: Located<String>, _ problems: Problems) {
         let direct = InputSettings.Format.allCases.map(\.rawValue)
         let names = direct + ReadyFormats.names.filter { !direct.contains($0) }
         let hint = Spelling.hint(format.value, among: names)
         problems.add(
-            format.place, format.key,
+            format.location, format.key,
             "'\(format.value)' is not a file path such as ./shop.yaml, and is not one of \(names.joined(separator: ", "))\(hint)"
         )
     }
@@ -66,17 +67,17 @@ extension SettingsLoader {
     }
 
     /// Returns the first key that a directly read input does not support, either at all or with this value.
-    private static func reason(_ node: YAMLNode, _ section: Section, _ format: String?) -> String? {
+    private static func keyRequiringIntake(_ node: YAMLNode, _ section: Section, _ format: String?) -> String? {
         if let format, InputSettings.Format(rawValue: format) == nil,
             format.contains("/") || ReadyFormats.file(format) != nil
         {
             return "format"
         }
         var section = section
-        if let key = keys.first(where: { section.node($0) != nil }) { return key }
+        if let key = intakeOnlyKeys.first(where: { section.node($0) != nil }) { return key }
         for key in ["kind", "fields"] {
             guard case .mapping(let pairs)? = section.node(key)?.content else { continue }
-            if pairs.contains(where: { isRich($0.key, $0.value, inKind: key == "kind") }) { return key }
+            if pairs.contains(where: { requiresIntake($0.key, $0.value, inKind: key == "kind") }) { return key }
         }
         return nil
     }
@@ -84,16 +85,16 @@ extension SettingsLoader {
     /// Returns whether an entry of `kind` or `fields` needs the intake. Both types of input accept a list of names for
     /// a kind. Only the intake accepts `skip`, a list of paths, a path that is not a JSON pointer, and the units and
     /// options listed below.
-    private static func isRich(_ key: YAMLNode, _ value: YAMLNode, inKind: Bool) -> Bool {
+    private static func requiresIntake(_ key: YAMLNode, _ value: YAMLNode, inKind: Bool) -> Bool {
         guard case .scalar(let name, _) = key.content else { return false }
         if inKind && name != "at" { return name == "skip" }
         switch value.content {
-        case .scalar(let text, _): return isPlace(text)
+        case .scalar(let text, _): return isNonPointerPath(text)
         case .sequence: return true
         case .mapping(let pairs):
             return pairs.contains { key, value in
                 guard case .scalar(let option, _) = key.content else { return false }
-                if case .scalar(let text, _) = value.content, option == "at" { return isPlace(text) }
+                if case .scalar(let text, _) = value.content, option == "at" { return isNonPointerPath(text) }
                 if case .scalar(let text, _) = value.content, option == "unit" {
                     return ["ns", "d", "any"].contains(text)
                 }
@@ -107,7 +108,7 @@ extension SettingsLoader {
     }
 
     /// Returns whether `text` is a record path that is not a JSON pointer, such as `key` or `header/…`.
-    private static func isPlace(_ text: String) -> Bool {
+    private static func isNonPointerPath(_ text: String) -> Bool {
         text == "key" || text == "timestamp" || ["record/", "header/", "key/"].contains { text.hasPrefix($0) }
     }
 
@@ -115,46 +116,47 @@ extension SettingsLoader {
 
     /// Loads the mapping of an input's format. Returns nil for the format `mapped`, which has no file. If the format
     /// cannot be read, it reports a problem and returns nil.
-    private static func file(_ format: Located<String>, _ section: Section) -> MappingSettings? {
+    private static func loadFormat(_ format: Located<String>, _ section: Section) -> MappingSettings? {
         let problems = section.problems
         if format.value == InputSettings.Format.mapped.rawValue { return nil }
         if let bytes = ReadyFormats.file(format.value) { return read(bytes, "format \(format.value)", problems) }
         guard format.value.contains("/") else {
-            addUnknown(format, problems)
+            reportUnknownFormat(format, problems)
             return nil
         }
         let folder = problems.file.lastIndex(of: "/").map { problems.file[...$0] } ?? ""
         let name = String(format.value.hasPrefix("./") ? format.value.dropFirst(2) : format.value[...])
         let path = name.hasPrefix("/") ? name : folder + name
         guard let bytes = readFile(path) else {
-            problems.add(format.place, format.key, "'\(path)' cannot be read: \(String(cString: strerror(errno)))")
+            problems.add(format.location, format.key, "'\(path)' cannot be read: \(String(cString: strerror(errno)))")
             return nil
         }
         return read(bytes, path, problems)
     }
 
     private static func read(_ file: [UInt8], _ name: String, _ problems: Problems) -> MappingSettings? {
-        let bytes = SavedText.plain(file)
+        let bytes = TextNormaliser.normalise(file)
         let text = String(decoding: bytes.prefix(Limits.configurationBytes), as: UTF8.self)
         let source = SourceText(text)
-        let number = problems.open(name, source)
-        func add(_ place: FileLocation, _ message: String) {
-            var place = place
-            place.file = number
-            problems.add(place, "", message)
+        let fileIndex = problems.addFile(name, source)
+        func add(_ location: FileLocation, _ message: String) {
+            var location = location
+            location.file = fileIndex
+            problems.add(location, "", message)
         }
         if bytes.count > Limits.configurationBytes {
             add(FileLocation(line: 1, column: 1), "the file is larger than \(Limits.configurationBytes) bytes")
         } else if let offset = firstDifference(text.utf8, bytes) {
-            add(SourceText.place(ofByte: offset, in: bytes), SavedText.notUTF8)
+            add(SourceText.location(ofByte: offset, in: bytes), TextNormaliser.notUTF8)
         } else {
             do throws(YAMLReader.Failure) {
-                var section = Section(try YAMLReader.read(bytes, source)?.inFile(number), path: "", problems: problems)
+                var section = Section(
+                    try YAMLReader.read(bytes, source)?.inFile(fileIndex), path: "", problems: problems)
                 let mapping = MappingReader.read(&section)
                 section.finish()
                 return mapping
             } catch {
-                add(error.place ?? FileLocation(line: 1, column: 1), error.message)
+                add(error.location ?? FileLocation(line: 1, column: 1), error.message)
             }
         }
         return nil

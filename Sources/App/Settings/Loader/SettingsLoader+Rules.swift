@@ -3,15 +3,15 @@ import Model
 
 extension SettingsLoader {
     static func inputs(_ root: inout Section) -> [InputSettings] {
-        let before = root.problems.list.count
+        let problemsBefore = root.problems.list.count
         let items = root.items("inputs")
-        if items.isEmpty && root.problems.list.count == before {
+        if items.isEmpty && root.problems.list.count == problemsBefore {
             root.problems.add(
-                root.placeOfKey("inputs"), "inputs", "at least one is required, such as '- { topic: shop.events }'")
+                root.locationOfKey("inputs"), "inputs", "at least one is required, such as '- { topic: shop.events }'")
         }
         if items.count > Limits.inputs {
             root.problems.add(
-                root.placeOfKey("inputs"), "inputs",
+                root.locationOfKey("inputs"), "inputs",
                 "there are \(items.count) inputs; at most \(Limits.inputs) are allowed")
         }
         var inputs: [InputSettings] = []
@@ -19,7 +19,7 @@ extension SettingsLoader {
             let input = input(item, "inputs[\(index)]", root.problems)
             if let topic = inputs.first(where: { $0.topic.value == input.topic.value && !$0.topic.value.isEmpty }) {
                 root.problems.add(
-                    input.topic.place, "inputs[\(index)].topic", "'\(topic.topic.value)' is already an input")
+                    input.topic.location, "inputs[\(index)].topic", "'\(topic.topic.value)' is already an input")
             }
             inputs.append(input)
         }
@@ -32,10 +32,10 @@ extension SettingsLoader {
     private static func input(_ node: YAMLNode, _ path: String, _ problems: Problems) -> InputSettings {
         var input = InputSettings()
         var section = Section(node, path: path, problems: problems)
-        if let topic = section.required("topic", at: node.place) {
+        if let topic = section.required("topic", at: node.location) {
             input.topic = topic
             if let problem = KafkaNames.topicProblem(topic.value) {
-                problems.add(topic.place, "\(path).topic", problem)
+                problems.add(topic.location, "\(path).topic", problem)
             }
         }
         if let intake = intake(&section, node) {
@@ -48,7 +48,7 @@ extension SettingsLoader {
             input.kindAt = fieldSource(&kind, "at")
             for name in ["purchase", "refund", "click", "order"] {
                 if kind.node(name) == nil { continue }
-                input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.full(name)) }
+                input.kinds[name] = kind.items(name).compactMap { kind.text(of: $0, key: kind.fullKey(name)) }
             }
             kind.finish()
         }
@@ -79,55 +79,56 @@ extension SettingsLoader {
 
     private static func checkMapped(_ input: InputSettings, _ node: YAMLNode, _ path: String, _ problems: Problems) {
         guard input.format == .mapped else { return }
-        func comesIn(_ kind: String) -> Bool { input.kinds[kind]?.isEmpty == false }
+        func hasKind(_ kind: String) -> Bool { input.kinds[kind]?.isEmpty == false }
         if input.kinds.values.allSatisfy(\.isEmpty) || input.kindAt == nil {
             problems.add(
-                node.place, "\(path).kind",
+                node.location, "\(path).kind",
                 "is required for format mapped: { at: /event, purchase: [sale], refund: [return], click: [view] }")
         }
         for name in ["event_id", "customer_id", "occurred_at"] where input.fields[name] == nil {
             problems.add(
-                node.place, "\(path).fields.\(name)", "is required for format mapped: a JSON pointer such as /\(name)")
+                node.location, "\(path).fields.\(name)",
+                "is required for format mapped: a JSON pointer such as /\(name)")
         }
-        if (comesIn("purchase") || comesIn("order")) && input.fields["amount"] == nil {
+        if (hasKind("purchase") || hasKind("order")) && input.fields["amount"] == nil {
             problems.add(
-                node.place, "\(path).fields.amount",
-                "is required for an input with \(comesIn("purchase") ? "purchases" : "orders"): a JSON pointer such as /amount"
+                node.location, "\(path).fields.amount",
+                "is required for an input with \(hasKind("purchase") ? "purchases" : "orders"): a JSON pointer such as /amount"
             )
         }
-        if (comesIn("refund") || comesIn("order")) && input.fields["order_id"] == nil {
+        if (hasKind("refund") || hasKind("order")) && input.fields["order_id"] == nil {
             problems.add(
-                node.place, "\(path).fields.order_id",
-                "is required for an input with \(comesIn("refund") ? "refunds" : "orders"): a JSON pointer such as /order/no"
+                node.location, "\(path).fields.order_id",
+                "is required for an input with \(hasKind("refund") ? "refunds" : "orders"): a JSON pointer such as /order/no"
             )
         }
     }
 
     /// Reads a field source, which is a JSON pointer, `{at: pointer, unit: ms}` or `{value: constant}`.
     private static func fieldSource(
-        _ section: inout Section, _ key: String, units: [String] = [], take: (String) -> Void = { _ in }
+        _ section: inout Section, _ key: String, units: [String] = [], onUnit: (String) -> Void = { _ in }
     ) -> InputSettings.FieldSource? {
         guard let node = section.node(key) else { return nil }
-        let path = section.full(key)
+        let path = section.fullKey(key)
         guard case .mapping = node.content else { return pointer(section.text(of: node, key: path), section.problems) }
         var inner = Section(node, path: path, problems: section.problems)
         let at = inner.text("at")
         let value = inner.text("value")
         if !units.isEmpty, let name = inner.text("unit") {
             if units.contains(name.value) {
-                take(name.value)
+                onUnit(name.value)
             } else {
                 section.problems.add(
-                    name.place, "\(path).unit", "'\(name.value)' is not one of \(units.joined(separator: ", "))")
+                    name.location, "\(path).unit", "'\(name.value)' is not one of \(units.joined(separator: ", "))")
             }
         }
         inner.finish()
         if let at, value != nil {
-            section.problems.add(at.place, path, "use either {at: pointer} or {value: constant}, not both")
+            section.problems.add(at.location, path, "use either {at: pointer} or {value: constant}, not both")
         }
         if let at { return pointer(at, section.problems) }
         if let value { return .constant(value) }
-        section.problems.add(node.place, path, "expected a JSON pointer, {at: pointer} or {value: constant}")
+        section.problems.add(node.location, path, "expected a JSON pointer, {at: pointer} or {value: constant}")
         return nil
     }
 
@@ -141,18 +142,18 @@ extension SettingsLoader {
         }
         if isValid { return .pointer(text) }
         problems.add(
-            text.place, text.key,
+            text.location, text.key,
             "'\(text.value)' is not a JSON pointer: it must start with '/', and '~' must be written as '~0' (RFC 6901)")
         return nil
     }
 
     static func ladder(_ node: YAMLNode, _ path: String, _ problems: Problems) -> LadderSettings? {
         var section = Section(node, path: path, problems: problems)
-        let name = section.required("name", at: node.place)
-        let before = problems.list.count
+        let name = section.required("name", at: node.location)
+        let problemsBefore = problems.list.count
         let items = section.items("rungs")
-        if items.isEmpty && problems.list.count == before {
-            problems.add(node.place, "\(path).rungs", "at least one rung is required")
+        if items.isEmpty && problems.list.count == problemsBefore {
+            problems.add(node.location, "\(path).rungs", "at least one rung is required")
         }
         var rungs: [LadderSettings.Rung] = []
         for (index, item) in items.enumerated() {
@@ -162,21 +163,22 @@ extension SettingsLoader {
                 for language in label.names { labels[language] = label.text(language)?.value }
             }
             let when = rung.nonEmpty("when")
-            guard let rungName = rung.required("name", at: item.place) else { continue }
+            guard let rungName = rung.required("name", at: item.location) else { continue }
             rung.finish()
             checkName(rungName, problems)
             if index == items.count - 1, let when {
                 problems.add(
-                    when.place, when.key,
+                    when.location, when.key,
                     "the last rung must not have a rule, because it takes all remaining customers: add one more rung after it"
                 )
             } else if index < items.count - 1, when == nil {
-                problems.add(item.place, "\(path).rungs[\(index)].when", "is required: only the last rung has no rule")
+                problems.add(
+                    item.location, "\(path).rungs[\(index)].when", "is required: only the last rung has no rule")
             }
             if rungs.contains(where: { $0.name == rungName.value }) {
-                problems.add(rungName.place, rungName.key, "the ladder already has a rung '\(rungName.value)'")
+                problems.add(rungName.location, rungName.key, "the ladder already has a rung '\(rungName.value)'")
             }
-            rungs.append(.init(name: rungName.value, labels: labels, when: when, place: item.place))
+            rungs.append(.init(name: rungName.value, labels: labels, when: when, location: item.location))
         }
         section.finish(planned: ["min_dwell", "downgrade_grace"])
         guard let name else { return nil }
@@ -188,9 +190,9 @@ extension SettingsLoader {
 
     static func warning(_ node: YAMLNode, _ path: String, _ problems: Problems) -> WarningSettings? {
         var section = Section(node, path: path, problems: problems)
-        let name = section.required("name", at: node.place)
+        let name = section.required("name", at: node.location)
         let severity = section.choice("severity", Severity.self)
-        let when = section.required("when", at: node.place)
+        let when = section.required("when", at: node.location)
         let cooldown = section.duration("cooldown", in: 1...86_400_000 * 3_650)
         section.finish()
         guard let name, let when else { return nil }
@@ -200,12 +202,13 @@ extension SettingsLoader {
 
     /// Restricts the characters and the length of a name, because names appear in topics, rules and events.
     private static func checkName(_ name: Located<String>, _ problems: Problems) {
-        let good = name.value.utf8.allSatisfy {
+        let hasValidCharacters = name.value.utf8.allSatisfy {
             ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x41 && $0 <= 0x5A) || ($0 >= 0x30 && $0 <= 0x39) || $0 == 0x5F
                 || $0 == 0x2D
         }
-        if !good || name.value.utf8.count > 64 {
-            problems.add(name.place, name.key, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'")
+        if !hasValidCharacters || name.value.utf8.count > 64 {
+            problems.add(
+                name.location, name.key, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'")
         }
     }
 }

@@ -12,7 +12,7 @@ package enum SettingsLoader {
     ) throws(SettingsProblems) -> Settings {
         guard let text = readFile(path) else {
             let message = "cannot be read: \(String(cString: strerror(errno)))"
-            throw SettingsProblems(problems: [SettingsProblem(file: path, place: nil, key: "", message: message)])
+            throw SettingsProblems(problems: [SettingsProblem(file: path, location: nil, key: "", message: message)])
         }
         return try load(text: text, file: path, secrets: secrets, check: check)
     }
@@ -23,9 +23,9 @@ package enum SettingsLoader {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while bytes.count <= Limits.configurationBytes {
-            let got = fread(&chunk, 1, chunk.count, file)
-            if got == 0 { return ferror(file) == 0 ? bytes : nil }
-            bytes += chunk[..<got]
+            let bytesRead = fread(&chunk, 1, chunk.count, file)
+            if bytesRead == 0 { return ferror(file) == 0 ? bytes : nil }
+            bytes += chunk[..<bytesRead]
         }
         return bytes
     }
@@ -33,7 +33,7 @@ package enum SettingsLoader {
     package static func load(
         text file: [UInt8], file name: String, secrets: SecretReading = .all, check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
-        let bytes = SavedText.plain(file)
+        let bytes = TextNormaliser.normalise(file)
         let text = String(decoding: bytes.prefix(Limits.configurationBytes), as: UTF8.self)
         let source = SourceText(text)
         let problems = Problems(file: name, source: source)
@@ -41,7 +41,7 @@ package enum SettingsLoader {
         if bytes.count > Limits.configurationBytes {
             problems.add("the file is larger than \(Limits.configurationBytes) bytes")
         } else if let offset = firstDifference(text.utf8, bytes) {
-            problems.add(SourceText.place(ofByte: offset, in: bytes), "", SavedText.notUTF8)
+            problems.add(SourceText.location(ofByte: offset, in: bytes), "", TextNormaliser.notUTF8)
         } else {
             do throws(YAMLReader.Failure) {
                 let node = try YAMLReader.read(bytes, source)
@@ -51,8 +51,8 @@ package enum SettingsLoader {
                     check(settings, problems)
                 }
             } catch {
-                if let place = error.place {
-                    problems.add(place, "", error.message)
+                if let location = error.location {
+                    problems.add(location, "", error.message)
                 } else {
                     problems.add(error.message)
                 }
@@ -63,8 +63,8 @@ package enum SettingsLoader {
     }
 
     private static func isBefore(_ one: SettingsProblem, _ other: SettingsProblem) -> Bool {
-        (one.place?.file ?? 0, one.place?.line ?? 0, one.place?.column ?? 0)
-            < (other.place?.file ?? 0, other.place?.line ?? 0, other.place?.column ?? 0)
+        (one.location?.file ?? 0, one.location?.line ?? 0, one.location?.column ?? 0)
+            < (other.location?.file ?? 0, other.location?.line ?? 0, other.location?.column ?? 0)
     }
 
     /// Returns the offset of the first byte at which `text` differs from the `bytes` it was decoded from, or nil if
@@ -113,10 +113,10 @@ package enum SettingsLoader {
             return kafka
         }
         let message = "is required: the addresses of the brokers, such as \"localhost:9092\""
-        if let bootstrap = section.required("bootstrap", at: section.place, message) {
+        if let bootstrap = section.required("bootstrap", at: section.location, message) {
             kafka.bootstrap = bootstrap.value
             if let problem = KafkaNames.bootstrapProblem(bootstrap.value) {
-                section.problems.add(bootstrap.place, "kafka.bootstrap", problem)
+                section.problems.add(bootstrap.location, "kafka.bootstrap", problem)
             }
         }
         kafka.group = section.checked("group", KafkaNames.groupProblem)?.value ?? kafka.group
@@ -124,9 +124,9 @@ package enum SettingsLoader {
             for name in properties.namesWithValue {
                 var properties = properties
                 guard let node = properties.node(name) else { continue }
-                guard let value = property(node, properties, name, secrets, &kafka.unread) else { continue }
+                guard let value = property(node, properties, name, secrets, &kafka.unreadCredentials) else { continue }
                 kafka.properties.append(
-                    (name, Located(value, place: properties.placeOfKey(name), key: properties.full(name))))
+                    (name, Located(value, location: properties.locationOfKey(name), key: properties.fullKey(name))))
             }
         }
         section.finish()
@@ -135,28 +135,29 @@ package enum SettingsLoader {
 
     /// Reads a value that may be a secret, which is written as a string, `{file: path}` or `{credential: name}`.
     static func property(
-        _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading, _ unread: inout [Located<String>]
+        _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading,
+        _ unreadCredentials: inout [Located<String>]
     ) -> String? {
-        guard case .mapping = node.content else { return parent.text(of: node, key: parent.full(name))?.value }
-        var section = Section(node, path: parent.full(name), problems: parent.problems)
+        guard case .mapping = node.content else { return parent.text(of: node, key: parent.fullKey(name))?.value }
+        var section = Section(node, path: parent.fullKey(name), problems: parent.problems)
         let file = section.nonEmpty("file")
         let credential = section.nonEmpty("credential")
         section.finish()
         if file != nil && credential != nil {
-            parent.problems.add(node.place, section.path, "use either {file: path} or {credential: name}, not both")
+            parent.problems.add(node.location, section.path, "use either {file: path} or {credential: name}, not both")
             return nil
         }
         if secrets == .none && (file ?? credential) != nil { return nil }
-        if secrets == .reachable, let credential, !SecretFile.hasCredentials {
-            unread.append(Located(credential.value, place: node.place, key: section.path))
+        if secrets == .available, let credential, !SecretFile.hasCredentials {
+            unreadCredentials.append(Located(credential.value, location: node.location, key: section.path))
             return nil
         }
         do throws(SecretFile.Failure) {
             if let file { return try SecretFile.read(file.value) }
             if let credential { return try SecretFile.credential(credential.value) }
-            parent.problems.add(node.place, section.path, "expected a string, {file: path} or {credential: name}")
+            parent.problems.add(node.location, section.path, "expected a string, {file: path} or {credential: name}")
         } catch {
-            parent.problems.add(node.place, section.path, error.message)
+            parent.problems.add(node.location, section.path, error.message)
         }
         return nil
     }
@@ -179,7 +180,7 @@ package enum SettingsLoader {
         if var rates = section.section("rates") {
             for name in rates.namesWithValue {
                 guard let rate = rates.nonEmpty(name) else { continue }
-                money.rates.append((Located(name, place: rates.placeOfKey(name), key: rates.full(name)), rate))
+                money.rates.append((Located(name, location: rates.locationOfKey(name), key: rates.fullKey(name)), rate))
             }
         }
         section.finish()
@@ -191,7 +192,7 @@ package enum SettingsLoader {
         if ["four-tier", "none"].contains(preset.value) { return preset }
         let planned = ["cn8", "shopify11", "metal"].contains(preset.value)
         root.problems.add(
-            preset.place, "preset",
+            preset.location, "preset",
             planned
                 ? "this version does not support '\(preset.value)' yet: use four-tier or none"
                 : "'\(preset.value)' is not one of four-tier, none")
@@ -201,7 +202,7 @@ package enum SettingsLoader {
     private static func halfLives(_ root: inout Section) -> [Int64]? {
         guard var section = root.section("activity") else { return nil }
         let nodes = section.items("half_lives")
-        let place = section.placeOfKey("half_lives")
+        let location = section.locationOfKey("half_lives")
         let values = nodes.compactMap { node in
             section.text(of: node, key: "activity.half_lives").flatMap {
                 section.duration($0, key: "activity.half_lives", in: 60_000...86_400_000 * 1_100)
@@ -211,7 +212,7 @@ package enum SettingsLoader {
         guard !nodes.isEmpty, values.count == nodes.count else { return nil }
         guard values.count == 2, values[0] < values[1] else {
             root.problems.add(
-                place, "activity.half_lives", "expected two durations, the shorter first, such as [7d, 28d]")
+                location, "activity.half_lives", "expected two durations, the shorter first, such as [7d, 28d]")
             return nil
         }
         return values
@@ -252,7 +253,7 @@ package enum SettingsLoader {
         switch text.value {
         case "first-start": return .firstStart
         case "earliest": return .earliest
-        default: return .instant(text.value, text.place)
+        default: return .timestamp(text.value, text.location)
         }
     }
 }

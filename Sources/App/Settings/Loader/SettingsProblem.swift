@@ -17,53 +17,54 @@ package struct FileLocation: Equatable, Sendable {
 /// A value together with its location in a file.
 package struct Located<Value: Sendable>: Sendable {
     package var value: Value
-    package var place: FileLocation
+    package var location: FileLocation
     /// The location of each Unicode scalar of the string, followed by that of its end. Empty if the string does not
     /// appear literally in the file.
-    package var places: [FileLocation]
+    package var locations: [FileLocation]
     package var key: String
 
-    package init(_ value: Value, place: FileLocation, places: [FileLocation] = [], key: String = "") {
+    package init(_ value: Value, location: FileLocation, locations: [FileLocation] = [], key: String = "") {
         self.value = value
-        self.place = place
-        self.places = places
+        self.location = location
+        self.locations = locations
         self.key = key
     }
 
     /// Returns the location of the byte at `offset` in `text`.
-    package func place(atByte offset: Int, of text: String) -> FileLocation {
-        if places.isEmpty { return place }
+    package func location(atByte offset: Int, of text: String) -> FileLocation {
+        if locations.isEmpty { return location }
         let scalars = String(decoding: Array(text.utf8.prefix(offset)), as: UTF8.self).unicodeScalars.count
-        return places[min(scalars, places.count - 1)]
+        return locations[min(scalars, locations.count - 1)]
     }
 }
 
 package struct SettingsProblem: Error, Equatable, Sendable {
     package var file: String
     /// The location of the problem, or nil if it concerns the whole file.
-    package var place: FileLocation?
+    package var location: FileLocation?
     package var key: String
     package var message: String
     /// The offending line of the file, with a caret below it.
     package var snippet: String?
 
-    package init(file: String, place: FileLocation?, key: String, message: String, snippet: String? = nil) {
+    package init(file: String, location: FileLocation?, key: String, message: String, snippet: String? = nil) {
         self.file = file
-        self.place = place
+        self.location = location
         self.key = key
         self.message = message
         self.snippet = snippet
     }
 
-    private static let longestKey = 200
-    private static let longestMessage = 1_000
+    private static let maxKeyLength = 200
+    private static let maxMessageLength = 1_000
 
     /// The problem as `file:line:col: error: key: message`, followed by the snippet.
     package var description: String {
-        let at = place.map { "\($0.line):\($0.column):" } ?? ""
-        let key = key.isEmpty ? "" : SourceText.plain(key, most: SettingsProblem.longestKey) + ": "
+        let lineAndColumn = location.map { "\($0.line):\($0.column):" } ?? ""
+        let key = key.isEmpty ? "" : SourceText.sanitised(key, maxLength: SettingsProblem.maxKeyLength) + ": "
         let name = file.isEmpty ? "''" : file
-        return "\(name):\(at) error: \(key)\(SourceText.plain(message, most: SettingsProblem.longestMessage))"
+        return
+            "\(name):\(lineAndColumn) error: \(key)\(SourceText.sanitised(message, maxLength: SettingsProblem.maxMessageLength))"
             + (snippet.map { "\n" + $0 } ?? "")
     }
 }

@@ -1,24 +1,24 @@
 // The `cockpit` section, which configures the web page and who can query customers.
 
 package struct CockpitSettings: Sendable {
-    package var listen = Located("127.0.0.1:9470", place: FileLocation(line: 1, column: 1), key: "cockpit.listen")
+    package var listen = Located("127.0.0.1:9470", location: FileLocation(line: 1, column: 1), key: "cockpit.listen")
     /// The host names, besides this machine's own, under which browsers reach the cockpit.
-    package var names: [Located<String>] = []
+    package var hostNames: [Located<String>] = []
     /// The Unix socket through which commands on this machine query the cockpit.
     package var socket = Located(
-        "/run/rfmd-cockpit/socket", place: FileLocation(line: 1, column: 1), key: "cockpit.socket")
+        "/run/rfmd-cockpit/socket", location: FileLocation(line: 1, column: 1), key: "cockpit.socket")
     /// A URL template that links to a customer in another system.
     package var customerLink: Located<String>?
     /// A rule that selects which customers may appear on the follow-up list.
     package var followUp: Located<String>?
     /// The folder that holds the history, the follow-up marks and the users.
     package var folder = Located(
-        "/var/lib/rfmd-cockpit", place: FileLocation(line: 1, column: 1), key: "cockpit.folder")
+        "/var/lib/rfmd-cockpit", location: FileLocation(line: 1, column: 1), key: "cockpit.folder")
     /// How many days of changes are kept. `historyBytes` limits the size of the whole history.
     package var historyDays = 200
     package var historyBytes = 2 << 30
     /// Whether this cockpit accepts follow-up marks. Only one cockpit of a group should accept them.
-    package var takesTicks = true
+    package var acceptsFollowUpMarks = true
     package var lists: [ListSettings] = []
 
     package static let placeholder = "{customer_id}"
@@ -39,7 +39,7 @@ extension SettingsLoader {
         var cockpit = CockpitSettings()
         guard var section = root.section("cockpit") else { return cockpit }
         cockpit.listen = section.nonEmpty("listen") ?? cockpit.listen
-        cockpit.names = section.items("names").compactMap { section.text(of: $0, key: section.full("names")) }
+        cockpit.hostNames = section.items("names").compactMap { section.text(of: $0, key: section.fullKey("names")) }
         cockpit.socket = section.nonEmpty("socket") ?? cockpit.socket
         cockpit.customerLink = section.checked("customer_link") { link in
             let isWeb = link.hasPrefix("https://") || link.hasPrefix("http://")
@@ -55,22 +55,22 @@ extension SettingsLoader {
             cockpit.historyBytes = history.size("bytes", in: 16 << 20...1 << 40) ?? cockpit.historyBytes
             history.finish()
         }
-        cockpit.takesTicks = section.flag("ticks") ?? cockpit.takesTicks
+        cockpit.acceptsFollowUpMarks = section.flag("ticks") ?? cockpit.acceptsFollowUpMarks
         cockpit.lists = section.items("lists").enumerated().map {
-            list(Section($1, path: "\(section.full("lists"))[\($0)]", problems: section.problems))
+            list(Section($1, path: "\(section.fullKey("lists"))[\($0)]", problems: section.problems))
         }
-        for (place, list) in cockpit.lists.enumerated()
-        where cockpit.lists[..<place].contains(where: { $0.name == list.name }) && !list.name.isEmpty {
-            section.problems.add(section.place, "cockpit.lists[\(place)].name", "duplicate list name '\(list.name)'")
+        for (index, list) in cockpit.lists.enumerated()
+        where cockpit.lists[..<index].contains(where: { $0.name == list.name }) && !list.name.isEmpty {
+            section.problems.add(section.location, "cockpit.lists[\(index)].name", "duplicate list name '\(list.name)'")
         }
         section.finish()
         return cockpit
     }
 
-    private static func list(_ given: Section) -> ListSettings {
-        var (section, list) = (given, ListSettings())
+    private static func list(_ listSection: Section) -> ListSettings {
+        var (section, list) = (listSection, ListSettings())
         // The name is restricted because it becomes part of a file name and of a systemd unit name.
-        let name = section.required("name", at: section.place)
+        let name = section.required("name", at: section.location)
         if let name {
             let isPlain = name.value.utf8.allSatisfy { byte in
                 byte == 0x2D || byte == 0x5F || UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte
@@ -78,7 +78,8 @@ extension SettingsLoader {
             }
             if !isPlain {
                 section.problems.add(
-                    name.place, section.full("name"), "may contain only letters, digits, - and _, such as call-today")
+                    name.location, section.fullKey("name"),
+                    "may contain only letters, digits, - and _, such as call-today")
             }
             list.name = name.value
         }
@@ -88,7 +89,7 @@ extension SettingsLoader {
         list.folder = section.checked("folder") {
             $0.hasPrefix("/") ? nil : "expected an absolute path, such as /srv/lists"
         }
-        list.mail = section.items("mail").compactMap { section.text(of: $0, key: section.full("mail")) }
+        list.mail = section.items("mail").compactMap { section.text(of: $0, key: section.fullKey("mail")) }
         for address in list.mail {
             let parts = address.value.split(separator: "@", omittingEmptySubsequences: false)
             let isAddress =
@@ -96,7 +97,7 @@ extension SettingsLoader {
                 && !address.value.utf8.contains { $0 <= 0x20 || $0 == 0x7F || Array("<>,;:\"".utf8).contains($0) }
             if !isAddress {
                 section.problems.add(
-                    address.place, section.full("mail"),
+                    address.location, section.fullKey("mail"),
                     "'\(address.value)' is not an email address such as anna@shop.example")
             }
         }

@@ -4,7 +4,7 @@ extension SettingsLoader {
     static func listen(_ root: inout Section) -> Located<String>? {
         guard var section = root.section("http") else { return nil }
         let listen = section.required(
-            "listen", at: section.place, "is required: an address and port such as 127.0.0.1:9469")
+            "listen", at: section.location, "is required: an address and port such as 127.0.0.1:9469")
         section.finish()
         return listen
     }

@@ -1,26 +1,26 @@
 // Validates Kafka names and broker addresses when the configuration is read, before a broker or client rejects them.
 
 package enum KafkaNames {
-    private static let longest = 249
+    private static let maxLength = 249
 
     /// Returns why `name` is not a valid topic name, or nil if it is valid.
     static func topicProblem(_ name: String) -> String? {
         if name == "." || name == ".." { return "'\(name)' is not a valid topic name" }
-        return problem(name, longest: longest)
+        return problem(name, maxLength: maxLength)
     }
 
     /// Returns why `name` is not a valid instance name, or nil if it is valid. The instance name, a worker number and a
     /// digest together identify a member of the consumer group.
-    static func instanceProblem(_ name: String) -> String? { problem(name, longest: 200) }
+    static func instanceProblem(_ name: String) -> String? { problem(name, maxLength: 200) }
 
-    private static func problem(_ name: String, longest: Int) -> String? {
-        if !name.unicodeScalars.allSatisfy(isPlain) {
+    private static func problem(_ name: String, maxLength: Int) -> String? {
+        if !name.unicodeScalars.allSatisfy(isAllowed) {
             return "'\(name)' contains characters other than a-z, A-Z, 0-9, '.', '_' and '-'"
         }
-        return name.utf8.count > longest ? "is longer than \(longest) characters" : nil
+        return name.utf8.count > maxLength ? "is longer than \(maxLength) characters" : nil
     }
 
-    private static func isPlain(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isAllowed(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar {
         case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-": true
         default: false
@@ -29,7 +29,7 @@ package enum KafkaNames {
 
     /// Turns a host name into a valid instance name by truncating it and replacing invalid characters with `-`.
     package static func instance(ofHost name: String) -> String {
-        String(String.UnicodeScalarView(name.unicodeScalars.prefix(200).map { isPlain($0) ? $0 : "-" }))
+        String(String.UnicodeScalarView(name.unicodeScalars.prefix(200).map { isAllowed($0) ? $0 : "-" }))
     }
 
     /// Returns why `name` is not a valid group id, or nil if it is valid. A group id may contain any printable
@@ -38,7 +38,7 @@ package enum KafkaNames {
         if name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
             return "has a control character"
         }
-        return name.utf8.count > longest ? "is longer than \(longest) bytes" : nil
+        return name.utf8.count > maxLength ? "is longer than \(maxLength) bytes" : nil
     }
 
     /// Returns why `text` is not a valid `host:port,host:port` list, or nil if it is valid. The port is optional and
@@ -60,17 +60,17 @@ package enum KafkaNames {
         if rest.hasPrefix("[") {
             guard let end = rest.firstIndex(of: "]") else { return "']' is missing" }
             host = rest[rest.index(after: rest.startIndex)..<end]
-            let behind = rest[rest.index(after: end)...]
-            if !behind.isEmpty {
-                guard behind.first == ":" else { return "expected [address]:port" }
-                port = behind.dropFirst()
+            let suffix = rest[rest.index(after: end)...]
+            if !suffix.isEmpty {
+                guard suffix.first == ":" else { return "expected [address]:port" }
+                port = suffix.dropFirst()
             }
         } else if let colon = rest.lastIndex(of: ":") {
             (host, port) = (rest[..<colon], rest[rest.index(after: colon)...])
             if host.contains(":") { return "an IPv6 address must be in brackets, such as [::1]:9092" }
         }
         if host.isEmpty { return "expected host:port" }
-        for scalar in host.unicodeScalars where !isPlain(scalar) && scalar != ":" && scalar != "%" {
+        for scalar in host.unicodeScalars where !isAllowed(scalar) && scalar != ":" && scalar != "%" {
             return "a host name cannot contain '\(scalar)'"
         }
         guard let port else { return nil }

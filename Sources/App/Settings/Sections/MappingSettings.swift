@@ -35,7 +35,7 @@ package struct MappingSettings: Sendable {
         /// The record values that map to each of the statuses counts, gone and pending.
         package var statuses: [String: [Value]] = [:]
         /// Whether a value that `statuses` does not list falls through to the next source (`else: next`).
-        package var leavesOthers = false
+        package var fallsThrough = false
 
         package init(_ origin: Origin) { self.origin = origin }
     }
@@ -44,7 +44,7 @@ package struct MappingSettings: Sendable {
     package typealias Value = Located<String?>
 
     package struct Condition: Sendable {
-        package var places: [Located<String>]
+        package var paths: [Located<String>]
         package var values: [Value]
         /// Used instead of `values`. The condition holds if the values at these paths and at `paths` both exist and
         /// differ.
@@ -59,7 +59,7 @@ package struct MappingSettings: Sendable {
         /// no lists.
         package var when: [[Condition]]
         package var fields: [String: [Source]]
-        package var place: FileLocation
+        package var location: FileLocation
         package var key: String
     }
 
@@ -80,7 +80,7 @@ package struct MappingSettings: Sendable {
     package var constantKind: Located<String>?
     package var kinds: [String: [Value]] = [:]
     package var fields: [String: [Source]] = [:]
-    package var place = FileLocation(line: 1, column: 1)
+    package var location = FileLocation(line: 1, column: 1)
 
     package static let eventKinds = ["purchase", "refund", "order", "click", "skip"]
     package static let fieldNames = [
@@ -96,5 +96,5 @@ package struct IntakeSettings: Sendable {
     /// The name of a built-in format, or the path of a format file.
     package var formatName: String
     /// Whether the input was read without problems. If not, a key that seems to be missing may only be misspelt.
-    package var isWhole: Bool
+    package var isValid: Bool
 }

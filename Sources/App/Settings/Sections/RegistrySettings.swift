@@ -6,27 +6,27 @@ package struct RegistrySettings: Sendable {
     package var password: Located<String>?
     package var certificates: Located<String>?
     /// The systemd credentials that were not read, because this process has no access to them.
-    package var unread: [Located<String>] = []
+    package var unreadCredentials: [Located<String>] = []
 }
 
 extension SettingsLoader {
     static func schemaRegistry(_ root: inout Section, _ secrets: SecretReading) -> RegistrySettings? {
         guard var section = root.section("schema_registry") else { return nil }
         let url = section.required(
-            "url", at: section.place, "is required: the URL of the registry, such as https://registry.example:8081")
-        var registry = RegistrySettings(url: url ?? Located("", place: section.place))
+            "url", at: section.location, "is required: the URL of the registry, such as https://registry.example:8081")
+        var registry = RegistrySettings(url: url ?? Located("", location: section.location))
         func secret(_ key: String) -> Located<String>? {
             guard let node = section.node(key),
-                let text = property(node, section, key, secrets, &registry.unread)
+                let text = property(node, section, key, secrets, &registry.unreadCredentials)
             else { return nil }
-            return Located(text, place: node.place, key: section.full(key))
+            return Located(text, location: node.location, key: section.fullKey(key))
         }
         registry.username = secret("username")
         registry.password = secret("password")
         registry.certificates = section.nonEmpty("ca_file")
         for (key, other) in [("username", "password"), ("password", "username")]
         where section.node(key) != nil && section.node(other) == nil {
-            section.problems.add(section.placeOfKey(key), section.full(key), "requires \(other) to be set too")
+            section.problems.add(section.locationOfKey(key), section.fullKey(key), "requires \(other) to be set too")
         }
         section.finish()
         return url == nil ? nil : registry

@@ -22,10 +22,10 @@ enum Environment {
                 guard let end = rest.firstIndex(of: "}") else {
                     throw Failure(message: "'${' has no closing '}'; write '$$' for a literal dollar sign")
                 }
-                result += try braced(rest[rest.index(after: rest.startIndex)..<end])
+                result += try expandBraced(rest[rest.index(after: rest.startIndex)..<end])
                 rest = rest[rest.index(after: end)...]
             } else {
-                let name = rest.prefix(while: isName)
+                let name = rest.prefix(while: isNameCharacter)
                 if keepsUnknown && variable(name) == nil {
                     result += "$"
                     continue
@@ -44,22 +44,22 @@ enum Environment {
         return result + rest
     }
 
-    private static func isName(_ character: Character) -> Bool {
+    private static func isNameCharacter(_ character: Character) -> Bool {
         character.isASCII && (character.isLetter || character.isNumber || character == "_")
     }
 
     private static func variable(_ name: Substring) -> String? { getenv(String(name)).map { String(cString: $0) } }
 
-    private static func braced(_ inner: Substring) throws(Failure) -> String {
-        let name = inner.prefix(while: isName)
+    private static func expandBraced(_ inner: Substring) throws(Failure) -> String {
+        let name = inner.prefix(while: isNameCharacter)
         guard !name.isEmpty else { throw Failure(message: "'${\(inner)}' has no variable name") }
         var rest = inner.dropFirst(name.count)
         let value = variable(name)
-        let wantsText = rest.first == ":"
-        if wantsText { rest = rest.dropFirst() }
-        let usable = wantsText ? value.flatMap { $0.isEmpty ? nil : $0 } : value
+        let requiresNonEmpty = rest.first == ":"
+        if requiresNonEmpty { rest = rest.dropFirst() }
+        let usable = requiresNonEmpty ? value.flatMap { $0.isEmpty ? nil : $0 } : value
         switch rest.first {
-        case nil where !wantsText:
+        case nil where !requiresNonEmpty:
             guard let value else { throw Failure(message: "the environment variable '\(name)' is not set") }
             return value
         case "-": return usable ?? String(rest.dropFirst())

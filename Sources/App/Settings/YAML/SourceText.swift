@@ -26,47 +26,47 @@ struct SourceText {
     }
 
     /// Returns `location`, or the end of the text if `location` is beyond it.
-    func inside(_ place: FileLocation) -> FileLocation {
+    func clamped(_ location: FileLocation) -> FileLocation {
         var end = FileLocation(line: lines.count, column: (lines.last?.count ?? 0) + 1)
-        end.file = place.file
-        return (place.line, place.column) > (end.line, end.column) ? end : place
+        end.file = location.file
+        return (location.line, location.column) > (end.line, end.column) ? end : location
     }
 
     /// Returns the line and column of the byte at `offset` in a file.
-    static func place(ofByte offset: Int, in bytes: [UInt8]) -> FileLocation {
-        let before = SourceText(String(decoding: bytes[..<min(offset, bytes.count)], as: UTF8.self))
-        return FileLocation(line: before.lines.count, column: (before.lines.last?.count ?? 0) + 1)
+    static func location(ofByte offset: Int, in bytes: [UInt8]) -> FileLocation {
+        let precedingText = SourceText(String(decoding: bytes[..<min(offset, bytes.count)], as: UTF8.self))
+        return FileLocation(line: precedingText.lines.count, column: (precedingText.lines.last?.count ?? 0) + 1)
     }
 
     // MARK: Snippets
 
     /// The maximum number of columns that a snippet shows before and after its caret.
-    private static let before = 80
-    private static let behind = 60
+    private static let columnsBeforeCaret = 80
+    private static let columnsAfterCaret = 60
 
     /// Returns the line at `location`, shortened to fit a terminal, with a caret below it. Returns nil if the line is
     /// empty or outside the file. Also returns nil if the line may contain a secret, because error messages end up in
     /// logs.
-    func snippet(_ place: FileLocation) -> String? {
-        guard place.line >= 1, place.line <= lines.count, !isSecret(place.line - 1) else { return nil }
-        let line = lines[place.line - 1]
+    func snippet(_ location: FileLocation) -> String? {
+        guard location.line >= 1, location.line <= lines.count, !isSecret(location.line - 1) else { return nil }
+        let line = lines[location.line - 1]
         if line.isEmpty { return nil }
-        let caret = min(max(place.column - 1, 0), line.count)
-        let from = caret > SourceText.before ? caret - SourceText.before : 0
-        let to = min(line.count, caret + SourceText.behind)
+        let caret = min(max(location.column - 1, 0), line.count)
+        let from = caret > SourceText.columnsBeforeCaret ? caret - SourceText.columnsBeforeCaret : 0
+        let to = min(line.count, caret + SourceText.columnsAfterCaret)
         var shown = from > 0 ? "…" : ""
-        var below = from > 0 ? " " : ""
+        var caretIndent = from > 0 ? " " : ""
         for (index, scalar) in line[from..<to].enumerated() {
-            shown.unicodeScalars.append(SourceText.isPlain(scalar) ? scalar : "\u{FFFD}")
-            if from + index < caret { below += SourceText.blank(scalar) }
+            shown.unicodeScalars.append(SourceText.isPrintable(scalar) ? scalar : "\u{FFFD}")
+            if from + index < caret { caretIndent += SourceText.padding(scalar) }
         }
-        return "    \(shown)\(to < line.count ? "…" : "")\n    \(below)^"
+        return "    \(shown)\(to < line.count ? "…" : "")\n    \(caretIndent)^"
     }
 
     /// Returns false for characters that control a terminal or that a terminal cannot display.
-    private static func isPlain(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
         if scalar == "\t" { return true }
-        if scalar.steersTerminal { return false }
+        if scalar.isTerminalControl { return false }
         switch scalar.properties.generalCategory {
         case .surrogate, .privateUse, .unassigned: return false
         default: return true
@@ -74,7 +74,7 @@ struct SourceText {
     }
 
     /// Returns whitespace that is as wide as `scalar` is on a terminal.
-    private static func blank(_ scalar: Unicode.Scalar) -> String {
+    private static func padding(_ scalar: Unicode.Scalar) -> String {
         if scalar == "\t" { return "\t" }
         switch scalar.properties.generalCategory {
         case .nonspacingMark, .enclosingMark: return ""
@@ -90,12 +90,12 @@ struct SourceText {
 
     /// Returns `text` on one line, with terminal control characters replaced, and truncated to `maxLength` Unicode
     /// scalars.
-    static func plain(_ text: String, most: Int) -> String {
+    static func sanitised(_ text: String, maxLength: Int) -> String {
         var result = ""
-        for scalar in text.unicodeScalars.prefix(most) {
-            result.unicodeScalars.append(isPlain(scalar) && scalar != "\t" ? scalar : "\u{FFFD}")
+        for scalar in text.unicodeScalars.prefix(maxLength) {
+            result.unicodeScalars.append(isPrintable(scalar) && scalar != "\t" ? scalar : "\u{FFFD}")
         }
-        return text.unicodeScalars.count > most ? result + "…" : result
+        return text.unicodeScalars.count > maxLength ? result + "…" : result
     }
 
     // MARK: Secrets
@@ -110,14 +110,16 @@ struct SourceText {
     /// Returns whether the line at `index` may contain a secret, because it mentions one or is nested under a line that
     /// does.
     private func isSecret(_ index: Int) -> Bool {
-        var inner = Int.max
+        var childIndent = Int.max
         for line in lines[...index].reversed() {
-            guard let indent = line.firstIndex(where: { $0 != " " && $0 != "\t" }), indent < inner else { continue }
+            guard let indent = line.firstIndex(where: { $0 != " " && $0 != "\t" }), indent < childIndent else {
+                continue
+            }
             let text = String(String.UnicodeScalarView(line)).lowercased()
             if SourceText.secretWords.contains(where: text.contains) { return true }
             // Matches a URL that contains a password.
             if text.contains(/:\/\/[^\/\s]*@/) { return true }
-            inner = indent
+            childIndent = indent
             if indent == 0 { return false }
         }
         return false

@@ -6,9 +6,9 @@ enum AttributeText {
     /// Returns `id` with the forbidden characters percent-encoded, or nil if it has none. `id` must be valid UTF-8.
     @inline(__always)
     static func replacement(of id: UnsafeRawBufferPointer) -> [UInt8]? {
-        var farthest: UInt8 = 0
-        for byte in id { farthest = max(farthest, byte &- 0x20) }
-        return farthest <= 0x7E - 0x20 ? nil : escaped(id)
+        var maxOffset: UInt8 = 0
+        for byte in id { maxOffset = max(maxOffset, byte &- 0x20) }
+        return maxOffset <= 0x7E - 0x20 ? nil : escaped(id)
     }
 
     /// The slow path, for ids that are not all printable ASCII. Most of them just contain letters of other alphabets.

@@ -13,7 +13,7 @@ package struct CloudEventAttributes: Sendable {
     package var isBinary: Bool { type != nil }
 
     /// Stores a record header if it is one of the attributes above. If a header occurs twice, the last one wins.
-    package mutating func take(_ name: String, _ value: [UInt8]?) {
+    package mutating func addHeader(_ name: String, _ value: [UInt8]?) {
         switch name {
         case "ce_type": type = value
         case "ce_id": id = value

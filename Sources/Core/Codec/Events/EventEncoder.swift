@@ -67,7 +67,7 @@ package final class EventEncoder: Sendable {
         return nil
     }
 
-    package var subjects: Int { texts.ladders.count + texts.warnings.count + 1 }
+    package var subjectCount: Int { texts.ladders.count + texts.warnings.count + 1 }
 
     /// Returns the CloudEvents `type` attribute, which is `rfm.NAME.changed.v1` for a ladder.
     package func type(of effect: Effect) -> String {
@@ -103,7 +103,7 @@ package final class EventEncoder: Sendable {
 
     @inline(__always)
     private func write(_ effect: Effect, _ subject: Int, to out: ByteBuffer, _ body: (EventText, Int) -> Void) {
-        if subject < subjects - 1 {
+        if subject < subjectCount - 1 {
             return texts.fixed.bytes.withUnsafeBytes {
                 body(EventText(encoder: self, fixed: FixedBytes($0), out: out), subject)
             }
@@ -119,7 +119,7 @@ extension UnsafeRawBufferPointer {
     @inline(__always)
     fileprivate func equals(_ bytes: [UInt8]) -> Bool {
         if count != bytes.count { return false }
-        for place in 0..<count where self[place] != bytes[place] { return false }
+        for index in 0..<count where self[index] != bytes[index] { return false }
         return true
     }
 }

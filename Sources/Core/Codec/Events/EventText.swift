@@ -16,19 +16,19 @@ struct EventText {
         out.append(contentsOf: idPrefix)
         out.appendDecimal(Int64(position))
         append(head(effect.kind, subject))
-        let customer = out.count
+        let customerStart = out.count
         let replacement = AttributeText.replacement(of: effect.customer)
         if let replacement { replacement.withUnsafeBytes(out.appendJSON) } else { out.appendJSON(effect.customer) }
-        let time = out.count
+        let customerEnd = out.count
         out.append(contentsOf: ",\"time\":")
-        let instant = out.count
-        out.appendInstant(effect.decidedAt)
-        let behind = out.count
+        let timeStart = out.count
+        out.appendTimestamp(effect.decidedAt)
+        let timeEnd = out.count
         out.append(contentsOf: ",\"datacontenttype\":\"application/json\",\"partitionkey\":")
-        out.appendAgain(customer..<time)
+        out.appendCopy(customerStart..<customerEnd)
         out.append(contentsOf: ",\"data\":{\"customer_id\":")
-        if replacement == nil { out.appendAgain(customer..<time) } else { out.appendJSON(effect.customer) }
-        appendRest(effect, subject, decidedAt: instant..<behind)
+        if replacement == nil { out.appendCopy(customerStart..<customerEnd) } else { out.appendJSON(effect.customer) }
+        appendRest(effect, subject, decidedAt: timeStart..<timeEnd)
         out.append(contentsOf: "}")
     }
 
@@ -70,7 +70,7 @@ struct EventText {
         case .warningRaised, .warningResolved:
             append(encoder.texts.warnings[subject - encoder.texts.ladders.count].rule)
         }
-        appendDecision(effect, decidedAt)
+        appendDecisionTime(effect, decidedAt)
         out.append(contentsOf: "}")
     }
 
@@ -85,37 +85,37 @@ struct EventText {
     }
 
     @inline(__always)
-    private func appendDecision(_ effect: Effect, _ place: Range<Int>?) {
-        if let place { out.appendAgain(place) } else { out.appendInstant(effect.decidedAt) }
+    private func appendDecisionTime(_ effect: Effect, _ range: Range<Int>?) {
+        if let range { out.appendCopy(range) } else { out.appendTimestamp(effect.decidedAt) }
     }
 
     /// Appends the episode id, which is a digest of the customer, the warning and the time at which it was raised.
     private func appendEpisode(_ effect: Effect) {
         // Use the end of the buffer as scratch space for the digest's input, and then overwrite it.
         let start = out.count
-        out.appendCounted(effect.customer)
-        out.appendCounted(effect.name)
+        out.appendLengthPrefixed(effect.customer)
+        out.appendLengthPrefixed(effect.name)
         out.append(effect.raisedAt)
         let episode = Digest(of: UnsafeRawBufferPointer(rebasing: out.bytes[start...]))
-        out.cut(to: start)
+        out.truncate(to: start)
         out.append(contentsOf: ",\"episode\":\"")
         episode.append(to: out)
         out.append(contentsOf: "\",\"raised_at\":")
-        out.appendInstant(effect.raisedAt)
+        out.appendTimestamp(effect.raisedAt)
     }
 
     private func appendValues(_ effect: Effect) {
         out.append(contentsOf: ",\"values\":{\"recency\":")
         if let recency = effect.recency { out.appendDecimal(Int64(recency)) } else { out.append(contentsOf: "null") }
         out.append(contentsOf: ",\"orders\":{")
-        for place in encoder.texts.windows.indices {
-            append(encoder.texts.windows[place].key)
-            out.appendDecimal(effect.windows[encoder.texts.windows[place].number].orders)
+        for index in encoder.texts.windows.indices {
+            append(encoder.texts.windows[index].key)
+            out.appendDecimal(effect.windows[encoder.texts.windows[index].number].orders)
         }
         out.append(contentsOf: "},\"spend\":{")
-        for place in encoder.texts.windows.indices {
-            append(encoder.texts.windows[place].key)
-            out.appendMoney(effect.windows[encoder.texts.windows[place].number].spend, exponent: encoder.exponent)
+        for index in encoder.texts.windows.indices {
+            append(encoder.texts.windows[index].key)
+            out.appendMoney(effect.windows[encoder.texts.windows[index].number].spend, exponent: encoder.exponent)
         }
     }
 
@@ -126,7 +126,7 @@ struct EventText {
             out.appendJSON(effect.event)
         case .deadline:
             out.append(contentsOf: "}},\"cause\":{\"kind\":\"deadline\",\"due\":")
-            appendDecision(effect, decidedAt)
+            appendDecisionTime(effect, decidedAt)
         case .version:
             out.append(contentsOf: "}},\"cause\":{\"kind\":\"version\",\"version\":")
             append(encoder.texts.version)
@@ -141,11 +141,11 @@ struct EventText {
         append(rung.end)
     }
 
-    private func append(_ places: Range<Int>, _ values: EffectConditions) {
-        precondition(places.count == values.count, "an effect must be encoded with the rules version that produced it")
-        for place in 0..<places.count {
-            let condition = encoder.texts.conditions[places.lowerBound + place]
-            let measured = values[place]
+    private func append(_ indexes: Range<Int>, _ values: EffectConditions) {
+        precondition(indexes.count == values.count, "an effect must be encoded with the rules version that produced it")
+        for index in 0..<indexes.count {
+            let condition = encoder.texts.conditions[indexes.lowerBound + index]
+            let measured = values[index]
             append(condition.head)
             append(measured.value, condition.unit)
             out.append(contentsOf: ",\"threshold\":")
@@ -160,7 +160,7 @@ struct EventText {
         case .number: appendMillionths(value)
         case .money: out.appendMoney(value, exponent: encoder.exponent)
         case .duration: out.appendDecimal(value)
-        case .text: append(encoder.texts.compared[Int(value)])
+        case .text: append(encoder.texts.comparedStrings[Int(value)])
         case .boolean: preconditionFailure("a comparison cannot have conditions as its sides")
         }
     }

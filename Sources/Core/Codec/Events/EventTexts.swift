@@ -62,21 +62,21 @@ struct EventTexts {
     private(set) var conditions: [ConditionText] = []
     private(set) var warnings: [WarningText] = []
     /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
-    private(set) var compared: [FixedTexts.Piece] = []
+    private(set) var comparedStrings: [FixedTexts.Piece] = []
     /// The index and the JSON key of each window, shortest window first. Each key includes the comma before it.
     private(set) var windows: [(number: Int, key: FixedTexts.Piece)] = []
     /// The short digest of the rules version, as JSON.
     private(set) var version = FixedTexts.Piece.none
     /// The JSON that comes directly before the decision time.
-    private let decided: String
+    private let beforeDecisionTime: String
     private let source: String
 
     init(_ rules: Ruleset, source: String, version: Digest) {
         self.source = FixedTexts.json(source)
         let name = FixedTexts.json(version.short)
-        decided = ",\"rules_version\":\(name),\"decided_at\":"
+        beforeDecisionTime = ",\"rules_version\":\(name),\"decided_at\":"
         self.version = fixed.add(name)
-        compared = rules.texts.map { fixed.add(FixedTexts.json($0)) }
+        comparedStrings = rules.texts.map { fixed.add(FixedTexts.json($0)) }
         windows = WindowKeys(rules).keys.map { number, key in
             (number, fixed.add(String(decoding: key, as: UTF8.self)))
         }
@@ -106,7 +106,7 @@ struct EventTexts {
                 name: Array(name.utf8), raisedHead: fixed.add(head(WarningText.raisedType)),
                 resolvedHead: fixed.add(head(WarningText.resolvedType)),
                 severity: fixed.add(",\"warning\":\(FixedTexts.json(name)),\"severity\":"),
-                rule: fixed.add(EventTexts.rule(["warning": name], expression) + decided)))
+                rule: fixed.add(EventTexts.rule(["warning": name], expression) + beforeDecisionTime)))
     }
 
     private mutating func add(_ ladder: Ladder) {
@@ -120,32 +120,32 @@ struct EventTexts {
         // Each rule appears twice: in the distance up to its rung, and in the distance down from it. The last rung has
         // no rule.
         let ranges = sources.indices.map { add(ladder.rule(of: $0)) }
-        for (place, rung) in sources.enumerated() {
+        for (index, rung) in sources.enumerated() {
             var text = RungText()
-            var open = EventTexts.rule(["ladder": name, "rung": rung.name], rung.rule) + ",\"distance\":{\"next\":"
+            var pending = EventTexts.rule(["ladder": name, "rung": rung.name], rung.rule) + ",\"distance\":{\"next\":"
             // A customer moves up when the rule of the rung above starts to hold, and down when their own rung's rule
             // stops holding.
-            if place > 0, let above = sources[place - 1].rule {
-                text.rule = fixed.add(open + EventTexts.way(sources[place - 1].name, above))
-                text.next = ranges[place - 1]
-                open = "]}"
+            if index > 0, let above = sources[index - 1].rule {
+                text.rule = fixed.add(pending + EventTexts.distanceHead(sources[index - 1].name, above))
+                text.next = ranges[index - 1]
+                pending = "]}"
             } else {
-                open += "null"
+                pending += "null"
             }
-            open += ",\"previous\":"
-            if place + 1 < sources.count, let own = rung.rule {
-                text.between = fixed.add(open + EventTexts.way(sources[place + 1].name, own))
-                text.previous = ranges[place]
-                open = "]}"
+            pending += ",\"previous\":"
+            if index + 1 < sources.count, let own = rung.rule {
+                text.between = fixed.add(pending + EventTexts.distanceHead(sources[index + 1].name, own))
+                text.previous = ranges[index]
+                pending = "]}"
             } else {
-                open += "null"
+                pending += "null"
             }
-            text.end = fixed.add(open + "}" + decided)
+            text.end = fixed.add(pending + "}" + beforeDecisionTime)
             rungs.append(text)
         }
     }
 
-    private static func way(_ rung: String, _ expression: String) -> String {
+    private static func distanceHead(_ rung: String, _ expression: String) -> String {
         "{\"rung\":\(FixedTexts.json(rung)),\"expression\":\(FixedTexts.json(expression)),\"conditions\":["
     }
 
@@ -153,11 +153,12 @@ struct EventTexts {
         let start = conditions.count
         guard let rule else { return start..<start }
         for (condition, text) in zip(rule.conditions, rule.conditionTexts) {
-            let lead = conditions.count == start ? "" : ","
+            let separator = conditions.count == start ? "" : ","
             let unit = condition.unit.name
             conditions.append(
                 ConditionText(
-                    head: fixed.add("\(lead){\"condition\":\(FixedTexts.json(text)),\"value\":"), unit: condition.unit,
+                    head: fixed.add("\(separator){\"condition\":\(FixedTexts.json(text)),\"value\":"),
+                    unit: condition.unit,
                     holds: fixed.add(",\"unit\":\"\(unit)\",\"holds\":true}"),
                     fails: fixed.add(",\"unit\":\"\(unit)\",\"holds\":false}")))
         }

@@ -43,10 +43,10 @@ extension ByteBuffer {
     }
 
     /// Appends a timestamp as an RFC 3339 JSON string, or null.
-    package func appendInstant(_ instant: Int64?) {
-        guard let instant else { return append(contentsOf: "null" as StaticString) }
+    package func appendTimestamp(_ timestamp: Int64?) {
+        guard let timestamp else { return append(contentsOf: "null" as StaticString) }
         append(UInt8(0x22))
-        CivilTime.append(instant, to: self)
+        CivilTime.append(timestamp, to: self)
         append(UInt8(0x22))
     }
 
@@ -62,10 +62,10 @@ private enum JSONText {
     /// Returns true if no byte needs escaping, that is, if there is no quote, backslash or control character.
     @inline(__always)
     static func isPlain(_ text: UnsafeRawBufferPointer) -> Bool {
-        var at = 0
-        while at + 8 < text.count {
-            if !isPlain(text.loadUnaligned(fromByteOffset: at, as: UInt64.self)) { return false }
-            at += 8
+        var offset = 0
+        while offset + 8 < text.count {
+            if !isPlain(text.loadUnaligned(fromByteOffset: offset, as: UInt64.self)) { return false }
+            offset += 8
         }
         // Check the last eight bytes in one step instead of up to seven single bytes. Some of them were already
         // checked.

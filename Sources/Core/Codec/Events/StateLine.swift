@@ -12,13 +12,13 @@ package struct StateLine {
     }
 
     package func append(_ customer: CustomerView, to buffer: ByteBuffer) {
-        appendOpen(customer, to: buffer)
+        appendUnclosed(customer, to: buffer)
         buffer.append(contentsOf: "}\n")
     }
 
     /// Appends the object without its closing brace, so that the caller can add fields. Every key is always written,
     /// with null for an absent value.
-    package func appendOpen(_ customer: CustomerView, to buffer: ByteBuffer) {
+    package func appendUnclosed(_ customer: CustomerView, to buffer: ByteBuffer) {
         buffer.append(contentsOf: "{\"customer_id\":")
         buffer.appendJSON(customer.id)
         for (ladder, rung) in zip(rules.ladders, customer.rungs) {
@@ -36,14 +36,14 @@ package struct StateLine {
         buffer.append(contentsOf: ",")
         windows.append(to: buffer) { customer.windows[$0] }
         buffer.append(contentsOf: ",\"first_seen\":")
-        buffer.appendInstant(customer.firstSeen)
+        buffer.appendTimestamp(customer.firstSeen)
         buffer.append(contentsOf: ",\"last_event\":")
-        buffer.appendInstant(customer.lastEvent)
+        buffer.appendTimestamp(customer.lastEvent)
         buffer.append(contentsOf: ",\"last_order\":")
-        buffer.appendInstant(customer.lastOrder)
+        buffer.appendTimestamp(customer.lastOrder)
         buffer.append(contentsOf: ",\"warnings\":[")
-        for (place, warning) in customer.warnings.enumerated() {
-            if place > 0 { buffer.append(contentsOf: ",") }
+        for (index, warning) in customer.warnings.enumerated() {
+            if index > 0 { buffer.append(contentsOf: ",") }
             buffer.appendJSON(warning)
         }
         buffer.append(contentsOf: "]")

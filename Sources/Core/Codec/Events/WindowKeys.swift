@@ -10,8 +10,8 @@ struct WindowKeys {
 
     init(_ rules: Ruleset) {
         let order = rules.windows.indices.sorted { rules.windows[$0] < rules.windows[$1] }
-        keys = order.enumerated().map { place, number in
-            (number, Array("\(place == 0 ? "" : ",")\"\(rules.windows[number])d\":".utf8))
+        keys = order.enumerated().map { position, number in
+            (number, Array("\(position == 0 ? "" : ",")\"\(rules.windows[number])d\":".utf8))
         }
         exponent = rules.currencyExponent
     }

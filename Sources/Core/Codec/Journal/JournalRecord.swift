@@ -8,24 +8,24 @@ package struct Genesis: Sendable, Equatable {
     /// The consumer group that owns the journal.
     package var group: String
     /// The wall-clock time at which the genesis was written, in ms.
-    package var at: Int64
+    package var createdAt: Int64
     /// Records and timers before this time emit no events. It is in ms, or .min if there is no such limit.
     package var emitFrom: Int64
     /// The offset at which each input starts, by topic.
-    package var starts: [String: Int64]
+    package var startOffsets: [String: Int64]
     /// After `--rebuild`, the offsets that had already been committed, by topic. Records before them do not emit their
     /// events again.
-    package var rebuiltPositions: [String: Int64] = [:]
+    package var rebuiltOffsets: [String: Int64] = [:]
     /// After `--rebuild`, timers that are due at or before this time do not emit their events again. It is in ms, or
     /// .min if there is no such limit.
     package var rebuiltUpTo: Int64 = .min
 
-    package init(id: Digest, group: String, at: Int64, emitFrom: Int64, starts: [String: Int64]) {
+    package init(id: Digest, group: String, createdAt: Int64, emitFrom: Int64, startOffsets: [String: Int64]) {
         self.id = id
         self.group = group
-        self.at = at
+        self.createdAt = createdAt
         self.emitFrom = emitFrom
-        self.starts = starts
+        self.startOffsets = startOffsets
     }
 }
 
@@ -34,19 +34,19 @@ package struct Slice: Sendable, Equatable {
     /// The rules version that is in effect, or that this slice installs.
     package var version: Digest
     /// True if the slice contains no records and puts `version` into effect.
-    package var installs = false
+    package var installsVersion = false
     /// The wall-clock time of the slice, in ms.
-    package var reading: Int64
+    package var wallTime: Int64
     /// The time, in ms, as of which every input was known to be read to its end offset. It is nil if some input was
     /// behind.
-    package var endedAt: Int64?
+    package var caughtUpAt: Int64?
     /// The half-open range of offsets for each input of the rules version, ordered by topic name.
     package var ranges: [Range<Int64>]
 
-    package init(version: Digest, reading: Int64, endedAt: Int64?, ranges: [Range<Int64>]) {
+    package init(version: Digest, wallTime: Int64, caughtUpAt: Int64?, ranges: [Range<Int64>]) {
         self.version = version
-        self.reading = reading
-        self.endedAt = endedAt
+        self.wallTime = wallTime
+        self.caughtUpAt = caughtUpAt
         self.ranges = ranges
     }
 }
@@ -58,7 +58,7 @@ package struct JournalRecord: Sendable, Equatable {
     package var batch: UInt64
     package var slices: [Slice]
     /// The next offset of every input after the batch, by topic.
-    package var positions: [String: Int64]
+    package var offsets: [String: Int64]
     /// The rules version that is in effect after the batch.
     package var version: Digest
     /// The shard's clock after the batch. It is nil until the first record has been accepted.
@@ -69,7 +69,7 @@ package struct JournalRecord: Sendable, Equatable {
     package var chain: Digest = .zero
 
     package init(
-        genesis: Genesis, shard: Int32, batch: UInt64, slices: [Slice], positions: [String: Int64], version: Digest,
+        genesis: Genesis, shard: Int32, batch: UInt64, slices: [Slice], offsets: [String: Int64], version: Digest,
         clock: Int64?,
         effects: Digest
     ) {
@@ -77,7 +77,7 @@ package struct JournalRecord: Sendable, Equatable {
         self.shard = shard
         self.batch = batch
         self.slices = slices
-        self.positions = positions
+        self.offsets = offsets
         self.version = version
         self.clock = clock
         self.effects = effects
@@ -99,15 +99,15 @@ package struct JournalRecord: Sendable, Equatable {
     private func appendBody(to buffer: ByteBuffer) {
         buffer.append(JournalRecord.format)
         buffer.append(genesis.id)
-        buffer.appendCounted(genesis.group)
-        buffer.append(genesis.at)
+        buffer.appendLengthPrefixed(genesis.group)
+        buffer.append(genesis.createdAt)
         buffer.append(genesis.emitFrom)
-        buffer.appendPositions(genesis.starts)
-        buffer.appendPositions(genesis.rebuiltPositions)
+        buffer.appendOffsets(genesis.startOffsets)
+        buffer.appendOffsets(genesis.rebuiltOffsets)
         buffer.append(genesis.rebuiltUpTo)
         buffer.append(shard)
         buffer.append(batch)
-        buffer.appendPositions(positions)
+        buffer.appendOffsets(offsets)
         buffer.append(version)
         buffer.append(clock == nil ? UInt8(0) : 1)
         buffer.append(clock ?? 0)
@@ -115,9 +115,9 @@ package struct JournalRecord: Sendable, Equatable {
         buffer.append(UInt32(slices.count))
         for slice in slices {
             buffer.append(slice.version)
-            buffer.append(UInt8((slice.installs ? 1 : 0) | (slice.endedAt == nil ? 0 : 2)))
-            buffer.append(slice.reading)
-            buffer.append(slice.endedAt ?? 0)
+            buffer.append(UInt8((slice.installsVersion ? 1 : 0) | (slice.caughtUpAt == nil ? 0 : 2)))
+            buffer.append(slice.wallTime)
+            buffer.append(slice.caughtUpAt ?? 0)
             buffer.append(UInt16(slice.ranges.count))
             for range in slice.ranges {
                 buffer.append(range.lowerBound)
@@ -132,13 +132,13 @@ package struct JournalRecord: Sendable, Equatable {
             var reader = ByteReader(bytes)
             guard try reader.read(UInt8.self) == JournalRecord.format else { return nil }
             var genesis = Genesis(
-                id: try reader.readDigest(), group: try reader.readText(), at: try reader.read(),
-                emitFrom: try reader.read(), starts: try reader.readPositions())
-            genesis.rebuiltPositions = try reader.readPositions()
+                id: try reader.readDigest(), group: try reader.readString(), createdAt: try reader.read(),
+                emitFrom: try reader.read(), startOffsets: try reader.readOffsets())
+            genesis.rebuiltOffsets = try reader.readOffsets()
             genesis.rebuiltUpTo = try reader.read()
             let shard: Int32 = try reader.read()
             let batch: UInt64 = try reader.read()
-            let positions = try reader.readPositions()
+            let offsets = try reader.readOffsets()
             let version = try reader.readDigest()
             let hasClock: UInt8 = try reader.read()
             let clock: Int64 = try reader.read()
@@ -149,12 +149,12 @@ package struct JournalRecord: Sendable, Equatable {
             for _ in 0..<(try reader.read(UInt32.self)) {
                 let version = try reader.readDigest()
                 let flags: UInt8 = try reader.read()
-                let reading: Int64 = try reader.read()
-                let endedAt: Int64 = try reader.read()
-                guard flags <= 3, flags & 2 != 0 || endedAt == 0 else { return nil }
+                let wallTime: Int64 = try reader.read()
+                let caughtUpAt: Int64 = try reader.read()
+                guard flags <= 3, flags & 2 != 0 || caughtUpAt == 0 else { return nil }
                 var slice = Slice(
-                    version: version, reading: reading, endedAt: flags & 2 == 0 ? nil : endedAt, ranges: [])
-                slice.installs = flags & 1 != 0
+                    version: version, wallTime: wallTime, caughtUpAt: flags & 2 == 0 ? nil : caughtUpAt, ranges: [])
+                slice.installsVersion = flags & 1 != 0
                 for _ in 0..<(try reader.read(UInt16.self)) {
                     let from: Int64 = try reader.read()
                     let to: Int64 = try reader.read()
@@ -164,7 +164,7 @@ package struct JournalRecord: Sendable, Equatable {
                 slices.append(slice)
             }
             self.init(
-                genesis: genesis, shard: shard, batch: batch, slices: slices, positions: positions, version: version,
+                genesis: genesis, shard: shard, batch: batch, slices: slices, offsets: offsets, version: version,
                 clock: hasClock == 1 ? clock : nil, effects: effects)
             chain = try reader.readDigest()
             guard reader.remaining == 0 else { return nil }
@@ -180,28 +180,28 @@ package struct JournalRecord: Sendable, Equatable {
 }
 
 extension ByteBuffer {
-    fileprivate func appendPositions(_ positions: [String: Int64]) {
-        append(UInt32(positions.count))
-        for (topic, offset) in positions.sorted(by: { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }) {
-            appendCounted(topic)
+    fileprivate func appendOffsets(_ offsets: [String: Int64]) {
+        append(UInt32(offsets.count))
+        for (topic, offset) in offsets.sorted(by: { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }) {
+            appendLengthPrefixed(topic)
             append(offset)
         }
     }
 }
 
 extension ByteReader {
-    fileprivate mutating func readPositions() throws(Damaged) -> [String: Int64] {
-        var positions: [String: Int64] = [:]
+    fileprivate mutating func readOffsets() throws(Damaged) -> [String: Int64] {
+        var offsets: [String: Int64] = [:]
         var last: String?
         for _ in 0..<(try read(UInt32.self)) {
             let damaged = Damaged(offset: offset)
-            let topic = try readText()
+            let topic = try readString()
             // Topics must be in ascending order. Otherwise the same record would have several encodings with different
             // digests.
             if let last, !last.utf8.lexicographicallyPrecedes(topic.utf8) { throw damaged }
-            guard positions.updateValue(try read(), forKey: topic) == nil else { throw damaged }
+            guard offsets.updateValue(try read(), forKey: topic) == nil else { throw damaged }
             last = topic
         }
-        return positions
+        return offsets
     }
 }

@@ -5,38 +5,39 @@ import Rules
 
 extension Version {
     /// No ISO 4217 currency has more decimal places than this.
-    private static let mostCurrencyDigits = 4
-    private static let mostRateDigits = 18
+    private static let maxCurrencyDigits = 4
+    private static let maxRateDigits = 18
 
     /// True if all values are in range, so that no computation with them can overflow.
-    var isPossible: Bool {
+    var isValid: Bool {
         let day = CivilTime.millisecondsPerDay
-        let longest = 36_500 * day
-        guard halfLives[0] > 0, halfLives[0] < halfLives[1], halfLives[1] <= longest, (0...longest).contains(maxFuture),
+        let maxDuration = 36_500 * day
+        guard halfLives[0] > 0, halfLives[0] < halfLives[1], halfLives[1] <= maxDuration,
+            (0...maxDuration).contains(maxFuture),
             zone.offsets.allSatisfy({ $0.magnitude < UInt64(day) }),
-            zone.transitions.allSatisfy({ $0 >= Limits.earliestTime && $0 <= Limits.latestTime + longest }),
-            warnings.allSatisfy({ (0...longest).contains($0.cooldown) }),
-            (0...Version.mostCurrencyDigits).contains(money.exponent)
+            zone.transitions.allSatisfy({ $0 >= Limits.earliestTime && $0 <= Limits.latestTime + maxDuration }),
+            warnings.allSatisfy({ (0...maxDuration).contains($0.cooldown) }),
+            (0...Version.maxCurrencyDigits).contains(money.exponent)
         else { return false }
         for rate in money.rates.values {
             guard rate.rate.coefficient > 0,
-                (-Version.mostRateDigits...Version.mostRateDigits).contains(rate.rate.scale),
-                (0...Version.mostCurrencyDigits).contains(rate.exponent)
+                (-Version.maxRateDigits...Version.maxRateDigits).contains(rate.rate.scale),
+                (0...Version.maxCurrencyDigits).contains(rate.exponent)
             else { return false }
         }
-        return mappings.allSatisfy { $0.isPossible }
+        return mappings.allSatisfy { $0.isValid }
     }
 }
 
 extension Mapping {
     /// The maximum number of JSON pointers that are looked up in one record.
-    static let mostPointers = 64
+    static let maxPointers = 64
 
-    fileprivate var isPossible: Bool {
-        let sources = [kindAt] + fields.values
-        var pointers = skippedAt + backfillPointers
+    fileprivate var isValid: Bool {
+        let sources = [kindSource] + fields.values
+        var pointers = skipPointers + backfillPointers
         for source in sources { if case .pointers(let more) = source { pointers += more } }
-        return pointers.count <= Mapping.mostPointers && pointers.allSatisfy(Mapping.isPointer)
+        return pointers.count <= Mapping.maxPointers && pointers.allSatisfy(Mapping.isPointer)
             && (0...36_500 * CivilTime.millisecondsPerDay).contains(clickDeduplication)
     }
 

@@ -10,7 +10,7 @@ package struct Version: Sendable, Equatable {
     package var engineNumber: UInt32
     /// The built-in limits of that program that affect records and effects, in the order of
     /// docs/development/formats/version.md.
-    package var programLimits = Version.ownLimits
+    package var programLimits = Version.builtInLimits
     package var ladders: [LadderSource]
     package var warnings: [WarningSource]
     /// The half-lives in ms, in ascending order.
@@ -38,7 +38,7 @@ package struct Version: Sendable, Equatable {
         self.maxFuture = maxFuture
         self.limits = limits
         self.money = money
-        self.mappings = mappings.map(\.withoutIdleFields).sorted {
+        self.mappings = mappings.map(\.withoutUnusedFields).sorted {
             $0.topic.utf8.lexicographicallyPrecedes($1.topic.utf8)
         }
     }
@@ -57,20 +57,20 @@ package struct Version: Sendable, Equatable {
 
     /// True if the configuration overrides the default state limits, which requires format 2. A version with the
     /// default limits stays in format 1, so that its digest does not change.
-    private var hasOwnLimits: Bool { limits != StateLimits() }
+    private var hasConfiguredLimits: Bool { limits != StateLimits() }
 
     package var encoded: [UInt8] {
         let buffer = ByteBuffer(capacity: 4_096)
-        buffer.append(UInt8(hasOwnLimits ? 2 : 1))
+        buffer.append(UInt8(hasConfiguredLimits ? 2 : 1))
         buffer.append(engineNumber)
-        if hasOwnLimits { for limit in [limits.customers, limits.bytes ?? 0] { buffer.append(Int64(limit)) } }
+        if hasConfiguredLimits { for limit in [limits.customers, limits.bytes ?? 0] { buffer.append(Int64(limit)) } }
         for limit in programLimits { buffer.append(limit) }
         buffer.append(UInt32(ladders.count))
         for ladder in ladders {
-            buffer.appendCounted(ladder.name)
+            buffer.appendLengthPrefixed(ladder.name)
             buffer.append(UInt32(ladder.rungs.count))
             for rung in ladder.rungs {
-                buffer.appendCounted(rung.name)
+                buffer.appendLengthPrefixed(rung.name)
                 buffer.appendStrings(rung.labels.sorted { $0.key < $1.key }.flatMap { [$0.key, $0.value] })
                 buffer.appendStrings(rung.rule.map { [$0] } ?? [])
             }
@@ -81,16 +81,16 @@ package struct Version: Sendable, Equatable {
             buffer.append(warning.cooldown)
         }
         buffer.appendIntegers(halfLives)
-        buffer.appendCounted(zone.name)
+        buffer.appendLengthPrefixed(zone.name)
         buffer.appendIntegers(zone.transitions)
         buffer.appendIntegers(zone.offsets)
         buffer.append(clockMode.rawValue)
         buffer.append(maxFuture)
-        buffer.appendCounted(money.currency)
+        buffer.appendLengthPrefixed(money.currency)
         buffer.append(UInt32(money.exponent))
         buffer.append(UInt32(money.rates.count))
         for (currency, rate) in money.rates.sorted(by: { $0.key < $1.key }) {
-            buffer.appendCounted(currency)
+            buffer.appendLengthPrefixed(currency)
             buffer.appendIntegers([rate.rate.coefficient, Int64(rate.rate.scale), Int64(rate.exponent)])
         }
         buffer.append(UInt32(mappings.count))
@@ -100,11 +100,11 @@ package struct Version: Sendable, Equatable {
 
     /// The built-in limits of this program. A release may raise the limits that bound the state but must never lower
     /// them, because a snapshot is checked against the limits of the program that reads it.
-    package static let ownLimits: [Int64] = [
+    package static let builtInLimits: [Int64] = [
         Int64(Limits.customersPerShard), Int64(Limits.entriesPerCustomer), Limits.spendMinorUnits,
         Limits.amountMinorUnits,
         Int64(Limits.customerIDBytes), Int64(Limits.eventIDBytes), Int64(Limits.jsonDepth), Limits.earliestTime,
-        Limits.latestTime, Int64(Limits.deadlinesPerSlice), Int64(Limits.agedOrders),
+        Limits.latestTime, Int64(Limits.deadlinesPerSlice), Int64(Limits.rolledUpOrders),
     ]
 
     /// Decodes the output of `encoded`. Returns nil if the bytes are corrupt or have an unknown format.
@@ -121,13 +121,13 @@ package struct Version: Sendable, Equatable {
                 limits = StateLimits(customers: customers, bytes: bytes == 0 ? nil : bytes)
             }
             var programLimits: [Int64] = []
-            for _ in Version.ownLimits { programLimits.append(try reader.read()) }
+            for _ in Version.builtInLimits { programLimits.append(try reader.read()) }
             var ladders: [LadderSource] = []
             for _ in 0..<(try reader.read(UInt32.self)) {
-                let name = try reader.readText()
+                let name = try reader.readString()
                 var rungs: [LadderSource.Rung] = []
                 for _ in 0..<(try reader.read(UInt32.self)) {
-                    let rung = try reader.readText()
+                    let rung = try reader.readString()
                     let labels = try reader.readStrings()
                     let rule = try reader.readStrings()
                     guard labels.count % 2 == 0, rule.count <= 1 else { return nil }
@@ -144,7 +144,7 @@ package struct Version: Sendable, Equatable {
                     WarningSource(name: texts[0], severity: severity, rule: texts[2], cooldown: try reader.read()))
             }
             let halfLives = try reader.readIntegers()
-            let zoneName = try reader.readText()
+            let zoneName = try reader.readString()
             let transitions = try reader.readIntegers()
             let offsets = try reader.readIntegers()
             guard halfLives.count == 2, offsets.count == transitions.count + 1,
@@ -152,10 +152,10 @@ package struct Version: Sendable, Equatable {
                 let clockMode = ClockMode(rawValue: try reader.read())
             else { return nil }
             let maxFuture: Int64 = try reader.read()
-            let currency = try reader.readText()
+            let currency = try reader.readString()
             var money = MoneyRules(currency: currency, exponent: Int(try reader.read(UInt32.self)))
             for _ in 0..<(try reader.read(UInt32.self)) {
-                let name = try reader.readText()
+                let name = try reader.readString()
                 let numbers = try reader.readIntegers()
                 guard numbers.count == 3 else { return nil }
                 money.rates[name] = .init(
@@ -170,7 +170,7 @@ package struct Version: Sendable, Equatable {
                 maxFuture: maxFuture, limits: limits, money: money, mappings: mappings)
             self.programLimits = programLimits
             // Accept only the canonical encoding. Any other would give the same version a different digest.
-            guard encoded.elementsEqual(bytes), isPossible else { return nil }
+            guard encoded.elementsEqual(bytes), isValid else { return nil }
         } catch { return nil }
     }
 }
@@ -178,7 +178,7 @@ package struct Version: Sendable, Equatable {
 extension ByteBuffer {
     fileprivate func appendStrings(_ texts: [String]) {
         append(UInt32(texts.count))
-        for text in texts { appendCounted(text) }
+        for text in texts { appendLengthPrefixed(text) }
     }
 
     fileprivate func appendIntegers(_ values: [Int64]) {
@@ -190,7 +190,7 @@ extension ByteBuffer {
 extension ByteReader {
     fileprivate mutating func readStrings() throws(Damaged) -> [String] {
         var texts: [String] = []
-        for _ in 0..<(try read(UInt32.self)) { texts.append(try readText()) }
+        for _ in 0..<(try read(UInt32.self)) { texts.append(try readString()) }
         return texts
     }
 
@@ -203,21 +203,23 @@ extension ByteReader {
 
 extension Mapping {
     fileprivate func append(to buffer: ByteBuffer) {
-        buffer.appendCounted(topic)
-        buffer.appendSource(kindAt)
+        buffer.appendLengthPrefixed(topic)
+        buffer.appendSource(kindSource)
         buffer.appendStrings(kinds.sorted { $0.key < $1.key }.flatMap { [$0.key, $0.value.name] })
-        append(Field.ofEvents, to: buffer)
-        buffer.appendStrings([timeUnit.rawValue] + (backfillAt.map { [$0] } ?? []))
+        append(Field.eventFields, to: buffer)
+        buffer.appendStrings([timeUnit.rawValue] + (backfillPointer.map { [$0] } ?? []))
         buffer.appendStrings(backfillValues.sorted())
-        buffer.appendStrings(skippedAt)
+        buffer.appendStrings(skipPointers)
         buffer.appendStrings(skippedValues.sorted())
         // The last two flags are written only if they are needed. Otherwise every mapping that predates them would get
         // a different digest, and so a new rules version.
-        let last: [Int64] = listsProducts ? [amountsAreMinor ? 1 : 0, 1] : amountsAreMinor ? [1] : []
+        let optionalFlags: [Int64] =
+            listsProducts ? [amountsAreInMinorUnits ? 1 : 0, 1] : amountsAreInMinorUnits ? [1] : []
         buffer.appendIntegers(
-            [addsToOrder ? 1 : 0, clickDeduplication, kindsAreLoose ? 1 : 0, readsCloudEventHeaders ? 1 : 0] + last)
+            [addsToOrder ? 1 : 0, clickDeduplication, kindsIgnoreCase ? 1 : 0, readsCloudEventHeaders ? 1 : 0]
+                + optionalFlags)
         // For the same reason, the order fields are written only for mappings that read order updates.
-        if readsOrders { append(Field.ofOrders, to: buffer) }
+        if readsOrders { append(Field.orderFields, to: buffer) }
     }
 
     private func append(_ fields: [Field], to buffer: ByteBuffer) {
@@ -229,34 +231,37 @@ extension Mapping {
 
     fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Damaged) {
         let damaged = ByteReader.Damaged(offset: reader.offset)
-        let topic = try reader.readText()
-        let kindAt = try reader.readSource()
+        let topic = try reader.readString()
+        let kindSource = try reader.readSource()
         let names = try reader.readStrings()
         var kinds: [String: Kind] = [:]
         for index in stride(from: 0, to: names.count - 1, by: 2) { kinds[names[index]] = Kind(name: names[index + 1]) }
         var fields: [Field: Source] = [:]
-        for field in Field.ofEvents where try reader.read(UInt8.self) == 1 { fields[field] = try reader.readSource() }
+        for field in Field.eventFields where try reader.read(UInt8.self) == 1 {
+            fields[field] = try reader.readSource()
+        }
         let texts = try reader.readStrings()
         let backfillValues = try reader.readStrings()
-        let skippedAt = try reader.readStrings()
+        let skipPointers = try reader.readStrings()
         let skippedValues = try reader.readStrings()
         let numbers = try reader.readIntegers()
         guard let unit = texts.first.flatMap(TimeUnit.init), (4...6).contains(numbers.count) else { throw damaged }
         if kinds.values.contains(.order) {
-            for field in Field.ofOrders where try reader.read(UInt8.self) == 1 {
+            for field in Field.orderFields where try reader.read(UInt8.self) == 1 {
                 fields[field] = try reader.readSource()
             }
         }
         self.init(
-            topic: topic, kindAt: kindAt, kinds: kinds, fields: fields, timeUnit: unit, addsToOrder: numbers[0] == 1,
+            topic: topic, kindSource: kindSource, kinds: kinds, fields: fields, timeUnit: unit,
+            addsToOrder: numbers[0] == 1,
             clickDeduplication: numbers[1])
-        backfillAt = texts.count > 1 ? texts[1] : nil
+        backfillPointer = texts.count > 1 ? texts[1] : nil
         self.backfillValues = Set(backfillValues)
-        self.skippedAt = skippedAt
+        self.skipPointers = skipPointers
         self.skippedValues = Set(skippedValues)
-        kindsAreLoose = numbers[2] == 1
+        kindsIgnoreCase = numbers[2] == 1
         readsCloudEventHeaders = numbers[3] == 1
-        amountsAreMinor = numbers.count > 4 && numbers[4] == 1
+        amountsAreInMinorUnits = numbers.count > 4 && numbers[4] == 1
         listsProducts = numbers.count > 5
     }
 }

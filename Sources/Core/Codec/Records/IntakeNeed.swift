@@ -10,8 +10,9 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
     /// Diagnoses a rejected record. Returns nil if nothing suggests that the intake could read it.
     init?(_ rejection: Rejection, _ value: UnsafeRawBufferPointer) {
         switch rejection.reason {
-        case .notJSON where IntakeNeed.hasSchema(value): self = .schema
-        case .missingField where rejection.expected == nil && IntakeNeed.holdsDocument(value): self = .document
+        case .notJSON where IntakeNeed.hasSchemaPrefix(value): self = .schema
+        case .missingField where rejection.expected == nil && IntakeNeed.containsEmbeddedDocument(value):
+            self = .document
         default: return nil
         }
     }
@@ -34,13 +35,13 @@ package enum IntakeNeed: String, CaseIterable, Sendable {
         }
     }
 
-    private static func hasSchema(_ value: UnsafeRawBufferPointer) -> Bool { value.count > 5 && value[0] == 0 }
+    private static func hasSchemaPrefix(_ value: UnsafeRawBufferPointer) -> Bool { value.count > 5 && value[0] == 0 }
 
     /// Returns true if the value contains `"{\"`, which is the start of a string that holds a JSON object.
-    private static func holdsDocument(_ value: UnsafeRawBufferPointer) -> Bool {
-        let begins: [UInt8] = [0x22, 0x7B, 0x5C, 0x22]
-        return value.indices.dropLast(begins.count - 1).contains { at in
-            value[at] == begins[0] && value[at..<at + begins.count].elementsEqual(begins)
+    private static func containsEmbeddedDocument(_ value: UnsafeRawBufferPointer) -> Bool {
+        let marker: [UInt8] = [0x22, 0x7B, 0x5C, 0x22]
+        return value.indices.dropLast(marker.count - 1).contains { offset in
+            value[offset] == marker[0] && value[offset..<offset + marker.count].elementsEqual(marker)
         }
     }
 }

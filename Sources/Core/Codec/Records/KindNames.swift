@@ -9,13 +9,13 @@ struct KindNames {
     }
 
     private let names: UnsafeMutableBufferPointer<Name>
-    private let areLoose: Bool
-    private let endTypes: Bool
+    private let ignoresCase: Bool
+    private let matchesTypeSuffix: Bool
 
     init(_ mapping: Mapping) {
         let names = mapping.kinds.map { Name(text: RecordDecoder.copy($0.key), kind: $0.value) }
-        self.names = UnsafeMutableBufferPointer(start: RecordDecoder.memory(names), count: names.count)
-        (areLoose, endTypes) = (mapping.kindsAreLoose, mapping.readsCloudEventHeaders)
+        self.names = UnsafeMutableBufferPointer(start: RecordDecoder.allocateCopy(names), count: names.count)
+        (ignoresCase, matchesTypeSuffix) = (mapping.kindsIgnoreCase, mapping.readsCloudEventHeaders)
     }
 
     func deallocate() {
@@ -24,12 +24,12 @@ struct KindNames {
     }
 
     func find(_ text: UnsafeRawBufferPointer) -> Mapping.Kind? {
-        for place in names.indices where names[place].text.isSame(as: text) { return names[place].kind }
-        if areLoose {
-            let loose = KindNames.lowercasedAndTrimmed(text)
-            return names.first { $0.text.elementsEqual(loose) }?.kind
+        for index in names.indices where names[index].text.isSame(as: text) { return names[index].kind }
+        if ignoresCase {
+            let normalised = KindNames.lowercasedAndTrimmed(text)
+            return names.first { $0.text.elementsEqual(normalised) }?.kind
         }
-        return endTypes ? find(atEndOf: text) ?? find(atEndOf: KindNames.withoutRevision(text)) : nil
+        return matchesTypeSuffix ? find(atEndOf: text) ?? find(atEndOf: KindNames.withoutRevision(text)) : nil
     }
 
     static func lowercasedAndTrimmed(_ text: some BidirectionalCollection<UInt8>) -> [UInt8] {
@@ -45,21 +45,21 @@ struct KindNames {
     /// match, the longest wins.
     private func find(atEndOf type: UnsafeRawBufferPointer) -> Mapping.Kind? {
         var (kind, length) = (nil as Mapping.Kind?, -1)
-        for place in names.indices where names[place].text.count > length {
-            let rest = type.count - names[place].text.count
-            guard rest == 0 || rest > 0 && type[rest - 1] == 0x2E,
-                names[place].text.isSame(as: UnsafeRawBufferPointer(rebasing: type[rest...]))
+        for index in names.indices where names[index].text.count > length {
+            let prefixLength = type.count - names[index].text.count
+            guard prefixLength == 0 || prefixLength > 0 && type[prefixLength - 1] == 0x2E,
+                names[index].text.isSame(as: UnsafeRawBufferPointer(rebasing: type[prefixLength...]))
             else { continue }
-            (kind, length) = (names[place].kind, names[place].text.count)
+            (kind, length) = (names[index].kind, names[index].text.count)
         }
         return kind
     }
 
     /// Removes a trailing schema revision from a type, so that `com.shop.purchase.v2` is a purchase too.
     private static func withoutRevision(_ type: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-        guard let point = type.lastIndex(of: 0x2E) else { return type }
-        let last = type[(point + 1)...]
+        guard let dot = type.lastIndex(of: 0x2E) else { return type }
+        let last = type[(dot + 1)...]
         let isRevision = last.count > 1 && last.first == 0x76 && last.dropFirst().allSatisfy { 0x30...0x39 ~= $0 }
-        return isRevision ? UnsafeRawBufferPointer(rebasing: type[..<point]) : type
+        return isRevision ? UnsafeRawBufferPointer(rebasing: type[..<dot]) : type
     }
 }

@@ -6,8 +6,8 @@ package enum Field: Int, CaseIterable, Sendable {
     /// Only order updates have these fields.
     case status, updatedAt, returned
 
-    package static let ofEvents: [Field] = [.eventID, .customerID, .orderID, .amount, .currency, .occurredAt]
-    package static let ofOrders: [Field] = [.status, .updatedAt, .returned]
+    package static let eventFields: [Field] = [.eventID, .customerID, .orderID, .amount, .currency, .occurredAt]
+    package static let orderFields: [Field] = [.status, .updatedAt, .returned]
 
     package var name: String {
         switch self {
@@ -54,24 +54,24 @@ package struct Mapping: Sendable, Equatable {
 
     package var topic: String
     /// Where to find the value that names the kind of the event.
-    package var kindAt: Source
+    package var kindSource: Source
     package var kinds: [String: Kind]
     /// If true, kind names are trimmed and compared case-insensitively. The Segment format needs this.
-    package var kindsAreLoose = false
+    package var kindsIgnoreCase = false
     package var fields: [Field: Source]
     package var timeUnit: TimeUnit
     /// If true, amounts are integers in the smallest unit of their currency, such as cents.
-    package var amountsAreMinor = false
+    package var amountsAreInMinorUnits = false
     package var addsToOrder: Bool
     /// The period for which clicks are deduplicated, in ms. 0 disables deduplication.
     package var clickDeduplication: Int64
     /// A record is backfill if its value at this pointer is in `backfillValues`. It then updates the state but emits no
     /// events. The Debezium format uses this for snapshot reads.
-    package var backfillAt: String?
+    package var backfillPointer: String?
     package var backfillValues: Set<String> = []
     /// A record is skipped if its value at the first of these pointers that is present is in `skippedValues`. Such a
     /// record is not a customer event. Examples are a deleted row in Debezium and an `identify` call in Segment.
-    package var skippedAt: [String] = []
+    package var skipPointers: [String] = []
     package var skippedValues: Set<String> = []
     /// If true, a refund without an amount may list the refunded products at `ProductList.pointer`, as in Segment.
     package var listsProducts = false
@@ -80,11 +80,12 @@ package struct Mapping: Sendable, Equatable {
     package var readsCloudEventHeaders = false
 
     package init(
-        topic: String, kindAt: Source, kinds: [String: Kind], fields: [Field: Source], timeUnit: TimeUnit = .rfc3339,
+        topic: String, kindSource: Source, kinds: [String: Kind], fields: [Field: Source],
+        timeUnit: TimeUnit = .rfc3339,
         addsToOrder: Bool = false, clickDeduplication: Int64 = 0
     ) {
         self.topic = topic
-        self.kindAt = kindAt
+        self.kindSource = kindSource
         self.kinds = kinds
         self.fields = fields
         self.timeUnit = timeUnit
@@ -93,28 +94,28 @@ package struct Mapping: Sendable, Equatable {
     }
 
     /// Returns a kind name in the form in which names are compared.
-    package func plainKind(_ name: String) -> String {
-        kindsAreLoose ? String(decoding: KindNames.lowercasedAndTrimmed(Array(name.utf8)), as: UTF8.self) : name
+    package func normalisedKind(_ name: String) -> String {
+        kindsIgnoreCase ? String(decoding: KindNames.lowercasedAndTrimmed(Array(name.utf8)), as: UTF8.self) : name
     }
 
     /// The backfill pointer with and without Debezium's `payload` envelope.
-    var backfillPointers: [String] { backfillAt.map { [$0, String($0.dropFirst("/payload".count))] } ?? [] }
+    var backfillPointers: [String] { backfillPointer.map { [$0, String($0.dropFirst("/payload".count))] } ?? [] }
 
     /// True if the topic may contain order updates.
     package var readsOrders: Bool { kinds.values.contains(.order) }
 
     /// The mapping without the order fields if it reads no order updates. This gives a mapping one canonical form,
     /// whichever fields its format supports.
-    var withoutIdleFields: Mapping {
+    var withoutUnusedFields: Mapping {
         if readsOrders { return self }
         var mapping = self
-        for field in Field.ofOrders { mapping.fields[field] = nil }
+        for field in Field.orderFields { mapping.fields[field] = nil }
         return mapping
     }
 
     /// The kinds that all flat formats share. Only the native format adds order updates, unless the configuration maps
     /// a name to that kind.
-    private static let happenings: [String: Kind] = ["purchase": .purchase, "refund": .refund, "click": .click]
+    private static let commonKinds: [String: Kind] = ["purchase": .purchase, "refund": .refund, "click": .click]
 
     /// Returns the mapping for flat JSON with the field names of docs/inputs.md.
     package static func native(topic: String) -> Mapping {
@@ -127,7 +128,7 @@ package struct Mapping: Sendable, Equatable {
         var fields: [Field: Source] = [:]
         for field in Field.allCases { fields[field] = .pointers(prefixes.map { "\($0)/\(field.name)" }) }
         return Mapping(
-            topic: topic, kindAt: .pointers(prefixes.map { "\($0)/type" }), kinds: happenings, fields: fields)
+            topic: topic, kindSource: .pointers(prefixes.map { "\($0)/type" }), kinds: commonKinds, fields: fields)
     }
 
     /// Returns the mapping for CloudEvents 1.0. The fields are under `data` in structured mode, and in the record value
@@ -137,7 +138,7 @@ package struct Mapping: Sendable, Equatable {
     /// (`com.example.purchase`). The attributes `id`, `subject` and `time` supply fields that the data lacks.
     package static func cloudEvents(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: ["/data", ""])
-        mapping.kindAt = .pointers(["/type"])
+        mapping.kindSource = .pointers(["/type"])
         mapping.fields[.eventID] = .pointers(["/data/event_id", "/event_id", "/id"])
         mapping.fields[.customerID] = .pointers(["/data/customer_id", "/customer_id", "/subject"])
         mapping.fields[.occurredAt] = .pointers(["/data/occurred_at", "/occurred_at", "/time"])
@@ -148,7 +149,7 @@ package struct Mapping: Sendable, Equatable {
     /// Returns the mapping for Segment and RudderStack `track` calls that follow the e-commerce specification.
     package static func segment(topic: String) -> Mapping {
         var mapping = Mapping(
-            topic: topic, kindAt: .pointers(["/event"]),
+            topic: topic, kindSource: .pointers(["/event"]),
             kinds: [
                 "order completed": .purchase, "completed order": .purchase, "order refunded": .refund,
                 "order cancelled": .refund,
@@ -168,9 +169,9 @@ package struct Mapping: Sendable, Equatable {
                 // off.
                 .occurredAt: .pointers(["/timestamp", "/originalTimestamp"]),
             ])
-        mapping.kindsAreLoose = true
+        mapping.kindsIgnoreCase = true
         mapping.listsProducts = true
-        mapping.skippedAt = ["/type"]
+        mapping.skipPointers = ["/type"]
         mapping.skippedValues = ["identify", "page", "screen", "group", "alias"]
         return mapping
     }
@@ -182,9 +183,9 @@ package struct Mapping: Sendable, Equatable {
     /// messages (m) are skipped.
     package static func debezium(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: ["/payload/after", "/after"])
-        mapping.backfillAt = "/payload/op"
+        mapping.backfillPointer = "/payload/op"
         mapping.backfillValues = ["r"]
-        mapping.skippedAt = ["/payload/op", "/op"]
+        mapping.skipPointers = ["/payload/op", "/op"]
         mapping.skippedValues = ["d", "t", "m"]
         return mapping
     }

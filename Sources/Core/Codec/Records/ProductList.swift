@@ -35,9 +35,9 @@ final class ProductList {
             guard csj_next(parser, plan, product.baseAddress, &values), let price = number(priceSlot),
                 let quantity = values[quantitySlot].type > CSJ_NULL.rawValue
                     ? number(quantitySlot) : Decimal(coefficient: 1, scale: 0),
-                let whole = price.multiplied(by: quantity).flatMap(sum.adding)
+                let newSum = price.multiplied(by: quantity).flatMap(sum.adding)
             else { return nil }
-            sum = whole
+            sum = newSum
         }
         return sum
     }
@@ -47,37 +47,37 @@ final class ProductList {
         guard value.type == CSJ_NUMBER.rawValue || value.type == CSJ_STRING.rawValue else { return nil }
         let text = UnsafeRawBufferPointer(start: value.bytes, count: Int(value.length))
         guard let number = try? Decimal(text) else { return nil }
-        return value.type == CSJ_NUMBER.rawValue ? number.withoutNoise : number
+        return value.type == CSJ_NUMBER.rawValue ? number.withoutFloatNoise : number
     }
 
     private static func elements(of array: UnsafeRawBufferPointer) -> [UnsafeRawBufferPointer] {
         var elements: [UnsafeRawBufferPointer] = []
         var (depth, start) = (0, 1)
-        var (isInText, isEscaped) = (false, false)
-        func end(at place: Int) {
-            let element = array[start..<place]
+        var (isInString, isEscaped) = (false, false)
+        func end(at offset: Int) {
+            let element = array[start..<offset]
             if element.contains(where: { $0 > 0x20 }) { elements.append(UnsafeRawBufferPointer(rebasing: element)) }
         }
-        for (place, byte) in array.enumerated() {
-            if isInText {
+        for (offset, byte) in array.enumerated() {
+            if isInString {
                 if isEscaped {
                     isEscaped = false
                 } else if byte == 0x5C {
                     isEscaped = true
                 } else {
-                    isInText = byte != 0x22
+                    isInString = byte != 0x22
                 }
                 continue
             }
             switch byte {
-            case 0x22: isInText = true
+            case 0x22: isInString = true
             case 0x5B, 0x7B: depth += 1
             case 0x5D, 0x7D:
                 depth -= 1
-                if depth == 0 { end(at: place) }
+                if depth == 0 { end(at: offset) }
             case 0x2C where depth == 1:
-                end(at: place)
-                start = place + 1
+                end(at: offset)
+                start = offset + 1
             default: break
             }
         }

@@ -18,21 +18,22 @@ extension RecordDecoder {
             guard isRefund else { throw Rejection(.negativeAmount, field: field) }
             amount.coefficient = -amount.coefficient
         }
-        return try minorUnits(amount, ofRefund: isRefund, isMinor: mapping.amountsAreMinor)
+        return try minorUnits(amount, ofRefund: isRefund, isMinor: mapping.amountsAreInMinorUnits)
     }
 
     /// Returns the refunded amount of an order update, or nil if the record has none. Call it after `amount`. The
     /// result is in minor units of the currency in which the order was paid.
-    func returned() throws(Rejection) -> Int64? {
+    func refundedAmount() throws(Rejection) -> Int64? {
         guard let (text, isNumber) = try scalar(.returned) else { return nil }
-        var returned = try decimal(text, isNumber, .returned)
-        returned.coefficient = abs(returned.coefficient)
+        var refundedAmount = try decimal(text, isNumber, .returned)
+        refundedAmount.coefficient = abs(refundedAmount.coefficient)
         let (amountIsForeign, amountPaid) = (event.pointee.isForeign, paid.pointee)
         writableEvent.pointee.isForeign = false
-        let worth = try minorUnits(returned, ofRefund: false, isMinor: mapping.amountsAreMinor, .returned)
+        let baseAmount = try minorUnits(
+            refundedAmount, ofRefund: false, isMinor: mapping.amountsAreInMinorUnits, .returned)
         let units = event.pointee.isForeign ? paid.pointee.units : Limits.amountMinorUnits
         (writableEvent.pointee.isForeign, writablePaid.pointee) = (amountIsForeign, amountPaid)
-        return amountIsForeign ? units : worth
+        return amountIsForeign ? units : baseAmount
     }
 
     @inline(__always)
@@ -40,13 +41,13 @@ extension RecordDecoder {
     {
         let amount: Decimal
         do throws(Decimal.Failure) { amount = try Decimal(text) } catch {
-            if error == .notANumber { throw wrong(field) }
+            if error == .notANumber { throw invalidField(field) }
             // The number has more digits than any valid amount. Report whether it has too many decimal places or is too
             // large.
             let places = Decimal.places(text)
-            throw Rejection(places > Decimal.mostPlaces ? .tooManyDigits : .amountOutOfRange, field: field.name)
+            throw Rejection(places > Decimal.maxPlaces ? .tooManyDigits : .amountOutOfRange, field: field.name)
         }
-        return isNumber ? amount.withoutNoise : amount
+        return isNumber ? amount.withoutFloatNoise : amount
     }
 
     /// Returns the total price of the products that a refund without an amount lists, or nil if it lists none.
@@ -100,10 +101,10 @@ extension RecordDecoder {
         }
         do {
             guard let (text, isNumber) = try scalar(.currency) else {
-                if isRefund && !rates.isEmpty { return try inTheOrdersCurrency(amount, isMinor: isMinor) }
+                if isRefund && !rates.isEmpty { return try amountInOrderCurrency(amount, isMinor: isMinor) }
                 return try inUnits(money.exponent).minorUnits(exponent: money.exponent)
             }
-            if isNumber { throw wrong(.currency) }
+            if isNumber { throw invalidField(.currency) }
             if currencyName.isSame(as: text) || RecordDecoder.isSameCode(currencyName, text) {
                 return try inUnits(money.exponent).minorUnits(exponent: money.exponent)
             }
@@ -111,7 +112,7 @@ extension RecordDecoder {
                 throw Rejection(unknownCurrency: String(decoding: text.prefix(16), as: UTF8.self), money)
             }
             let units = try inUnits(Int(rate.exponent)).minorUnits(exponent: Int(rate.exponent))
-            keep(Paid(units: units, rate: rate))
+            storePaid(Paid(units: units, rate: rate))
             return rate.worth(units, places: money.exponent)
         } catch let error as Rejection {
             throw .rejected(error)
@@ -124,17 +125,17 @@ extension RecordDecoder {
 
     /// Handles a refund without a currency, which is in the currency of its order. It stores the amount as written in
     /// `paid`, and returns its value if that currency is the base currency.
-    private func inTheOrdersCurrency(_ amount: Decimal, isMinor: Bool) throws(Decimal.MoneyFailure) -> Int64 {
-        let digits = isMinor ? 0 : mostDigits
+    private func amountInOrderCurrency(_ amount: Decimal, isMinor: Bool) throws(Decimal.MoneyFailure) -> Int64 {
+        let digits = isMinor ? 0 : maxDecimalPlaces
         let written = min(max(0, amount.scale), digits)
         let units = try amount.minorUnits(exponent: isMinor ? 0 : written)
         let paid = Paid(units: units, digits: isMinor ? Paid.minor : Int32(written))
-        keep(paid)
+        storePaid(paid)
         return paid.minorUnits(places: money.exponent)
     }
 
     /// Stores the amount in its original currency. An amount above the limit is kept only in the base currency.
-    private func keep(_ paid: Paid) {
+    private func storePaid(_ paid: Paid) {
         if paid.units > Limits.amountMinorUnits { return }
         writablePaid.pointee = paid
         writableEvent.pointee.isForeign = true

@@ -3,13 +3,13 @@
 extension RecordDecoder {
     /// The rejection for a record without a kind. The usual cause is an input that has another system's records but no
     /// configured format.
-    static let noKind = Rejection(
+    static let missingKind = Rejection(
         .missingField, field: "type",
         expected:
             "the kind of the event. For records from another system, set the input's format ('rfmd formats' lists "
             + "them). For a table of orders, set 'intake: true'")
 
-    func wrong(_ field: Field) -> Rejection {
+    func invalidField(_ field: Field) -> Rejection {
         let expected =
             switch field {
             case .eventID, .customerID, .orderID: "a string, or an integer without a fraction or exponent"

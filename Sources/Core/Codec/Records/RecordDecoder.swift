@@ -13,22 +13,22 @@ package final class RecordDecoder {
     package let paid: UnsafePointer<Paid>
     let writablePaid: UnsafeMutablePointer<Paid>
     /// The state of the order, if `event` is an order update.
-    package let standing: UnsafePointer<OrderState>
-    private let writableStanding: UnsafeMutablePointer<OrderState>
+    package let orderState: UnsafePointer<OrderState>
+    private let writableOrderState: UnsafeMutablePointer<OrderState>
     let money: MoneyRules
     private let plan: OpaquePointer
     private let parser: OpaquePointer
     private let values: UnsafeMutablePointer<csj_value>
     /// The number of records that were read ahead and are not decoded yet. Records without a value do not count.
-    private var added = 0
+    private var queuedRecords = 0
     // The tables that every record needs are in raw memory, which avoids reference counting.
     private let slots: UnsafeMutablePointer<Int>
     private let kindSlots: SlotRange
     private let backfillSlots: SlotRange
     private let skippedSlots: SlotRange
     /// The slot of `data_base64`, for CloudEvents in structured mode.
-    private let packedSlots: SlotRange
-    private let packedData: PackedData?
+    private let base64Slots: SlotRange
+    private let base64Data: Base64Data?
     private let fieldSlots: UnsafeMutablePointer<SlotRange>
     /// Copies of the mapping's constants, so that they can be returned as buffers like the strings in a record.
     private let constants: UnsafeMutablePointer<UnsafeRawBufferPointer?>
@@ -47,15 +47,15 @@ package final class RecordDecoder {
     private var isBinary = false
     /// The first few kind names that were seen but are not in the mapping, each truncated to `skippedKindBytes`.
     package private(set) var skippedKinds: [[UInt8]] = []
-    package static let mostSkippedKinds = 8
+    package static let maxSkippedKinds = 8
     /// The reasons found so far why this topic needs the intake.
-    package private(set) var needs: Set<IntakeNeed> = []
+    package private(set) var intakeNeeds: Set<IntakeNeed> = []
     private static let skippedKindBytes = 64
     let currencyName: UnsafeRawBufferPointer
     let rates: [(name: [UInt8], rate: PaidRate)]
     /// The most decimal places of any configured currency. A refund without a currency may have this many, because it
     /// is in the currency of its order.
-    let mostDigits: Int
+    let maxDecimalPlaces: Int
     /// The slots of a refund's product list, and the parser that sums it. It is nil if the mapping has no product list.
     let products: (slots: SlotRange, list: ProductList)?
 
@@ -76,58 +76,58 @@ package final class RecordDecoder {
             }
             return SlotRange(first: first, end: numbers.count)
         }
-        kindSlots = range(mapping.kindAt)
+        kindSlots = range(mapping.kindSource)
         let fields = Field.allCases.map { range(mapping.fields[$0]) }
-        skippedSlots = range(.pointers(mapping.skippedAt))
+        skippedSlots = range(.pointers(mapping.skipPointers))
         backfillSlots = range(.pointers(mapping.backfillPointers))
-        packedSlots = range(mapping.readsCloudEventHeaders ? .pointers(["/data_base64"]) : nil)
-        packedData = mapping.readsCloudEventHeaders ? PackedData() : nil
+        base64Slots = range(mapping.readsCloudEventHeaders ? .pointers(["/data_base64"]) : nil)
+        base64Data = mapping.readsCloudEventHeaders ? Base64Data() : nil
         products = mapping.listsProducts ? (slots: range(.pointers([ProductList.pointer])), list: ProductList()) : nil
-        precondition(numbers.count <= RecordDecoder.mostSlots, "more pointers than slots")
-        slots = RecordDecoder.memory(numbers)
-        fieldSlots = RecordDecoder.memory(fields)
+        precondition(numbers.count <= RecordDecoder.maxSlots, "more pointers than slots")
+        slots = RecordDecoder.allocateCopy(numbers)
+        fieldSlots = RecordDecoder.allocateCopy(fields)
         attributeSlots = Field.allCases.map { field in
             guard mapping.readsCloudEventHeaders, case .pointers(let pointers)? = mapping.fields[field] else {
                 return -1
             }
-            let place = pointers.firstIndex { $0 == CloudEventAttributes.pointer(field) }
-            return place.map { numbers[fields[field.rawValue].first + $0] } ?? -1
+            let index = pointers.firstIndex { $0 == CloudEventAttributes.pointer(field) }
+            return index.map { numbers[fields[field.rawValue].first + $0] } ?? -1
         }
         attributes = Field.allCases.map { _ in nil }
-        constants = RecordDecoder.memory(
+        constants = RecordDecoder.allocateCopy(
             Field.allCases.map { field in
                 guard case .constant(let text)? = mapping.fields[field] else { return nil }
                 return RecordDecoder.copy(text)
             })
-        if case .constant(let name) = mapping.kindAt {
+        if case .constant(let name) = mapping.kindSource {
             (kindIsConstant, constantKind) = (true, mapping.kinds[name])
         } else {
             (kindIsConstant, constantKind) = (false, nil)
         }
-        kindIsAttribute = mapping.readsCloudEventHeaders && mapping.kindAt == .pointers(["/type"])
+        kindIsAttribute = mapping.readsCloudEventHeaders && mapping.kindSource == .pointers(["/type"])
         kinds = KindNames(mapping)
         currencyName = RecordDecoder.copy(money.currency)
         rates = money.rates.map {
             (Array($0.key.utf8), PaidRate($0.key, exponent: $0.value.exponent, rate: $0.value.rate))
         }
-        mostDigits = money.rates.values.reduce(money.exponent) { max($0, $1.exponent) }
+        maxDecimalPlaces = money.rates.values.reduce(money.exponent) { max($0, $1.exponent) }
         self.plan = plan
         parser = csj_parser_new(UInt32(Limits.jsonDepth))
-        values = .allocate(capacity: RecordDecoder.mostSlots)
-        values.initialize(repeating: csj_value(), count: RecordDecoder.mostSlots)
+        values = .allocate(capacity: RecordDecoder.maxSlots)
+        values.initialize(repeating: csj_value(), count: RecordDecoder.maxSlots)
         writableEvent = .allocate(capacity: 1)
         event = UnsafePointer(writableEvent)
         writablePaid = .allocate(capacity: 1)
         paid = UnsafePointer(writablePaid)
-        writableStanding = .allocate(capacity: 1)
-        standing = UnsafePointer(writableStanding)
-        let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
+        writableOrderState = .allocate(capacity: 1)
+        orderState = UnsafePointer(writableOrderState)
+        let empty = UnsafeRawBufferPointer(start: nil, count: 0)
         writableEvent.initialize(
             to: DecodedEvent(
-                kind: .click, customer: nothing, event: nothing, order: nothing, occurredAt: 0, amount: nil,
+                kind: .click, customer: empty, event: empty, order: empty, occurredAt: 0, amount: nil,
                 isForeign: false, isBackfill: false))
         writablePaid.initialize(to: Paid(units: 0))
-        writableStanding.initialize(to: OrderState(isGone: false))
+        writableOrderState.initialize(to: OrderState(isGone: false))
     }
 
     deinit {
@@ -136,7 +136,7 @@ package final class RecordDecoder {
         values.deallocate()
         event.deallocate()
         paid.deallocate()
-        standing.deallocate()
+        orderState.deallocate()
         slots.deallocate()
         fieldSlots.deallocate()
         for field in Field.allCases { constants[field.rawValue]?.deallocate() }
@@ -146,7 +146,7 @@ package final class RecordDecoder {
     }
 
     /// The slots of a mapping, plus one for `data_base64` and one for a product list.
-    private static let mostSlots = Mapping.mostPointers + 2
+    private static let maxSlots = Mapping.maxPointers + 2
 
     /// The range of `slots` in which one field is looked up, in order of preference.
     struct SlotRange: BitwiseCopyable {
@@ -154,7 +154,7 @@ package final class RecordDecoder {
         var end: Int
     }
 
-    static func memory<Element>(_ elements: [Element]) -> UnsafeMutablePointer<Element> {
+    static func allocateCopy<Element>(_ elements: [Element]) -> UnsafeMutablePointer<Element> {
         let pointer = UnsafeMutablePointer<Element>.allocate(capacity: elements.count)
         pointer.initialize(from: elements, count: elements.count)
         return pointer
@@ -167,19 +167,19 @@ package final class RecordDecoder {
     }
 
     /// Reading ahead stops after this many records, or once it has reached `maxReadAheadBytes`.
-    package static let mostAhead = 8
-    private static let mostBytesAhead = 16_384
+    package static let maxReadAhead = 8
+    private static let maxReadAheadBytes = 16_384
 
     /// Queues up to `count` records for parsing together, which is faster than one by one, and returns how many it
     /// took. `value` returns the value of record n. The caller must decode exactly those records next, in order.
     @inline(__always)
     package func readAhead(_ count: Int, _ value: (Int) -> UnsafeRawBufferPointer?) -> Int {
-        precondition(added == 0, "records that were read ahead must be decoded before more are read")
+        precondition(queuedRecords == 0, "records that were read ahead must be decoded before more are read")
         var (read, bytes) = (0, 0)
-        while read < min(count, RecordDecoder.mostAhead), bytes < RecordDecoder.mostBytesAhead {
+        while read < min(count, RecordDecoder.maxReadAhead), bytes < RecordDecoder.maxReadAheadBytes {
             if let value = value(read), value.count > 0 {
                 csj_add(parser, value.baseAddress, value.count)
-                added += 1
+                queuedRecords += 1
                 bytes += value.count
             }
             read += 1
@@ -192,41 +192,41 @@ package final class RecordDecoder {
         let headers = mapping.readsCloudEventHeaders ? headers : nil
         if let value {
             guard let base = value.baseAddress, value.count > 0 else { return .rejected(Rejection(.notJSON)) }
-            if added == 0 { csj_add(parser, base, value.count) } else { added -= 1 }
+            if queuedRecords == 0 { csj_add(parser, base, value.count) } else { queuedRecords -= 1 }
             guard csj_next(parser, plan, base, values) else {
-                return .rejected(advised(Rejection(.notJSON), value))
+                return .rejected(withIntakeAdvice(Rejection(.notJSON), value))
             }
-            if let data = first(packedSlots), data.type == CSJ_STRING.rawValue, headers?.isBinary != true {
-                packedData?.unpack(RecordDecoder.text(data), of: value, plan, into: values)
+            if let data = first(base64Slots), data.type == CSJ_STRING.rawValue, headers?.isBinary != true {
+                base64Data?.unpack(RecordDecoder.text(data), of: value, plan, into: values)
             }
         } else {
             // In binary mode, an event without data is a record without a value.
             guard headers?.isBinary == true else { return .skipped }
-            values.update(repeating: csj_value(), count: RecordDecoder.mostSlots)
+            values.update(repeating: csj_value(), count: RecordDecoder.maxSlots)
         }
-        if isBinary || headers != nil { keep(headers) }
+        if isBinary || headers != nil { storeAttributes(headers) }
         do throws(Rejection) {
             guard let kind = try kind(headers?.type) else { return .skipped }
             if kind == .order, try !readStatus() { return .skipped }
             try readEvent(kind)
             return .event
         } catch {
-            return .rejected(advised(error, value))
+            return .rejected(withIntakeAdvice(error, value))
         }
     }
 
     /// Adds advice to set `intake: true` to a rejection, if the intake could read the record.
     @inline(never)
-    private func advised(_ rejection: Rejection, _ value: UnsafeRawBufferPointer?) -> Rejection {
+    private func withIntakeAdvice(_ rejection: Rejection, _ value: UnsafeRawBufferPointer?) -> Rejection {
         guard let value, let need = IntakeNeed(rejection, value) else { return rejection }
-        needs.insert(need)
+        intakeNeeds.insert(need)
         var rejection = rejection
         rejection.expected = need.expected
         return rejection
     }
 
     /// Stores the attributes of a binary-mode record until the next record is decoded.
-    private func keep(_ headers: CloudEventAttributes?) {
+    private func storeAttributes(_ headers: CloudEventAttributes?) {
         isBinary = headers?.isBinary ?? false
         for field in Field.allCases { attributes[field.rawValue] = nil }
         guard isBinary, let headers else { return }
@@ -249,7 +249,7 @@ package final class RecordDecoder {
         }
         if let header, kindIsAttribute { return header.withUnsafeBytes { kind(named: $0) } }
         if kindIsConstant { return constantKind }
-        guard let value = first(kindSlots) else { throw RecordDecoder.noKind }
+        guard let value = first(kindSlots) else { throw RecordDecoder.missingKind }
         guard value.type == CSJ_STRING.rawValue else {
             throw Rejection(.wrongField, field: "type", expected: "a string")
         }
@@ -258,7 +258,7 @@ package final class RecordDecoder {
 
     private func kind(named text: UnsafeRawBufferPointer) -> Mapping.Kind? {
         if let kind = kinds.find(text) { return kind }
-        if skippedKinds.count < RecordDecoder.mostSkippedKinds {
+        if skippedKinds.count < RecordDecoder.maxSkippedKinds {
             let name = text.prefix(RecordDecoder.skippedKindBytes)
             if !skippedKinds.contains(where: { $0.elementsEqual(name) }) { skippedKinds.append(Array(name)) }
         }
@@ -269,7 +269,7 @@ package final class RecordDecoder {
         writableEvent.pointee.kind = kind
         writableEvent.pointee.isBackfill = isBackfill
         var customer = try identifier(.customerID, required: true)
-        if customer.isNobody { customer = try laterCustomer(customer) }
+        if customer.isPlaceholderID { customer = try fallbackCustomerID(customer) }
         guard customer.count >= 1, customer.count <= Limits.customerIDBytes else {
             throw Rejection(.customerIDLength, field: Field.customerID.name)
         }
@@ -279,13 +279,13 @@ package final class RecordDecoder {
         let order = kind == .click ? id : try eventIdentifier(.orderID, required: kind == .refund || kind == .order)
         // Producers also write placeholders such as 0 or undefined for a missing order id. Taking them as ids would
         // merge all of a customer's orders into one.
-        let hasNumber = order.count > 0 && !order.isNobody
-        if !hasNumber && (kind == .refund || kind == .order) {
+        let hasOrderID = order.count > 0 && !order.isPlaceholderID
+        if !hasOrderID && (kind == .refund || kind == .order) {
             throw Rejection(
                 .missingField, field: Field.orderID.name,
                 expected: "an order id, but found a placeholder such as 0 or undefined")
         }
-        writableEvent.pointee.order = hasNumber ? order : id
+        writableEvent.pointee.order = hasOrderID ? order : id
         guard let occurredAt = try time(.occurredAt) else {
             throw Rejection(.missingField, field: Field.occurredAt.name)
         }
@@ -293,8 +293,8 @@ package final class RecordDecoder {
         writableEvent.pointee.isForeign = false
         writableEvent.pointee.amount = kind == .click ? nil : try amount(ofRefund: kind == .refund)
         if kind == .order {
-            writableStanding.pointee.updatedAt = try time(.updatedAt)
-            writableStanding.pointee.returned = try returned()
+            writableOrderState.pointee.updatedAt = try time(.updatedAt)
+            writableOrderState.pointee.returned = try refundedAmount()
         }
     }
 
@@ -303,10 +303,10 @@ package final class RecordDecoder {
     private func readStatus() throws(Rejection) -> Bool {
         guard let (text, _) = try scalar(.status) else { throw Rejection(.missingField, field: Field.status.name) }
         switch String(decoding: text, as: UTF8.self) {
-        case "counts": writableStanding.pointee.isGone = false
-        case "gone": writableStanding.pointee.isGone = true
+        case "counts": writableOrderState.pointee.isGone = false
+        case "gone": writableOrderState.pointee.isGone = true
         case "pending": return false
-        default: throw wrong(.status)
+        default: throw invalidField(.status)
         }
         return true
     }
@@ -320,11 +320,11 @@ package final class RecordDecoder {
 
     @inline(__always)
     func first(_ range: SlotRange) -> csj_value? {
-        var at = range.first
-        while at < range.end {
-            let value = values[slots[at]]
+        var index = range.first
+        while index < range.end {
+            let value = values[slots[index]]
             if value.type > CSJ_NULL.rawValue { return value }
-            at += 1
+            index += 1
         }
         return nil
     }
@@ -348,12 +348,12 @@ package final class RecordDecoder {
     private func attributeOrScalar(_ field: Field) throws(Rejection) -> (text: UnsafeRawBufferPointer, isNumber: Bool)?
     {
         let range = fieldSlots[field.rawValue]
-        for at in range.first..<range.end {
-            if slots[at] != attributeSlots[field.rawValue] {
-                if let value = first(SlotRange(first: at, end: at + 1)) { return try scalar(value, field) }
+        for index in range.first..<range.end {
+            if slots[index] != attributeSlots[field.rawValue] {
+                if let value = first(SlotRange(first: index, end: index + 1)) { return try scalar(value, field) }
             } else if let text = attributes[field.rawValue] {
                 guard String(validating: text, as: UTF8.self) != nil else {
-                    throw wrong(field)
+                    throw invalidField(field)
                 }
                 return (text, false)
             }
@@ -366,7 +366,7 @@ package final class RecordDecoder {
         text: UnsafeRawBufferPointer, isNumber: Bool
     ) {
         guard value.type == CSJ_STRING.rawValue || value.type == CSJ_NUMBER.rawValue else {
-            throw wrong(field)
+            throw invalidField(field)
         }
         return (RecordDecoder.text(value), value.type == CSJ_NUMBER.rawValue)
     }
@@ -379,7 +379,7 @@ package final class RecordDecoder {
         }
         if isNumber {
             for byte in text where byte == 0x2E || byte == 0x65 || byte == 0x45 {
-                throw wrong(field)
+                throw invalidField(field)
             }
         }
         return text
@@ -387,14 +387,14 @@ package final class RecordDecoder {
 
     /// Returns the first customer id that is not a placeholder, given that the preferred one is. For example,
     /// RudderStack writes an empty `userId` for visitors who are not identified yet.
-    private func laterCustomer(_ nobody: UnsafeRawBufferPointer) throws(Rejection) -> UnsafeRawBufferPointer {
+    private func fallbackCustomerID(_ placeholder: UnsafeRawBufferPointer) throws(Rejection) -> UnsafeRawBufferPointer {
         let range = fieldSlots[Field.customerID.rawValue]
-        for at in range.first..<range.end {
-            guard let value = first(SlotRange(first: at, end: at + 1)) else { continue }
+        for index in range.first..<range.end {
+            guard let value = first(SlotRange(first: index, end: index + 1)) else { continue }
             let text = try scalar(value, .customerID).text
-            if !text.isNobody { return text }
+            if !text.isPlaceholderID { return text }
         }
-        if nobody.isEmpty { return nobody }
+        if placeholder.isEmpty { return placeholder }
         throw Rejection(
             .missingField, field: Field.customerID.name,
             expected: "a customer id, but found a placeholder such as 0 or undefined")
@@ -413,40 +413,40 @@ package final class RecordDecoder {
     @inline(__always)
     private func time(_ field: Field) throws(Rejection) -> Int64? {
         guard let (text, isNumber) = try scalar(field) else { return nil }
-        let instant: Int64?
+        let timestamp: Int64?
         // The CloudEvents `time` attribute is always RFC 3339.
         let isAttribute = isBinary && text.baseAddress == attributes[field.rawValue]?.baseAddress
         let isText = mapping.timeUnit == .rfc3339 || mapping.timeUnit == .utc || isAttribute
         if isText {
-            instant = isNumber ? nil : CivilTime.parse(text, isUTC: mapping.timeUnit == .utc)
+            timestamp = isNumber ? nil : CivilTime.parse(text, isUTC: mapping.timeUnit == .utc)
         } else {
-            instant = mapping.timeUnit.instant(text)
+            timestamp = mapping.timeUnit.timestamp(text)
         }
-        guard let instant else { throw wrong(field) }
+        guard let timestamp else { throw invalidField(field) }
         // A time in January 1970 means that the unit is wrong: seconds were read as milliseconds, or milliseconds as
         // microseconds.
-        if !isText && instant >= 0 && instant < 31 * CivilTime.millisecondsPerDay {
+        if !isText && timestamp >= 0 && timestamp < 31 * CivilTime.millisecondsPerDay {
             throw Rejection(
                 .wrongField, field: field.name,
                 expected:
                     "a time in '\(mapping.timeUnit.rawValue)', but this would be in January 1970: check the time unit")
         }
-        guard instant >= Limits.earliestTime, instant < Limits.latestTime else {
+        guard timestamp >= Limits.earliestTime, timestamp < Limits.latestTime else {
             throw Rejection(.timeOutOfRange, field: field.name)
         }
-        if RecordDecoder.isNoDate(instant) {
+        if RecordDecoder.isPlaceholderDate(timestamp) {
             if field == .updatedAt { return nil }
             throw Rejection(
                 .missingField, field: field.name,
                 expected: "a time, but found a placeholder for a missing date (1970-01-01 or 1900-01-01)")
         }
-        return instant
+        return timestamp
     }
 
     /// Returns true for 1970-01-01 and 1900-01-01 in any time zone, which systems write for a missing date.
     @inline(__always)
-    private static func isNoDate(_ instant: Int64) -> Bool {
+    private static func isPlaceholderDate(_ timestamp: Int64) -> Bool {
         let day = CivilTime.millisecondsPerDay
-        return instant.magnitude <= UInt64(day) || instant <= Limits.earliestTime + day
+        return timestamp.magnitude <= UInt64(day) || timestamp <= Limits.earliestTime + day
     }
 }

@@ -22,7 +22,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
 
     /// The limits that apply to a whole shard. The operator is notified when one is reached (`limits` in
     /// docs/configuration.md).
-    package static let ofTheState: [RejectionReason] = [.limitCustomers, .limitBytes]
+    package static let shardLimits: [RejectionReason] = [.limitCustomers, .limitBytes]
 
     /// The stable name that appears in dead letters, logs and summaries.
     package var name: String {

@@ -11,7 +11,7 @@ package enum TimeUnit: String, Sendable, CaseIterable {
 
     /// Converts a number in this unit to milliseconds since 1970, dropping any finer precision. Returns nil if `text`
     /// is not a number.
-    package func instant(_ text: UnsafeRawBufferPointer) -> Int64? {
+    package func timestamp(_ text: UnsafeRawBufferPointer) -> Int64? {
         // With at most 15 digits, the conversion cannot overflow Int64 in any unit.
         if text.count <= 15, let number = Decimal.wholeNumber(text) {
             switch self {

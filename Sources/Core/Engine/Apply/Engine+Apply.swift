@@ -6,23 +6,23 @@ import Rules
 extension Engine {
     /// Applies one event at max(clock, `at`). The customer's own timers that are due by then fire first.
     package func apply(_ input: EngineInput, at: Int64) -> Outcome {
-        let instant = max(clock ?? .min, at)
+        let now = max(clock ?? .min, at)
         let hash = table.hash(input.customer)
         let before = size
         let ordinal: Int
         if let known = table.find(input.customer, hash: hash) {
             ordinal = known
             let row = table.row(known)
-            if let refusal = refusal(input, known, row, at: instant) { return .refused(refusal) }
-            clock = instant
+            if let refusal = refusal(input, known, row, at: now) { return .refused(refusal) }
+            clock = now
             preserve(ordinal)
             catchUpVersion(ordinal, row)
-            while row.pointee.due <= instant { fireDeadline(ordinal, row) }
+            while row.pointee.due <= now { fireDeadline(ordinal, row) }
             if input.kind == .click && input.clickDeduplication == 0 && row.pointee.ignoresClicks
-                && countClick(input.occurredAt, ordinal, row, at: instant)
+                && countClick(input.occurredAt, ordinal, row, at: now)
             {
                 // This is by far the most frequent case. There is nothing to decide, so the entries are not read.
-                see(input.occurredAt, row)
+                updateSeenTimes(input.occurredAt, row)
                 // A new rules version or a fired timer may just have changed `due`. Without this update the wheel could
                 // fire too late, or report the customer as due in every slice although they are not.
                 wheel.update(ordinal, table.rows)
@@ -30,47 +30,47 @@ extension Engine {
             }
         } else {
             if table.count >= limits.customers { return .refused(.customers) }
-            if exceedsBudget(input, nil, at: instant) { return .refused(.bytes) }
-            clock = instant
+            if exceedsBudget(input, nil, at: now) { return .refused(.bytes) }
+            clock = now
             ordinal = table.add(input.customer, hash: hash)
             size += StateSize.customer(idLength: input.customer.count)
             wheel.grow(toHold: table.count)
-            start(table.row(ordinal), input)
+            initializeRow(table.row(ordinal), input)
         }
         let row = table.row(ordinal)
-        let kept = store.open(row)
-        let horizon = horizon(at: instant)
+        let savedBlock = store.open(row)
+        let horizon = horizon(at: now)
         prune(ordinal, row, horizon)
-        if Int(row.pointee.entryCount) + Engine.mostAdded > Limits.entriesPerCustomer {
-            makeRoom(ordinal, row, at: instant)
+        if Int(row.pointee.entryCount) + Engine.maxEntriesPerEvent > Limits.entriesPerCustomer {
+            makeRoom(ordinal, row, at: now)
         }
         let outcome: Outcome
         switch input.kind {
-        case .purchase: outcome = purchase(input, ordinal, row, horizon)
-        case .refund: outcome = refund(input, row, horizon)
-        case .click: outcome = click(input, ordinal, row, at: instant)
-        case .order: outcome = standing(input, ordinal, row, horizon)
+        case .purchase: outcome = applyPurchase(input, ordinal, row, horizon)
+        case .refund: outcome = applyRefund(input, row, horizon)
+        case .click: outcome = applyClick(input, ordinal, row, at: now)
+        case .order: outcome = applyOrderState(input, ordinal, row, horizon)
         }
         if outcome != .duplicate {
-            see(input.occurredAt, row)
-            decide(ordinal, row, at: instant, cause: .event, mute: input.mute, event: input.event)
+            updateSeenTimes(input.occurredAt, row)
+            decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
         }
-        store.close(row, kept)
+        store.close(row, savedBlock)
         wheel.update(ordinal, table.rows)
-        if horizon.isOfWindowsOnly && size > before { forgetOthers(horizon) }
+        if horizon.isWindowsOnly && size > before { pruneOtherCustomers(horizon) }
         return outcome
     }
 
     /// The most entries that one event adds: an order, its foreign-currency amount, and its line or its order state.
-    private static let mostAdded = 3
+    private static let maxEntriesPerEvent = 3
 
     @inline(__always)
-    private func see(_ occurredAt: Int64, _ row: UnsafeMutablePointer<CustomerRow>) {
+    private func updateSeenTimes(_ occurredAt: Int64, _ row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.firstSeen = min(row.pointee.firstSeen, occurredAt)
         row.pointee.lastEvent = max(row.pointee.lastEvent, occurredAt)
     }
 
-    private func start(_ row: UnsafeMutablePointer<CustomerRow>, _ input: EngineInput) {
+    private func initializeRow(_ row: UnsafeMutablePointer<CustomerRow>, _ input: EngineInput) {
         row.pointee.due = CustomerRow.never
         row.pointee.queued = CustomerRow.never
         row.pointee.firstSeen = input.occurredAt
@@ -84,37 +84,37 @@ extension Engine {
     /// this check runs first.
     @inline(__always)
     private func refusal(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> Outcome.Refusal? {
-        if Int(row.pointee.entryCount) + Engine.mostAdded > Limits.entriesPerCustomer
-            && needed(row, at: instant) + 2 > Limits.entriesPerCustomer
+        if Int(row.pointee.entryCount) + Engine.maxEntriesPerEvent > Limits.entriesPerCustomer
+            && requiredEntryCount(row, at: now) + 2 > Limits.entriesPerCustomer
         {
             return .entries
         }
         if let amount = input.amount, amount > Engine.largeAmount, input.kind == .purchase,
-            wouldPassOrderSum(input, amount, row)
+            wouldExceedOrderLimit(input, amount, row)
         {
             return .spend
         }
-        if row.pointee.contents.contains(.aged) {
-            let aged = table.agedOrders(ordinal).pointee
-            if aged.count >= Limits.agedOrders { return .entries }
+        if row.pointee.contents.contains(.rolledUp) {
+            let rolledUp = table.rolledUpOrders(ordinal).pointee
+            if rolledUp.count >= Limits.rolledUpOrders { return .entries }
             // Only this sum can grow without bound. The sum of the retained orders is bounded by their number and by
             // the largest allowed amount.
-            if aged.net > Limits.spendMinorUnits { return .spend }
+            if rolledUp.net > Limits.spendMinorUnits { return .spend }
         }
-        return exceedsBudget(input, ordinal, at: instant) ? .bytes : nil
+        return exceedsBudget(input, ordinal, at: now) ? .bytes : nil
     }
 
     /// Lines up to this amount cannot exceed the limit for one order, even if they fill all of a customer's entries.
     private static let largeAmount = Limits.orderMinorUnits / Int64(2 * Limits.entriesPerCustomer)
 
-    private func wouldPassOrderSum(
+    private func wouldExceedOrderLimit(
         _ input: EngineInput, _ amount: Int64, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> Bool {
         let key = orderKey(input)
         return input.addsToOrder
-            && store.reading(row) {
+            && store.withOpenEntries(row) {
                 let known = max(find(.order, key, row)?.pointee.sum ?? 0, find(.paid, key, row)?.pointee.value ?? 0)
                 return known > Limits.orderMinorUnits - max(amount, input.paid?.pointee.units ?? 0)
             }
@@ -122,34 +122,34 @@ extension Engine {
 
     /// Counts the entries that the windows need at `now`, plus clicks. Orders that are retained beyond the windows
     /// never cause a refusal, and neither does an order's foreign-currency entry.
-    private func needed(_ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64) -> Int {
+    private func requiredEntryCount(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int {
         var count = 0
-        eachSurvivor(row, windowsOnly(at: instant)) { if $0.kind != .warning && $0.kind != .paid { count += 1 } }
+        forEachRetainedEntry(row, windowsHorizon(at: now)) { if $0.kind != .warning && $0.kind != .paid { count += 1 } }
         return count
     }
 
     /// Calls `body` with every entry that `prune` would keep.
-    func eachSurvivor(_ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon, _ body: (Entry) -> Void) {
-        store.reading(row) {
+    func forEachRetainedEntry(_ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon, _ body: (Entry) -> Void) {
+        store.withOpenEntries(row) {
             let entries = store.entries(of: row)
-            let areComplete = !entries.contains { $0.isOfItself && horizon.isBehind($0) }
-            let orders = areComplete ? [] : orderTags(row) { !horizon.isBehind($0) }
+            let keepsAllOrders = !entries.contains { $0.isPrimary && horizon.isExpired($0) }
+            let orders = keepsAllOrders ? [] : orderTags(row) { !horizon.isExpired($0) }
             for entry in entries {
-                let survives =
+                let isRetained =
                     switch entry.kind {
-                    case .order, .pendingRefund, .click: !horizon.isBehind(entry)
-                    case .seen, .paid, .standing: areComplete || orders.contains(entry.orderTag)
+                    case .order, .pendingRefund, .click: !horizon.isExpired(entry)
+                    case .seen, .paid, .orderState: keepsAllOrders || orders.contains(entry.orderTag)
                     case .warning: true
                     }
-                if survives { body(entry) }
+                if isRetained { body(entry) }
             }
         }
     }
 
     /// Returns the order tags of the matching orders and pending refunds.
-    func orderTags(_ row: UnsafeMutablePointer<CustomerRow>, where isMeant: (Entry) -> Bool) -> Set<UInt64> {
+    func orderTags(_ row: UnsafeMutablePointer<CustomerRow>, where isIncluded: (Entry) -> Bool) -> Set<UInt64> {
         var tags: Set<UInt64> = []
-        for entry in store.entries(of: row) where entry.isOfItself && isMeant(entry) { tags.insert(entry.orderTag) }
+        for entry in store.entries(of: row) where entry.isPrimary && isIncluded(entry) { tags.insert(entry.orderTag) }
         return tags
     }
 
@@ -162,7 +162,7 @@ extension Engine {
         let count = Int(row.pointee.entryCount)
         let entries = store.first(of: row)
         if let summary = store.summary(of: row) {
-            return summary.place(of: key, count: count) { entries[$0].key == key && entries[$0].kind == kind }
+            return summary.index(of: key, count: count) { entries[$0].key == key && entries[$0].kind == kind }
                 .map { entries + $0 }
         }
         for index in 0..<count where entries[index].key == key && entries[index].kind == kind { return entries + index }
@@ -173,19 +173,19 @@ extension Engine {
         let count = Int(row.pointee.entryCount)
         store.append(entry, row)
         store.summary(of: row)?.add(entry, at: count, windows: rules.constants.windows)
-        if count & (count - 1) == 0 { size += StateSize.place * max(1, count) }
+        if count & (count - 1) == 0 { size += StateSize.slot * max(1, count) }
     }
 
     func remove(_ index: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         let entries = store.first(of: row)
         let last = Int(row.pointee.entryCount) - 1
         if let summary = store.summary(of: row) {
-            if entries[index].kind == .order { summary.forgetSums() }
+            if entries[index].kind == .order { summary.invalidateSums() }
             summary.setTag(index, key: entries[last].key)
         }
         entries[index] = entries[last]
         store.removeLast(row)
-        if last & (last - 1) == 0 { size -= StateSize.place * max(1, last) }
+        if last & (last - 1) == 0 { size -= StateSize.slot * max(1, last) }
     }
 
     func entry(_ kind: Entry.Kind, key: UInt64, time: Int64, value: Int64, flags: Entry.Flags = []) -> Entry {
@@ -201,8 +201,8 @@ extension Engine {
     /// Returns the key under which the event is stored, so that a duplicate can be detected.
     func eventKey(_ input: EngineInput) -> UInt64 {
         switch input.kind {
-        case .purchase: eventKey(input, orderKey: orderKey(input), space: 1)
-        case .refund: eventKey(input, orderKey: orderKey(input), space: 2)
+        case .purchase: eventKey(input, orderKey: orderKey(input), namespace: 1)
+        case .refund: eventKey(input, orderKey: orderKey(input), namespace: 2)
         case .click: rfmd_hash64(input.event.baseAddress, input.event.count, key &+ 3)
         // Order updates are not deduplicated by event id: the newest one wins.
         case .order: 0
@@ -212,15 +212,15 @@ extension Engine {
     /// Combines the event id with the order key. `namespace` separates lines from refunds, because a shop may give both
     /// events of an order the same id. The order key is mixed in rather than used as the seed: for short strings, XXH3
     /// with adjacent seeds maps adjacent strings to the same hash.
-    private func eventKey(_ input: EngineInput, orderKey: UInt64, space: UInt64) -> UInt64 {
+    private func eventKey(_ input: EngineInput, orderKey: UInt64, namespace: UInt64) -> UInt64 {
         let event = rfmd_hash64(input.event.baseAddress, input.event.count, key)
-        return Engine.spread(event ^ Engine.spread(orderKey &+ space &* 0x9E37_79B9_7F4A_7C15))
+        return Engine.mix(event ^ Engine.mix(orderKey &+ namespace &* 0x9E37_79B9_7F4A_7C15))
     }
 
     /// Mixes the bits of `value`. It is a bijection in which every input bit flips about half of the output bits.
     /// Source: the finalizer of SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators",
     /// 2014).
-    static func spread(_ value: UInt64) -> UInt64 {
+    static func mix(_ value: UInt64) -> UInt64 {
         var mixed = value
         mixed = (mixed ^ mixed >> 30) &* 0xBF58_476D_1CE4_E5B9
         mixed = (mixed ^ mixed >> 27) &* 0x94D0_49BB_1331_11EB
@@ -234,26 +234,26 @@ extension Engine {
 
     // MARK: Event kinds
 
-    private func purchase(
+    private func applyPurchase(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
     ) -> Outcome {
-        let instant = horizon.instant
+        let now = horizon.now
         let orderKey = orderKey(input)
         let eventKey = input.addsToOrder ? eventKey(input) : 0
         let isSeen = input.addsToOrder && wasSeen(eventKey, row)
         if let order = find(.order, orderKey, row) {
-            order.pointee.readAgain(at: instant)
+            order.pointee.markRead(at: now)
             // An order update describes the whole order, so a purchase cannot add to an order that has one.
             if isSeen || find(.latest, of: orderKey, row) != nil { return .duplicate }
-            if isOpenedAgain(order.pointee, by: input, row) {
-                openAgain(order, input, row, at: instant)
+            if isReopened(order.pointee, by: input, row) {
+                reopen(order, input, row, at: now)
             } else if input.addsToOrder {
                 addLine(input, to: order, row)
             } else {
                 return .duplicate
             }
         } else {
-            if isSeen || isForgotten(input, ordinal, row) { return .duplicate }
+            if isSeen || isLikelyRolledUp(input, ordinal, row) { return .duplicate }
             if !addOrder(input, orderKey, ordinal, row, horizon) { return .accepted }
         }
         if input.addsToOrder {
@@ -266,35 +266,35 @@ extension Engine {
 
     /// Returns true if an unknown order is most likely a duplicate of one that was rolled up. This is assumed when its
     /// time lies between the first and the last rolled-up order.
-    func isForgotten(_ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
-        if input.isHistory || !row.pointee.contents.contains(.aged) { return false }
-        let aged = table.agedOrders(ordinal).pointee
-        return lies(input, between: aged.first, and: aged.last)
+    func isLikelyRolledUp(_ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        if input.isBackfill || !row.pointee.contents.contains(.rolledUp) { return false }
+        let rolledUp = table.rolledUpOrders(ordinal).pointee
+        return occurred(input, between: rolledUp.first, and: rolledUp.last)
     }
 
     /// Allows a day of slack for re-imported orders, because an export may contain only the date of an order.
-    private func lies(_ input: EngineInput, between first: Int64, and last: Int64) -> Bool {
-        let slack = input.isToldAgain ? CivilTime.millisecondsPerDay : 0
+    private func occurred(_ input: EngineInput, between first: Int64, and last: Int64) -> Bool {
+        let slack = input.isReimported ? CivilTime.millisecondsPerDay : 0
         return input.occurredAt + slack >= first && input.occurredAt - slack <= last
     }
 
     /// Like the overload above, but also treats the orders that have expired under `horizon` as rolled up.
-    func isForgotten(
+    func isLikelyRolledUp(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
     ) -> Bool {
-        if input.isHistory { return false }
+        if input.isBackfill { return false }
         var (first, last) = (Int64.max, Int64.min)
-        if row.pointee.contents.contains(.aged) {
-            let aged = table.agedOrders(ordinal).pointee
-            (first, last) = (aged.first, aged.last)
+        if row.pointee.contents.contains(.rolledUp) {
+            let rolledUp = table.rolledUpOrders(ordinal).pointee
+            (first, last) = (rolledUp.first, rolledUp.last)
         }
-        store.reading(row) {
+        store.withOpenEntries(row) {
             for entry in store.entries(of: row)
-            where entry.kind == .order && horizon.isBehind(entry) && !entry.isWhollyRefunded {
+            where entry.kind == .order && horizon.isExpired(entry) && !entry.isFullyRefunded {
                 (first, last) = (min(first, entry.time), max(last, entry.time))
             }
         }
-        return first <= last && lies(input, between: first, and: last)
+        return first <= last && occurred(input, between: first, and: last)
     }
 
     /// Adds a new order and applies its pending refunds. Returns false if the order has already expired under
@@ -305,15 +305,15 @@ extension Engine {
     ) -> Bool {
         var order = entry(.order, key: key, time: input.occurredAt, value: 0)
         order.sum = input.amount ?? 0
-        order.readAgain(at: horizon.instant)
-        var paid = ratePlace(input.paid).map { Entry(paid: input.paid?.pointee.units ?? 0, place: $0, order: key) }
+        order.markRead(at: horizon.now)
+        var paid = rateIndex(input.paid).map { Entry(paid: input.paid?.pointee.units ?? 0, rateIndex: $0, order: key) }
         if row.pointee.contents.contains(.pendingRefunds) {
-            let waited = takeWaiting(for: key, at: paid.map { paidRates[$0.ratePlace] }, row)
-            for refund in waited { take(refund.took, off: &order, &paid) }
-            settle(waited, key, row)
+            let matched = takePendingRefunds(for: key, at: paid.map { paidRates[$0.rateIndex] }, row)
+            for match in matched { deduct(match.deducted, from: &order, &paid) }
+            recordDeductions(matched, key, row)
         }
-        if horizon.isBehind(order) {
-            if !order.isWhollyRefunded { age(ordinal, row, time: order.time, net: order.net) }
+        if horizon.isExpired(order) {
+            if !order.isFullyRefunded { rollUp(ordinal, row, time: order.time, net: order.net) }
             return false
         }
         append(order, row)
@@ -326,8 +326,8 @@ extension Engine {
     ) {
         store.summary(of: row)?.clear()
         if let paid = find(.paid, order.pointee.key, row) {
-            let line = units(input, at: paidRates[paid.pointee.ratePlace])
-            paid.pointee.value = (paid.pointee.value + line).asOrderSum
+            let line = units(input, at: paidRates[paid.pointee.rateIndex])
+            paid.pointee.value = (paid.pointee.value + line).clampedToOrderLimit
             // Lines are converted one by one until the order has a refund. After that, the remainder is converted as a
             // whole.
             if order.pointee.flags.contains(.refunded) {
@@ -350,84 +350,85 @@ extension Engine {
     /// not stored, so an event counts as the original purchase if it has the order's id or is no later than the order.
     /// The time check is needed because a refund may be dated before its order, if it has only a date or comes from
     /// another clock.
-    private func isOpenedAgain(
+    private func isReopened(
         _ order: Entry, by input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> Bool {
-        guard order.isWhollyRefunded,
+        guard order.isFullyRefunded,
             input.addsToOrder
-                ? order.flags.contains(.wiped) : !input.event.isSame(as: input.order) && input.occurredAt > order.time
+                ? order.flags.contains(.voided) : !input.event.isSame(as: input.order) && input.occurredAt > order.time
         else { return false }
         return !store.entries(of: row).contains {
             $0.isRefund && $0.orderTag == order.orderTag && $0.time >= input.occurredAt
         }
     }
 
-    private func openAgain(
+    private func reopen(
         _ order: UnsafeMutablePointer<Entry>, _ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>,
-        at instant: Int64
+        at now: Int64
     ) {
         store.summary(of: row)?.clear()
         let key = order.pointee.key
         order.pointee = entry(.order, key: key, time: input.occurredAt, value: 0)
         order.pointee.sum = input.amount ?? 0
-        order.pointee.readAgain(at: instant)
+        order.pointee.markRead(at: now)
         // The earlier refunds applied to the previous payment, not to this one.
-        eachRefund(of: key, row) { $0.pointee.flags.insert(.idle) }
+        forEachRefund(of: key, row) { $0.pointee.flags.insert(.inactive) }
         if let paid = find(.paid, key, row) { remove(paid - store.first(of: row), row) }
-        if let place = ratePlace(input.paid) {
-            append(Entry(paid: input.paid?.pointee.units ?? 0, place: place, order: key), row)
+        if let index = rateIndex(input.paid) {
+            append(Entry(paid: input.paid?.pointee.units ?? 0, rateIndex: index, order: key), row)
         }
     }
 
-    private func refund(
+    private func applyRefund(
         _ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
     ) -> Outcome {
         let orderKey = orderKey(input)
         let eventKey = eventKey(input)
         var seen = entry(.seen, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
         // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
-        if wasRefunded(eventKey, of: orderKey, row) { return .duplicate }
-        let amount = input.amount == nil ? WaitingAmount(0, .base) : waitingAmount(input)
+        if wasRefundApplied(eventKey, of: orderKey, row) { return .duplicate }
+        let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
         let order = find(.order, orderKey, row)
         if let order {
-            store.summary(of: row)?.forgetSums()
-            let beside = find(.paid, orderKey, row)
-            var paid = beside?.pointee
-            seen.took = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.ratePlace] })
-            if let telling = find(.telling, of: orderKey, row), input.occurredAt <= telling.pointee.time {
+            store.summary(of: row)?.invalidateSums()
+            let paidEntry = find(.paid, orderKey, row)
+            var paid = paidEntry?.pointee
+            seen.deducted = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.rateIndex] })
+            if let returnedState = find(.hasReturned, of: orderKey, row), input.occurredAt <= returnedState.pointee.time
+            {
                 // The order update's `returned` amount already includes the refunds up to that time.
                 order.pointee.flags.insert(.refunded)
             } else {
-                take(seen.took, off: &order.pointee, &paid)
-                if let beside, let paid { beside.pointee = paid }
+                deduct(seen.deducted, from: &order.pointee, &paid)
+                if let paidEntry, let paid { paidEntry.pointee = paid }
             }
         } else {
-            if !horizon.letsWait(input.occurredAt, rules.constants.zone) { return .unmatchedRefund }
-            let waiting = entry(
-                .pendingRefund, key: orderKey, time: horizon.instant, value: amount.value,
-                flags: input.amount == nil ? .wiped : [])
-            seen.number = waiting.waitingNumber
-            seen.flags.insert(.idle)
-            append(waiting, row)
+            if !horizon.allowsPendingRefund(input.occurredAt, rules.constants.zone) { return .unmatchedRefund }
+            let pending = entry(
+                .pendingRefund, key: orderKey, time: horizon.now, value: amount.value,
+                flags: input.amount == nil ? .voided : [])
+            seen.payload = pending.pendingID
+            seen.flags.insert(.inactive)
+            append(pending, row)
         }
         append(seen, row)
         return order == nil ? .unmatchedRefund : .accepted
     }
 
-    private func click(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
+    private func applyClick(
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> Outcome {
         if input.clickDeduplication > 0 {
             let eventKey = eventKey(input)
             if let earlier = find(.click, eventKey, row) {
-                if instant - earlier.pointee.time < input.clickDeduplication { return .duplicate }
-                earlier.pointee.setTime(instant, zone: rules.constants.zone)
+                if now - earlier.pointee.time < input.clickDeduplication { return .duplicate }
+                earlier.pointee.setTime(now, zone: rules.constants.zone)
                 earlier.pointee.value = input.clickDeduplication
             } else {
-                append(entry(.click, key: eventKey, time: instant, value: input.clickDeduplication), row)
+                append(entry(.click, key: eventKey, time: now, value: input.clickDeduplication), row)
             }
         }
-        addClick(input.occurredAt, ordinal, row, at: instant)
+        addClick(input.occurredAt, ordinal, row, at: now)
         return .accepted
     }
 
@@ -442,47 +443,47 @@ extension Engine {
     /// error is less than one part in 10^12 (docs/development/decisions/0020).
     @inline(__always)
     private func countClick(
-        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
+        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> Bool {
-        guard row.pointee.contents.contains(.activity), rules.readsTrend else {
-            addClick(occurredAt, ordinal, row, at: instant)
+        guard row.pointee.contents.contains(.activity), rules.dependsOnClickOrder else {
+            addClick(occurredAt, ordinal, row, at: now)
             return true
         }
-        let happened = min(occurredAt, instant)
+        let clickTime = min(occurredAt, now)
         let activity = table.activity(ordinal)
-        guard happened >= activity.pointee.at else { return false }
-        let before = decayed(activity.pointee, to: happened)
+        guard clickTime >= activity.pointee.at else { return false }
+        let before = decayed(activity.pointee, to: clickTime)
         guard before.sum1 - before.sum0 > 1e-11 * before.sum1 * (before.sum0 + 1) else { return false }
-        activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: happened)
+        activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: clickTime)
         return true
     }
 
     /// Returns the activity decayed to `now`, which must not be before the latest click.
     @inline(__always)
-    private func decayed(_ activity: Activity, to instant: Int64) -> Activity {
+    private func decayed(_ activity: Activity, to now: Int64) -> Activity {
         let constants = rules.constants
-        let age = Double(instant - activity.at)
+        let age = Double(now - activity.at)
         return Activity(
             sum0: activity.sum0 * Exponential.exp2(-age / constants.halfLife0),
-            sum1: activity.sum1 * Exponential.exp2(-age / constants.halfLife1), at: instant)
+            sum1: activity.sum1 * Exponential.exp2(-age / constants.halfLife1), at: now)
     }
 
     /// Adds a click to activity(h). The update is incremental: both sums are stored as of the latest click.
     @inline(__always)
     private func addClick(
-        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
+        _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) {
-        let happened = min(occurredAt, instant)
+        let clickTime = min(occurredAt, now)
         let constants = rules.constants
         let activity = table.activity(ordinal)
         if !row.pointee.contents.contains(.activity) {
             row.pointee.contents.insert(.activity)
-            table.startActivity(ordinal, Activity(sum0: 1, sum1: 1, at: happened))
-        } else if happened >= activity.pointee.at {
-            let before = decayed(activity.pointee, to: happened)
-            activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: happened)
+            table.startActivity(ordinal, Activity(sum0: 1, sum1: 1, at: clickTime))
+        } else if clickTime >= activity.pointee.at {
+            let before = decayed(activity.pointee, to: clickTime)
+            activity.pointee = Activity(sum0: before.sum0 + 1, sum1: before.sum1 + 1, at: clickTime)
         } else {
-            let age = Double(activity.pointee.at - happened)
+            let age = Double(activity.pointee.at - clickTime)
             activity.pointee.sum0 += Exponential.exp2(-age / constants.halfLife0)
             activity.pointee.sum1 += Exponential.exp2(-age / constants.halfLife1)
         }

@@ -6,25 +6,25 @@ import CMemory
 /// parallel, so a group pays the latency (mostly the page table walk) only once.
 struct Lookahead {
     /// The number of customers in a group. Must be a power of two.
-    static let group = 8
+    static let groupSize = 8
     /// The number of steps that a group goes through (`Engine.prefetchGroups`). Must be a power of two.
     static let steps = 4
     /// The most cache lines that are prefetched for one customer.
-    static let mostLines = 9
+    static let maxLines = 9
     /// Ring buffers that hold one group for each step.
     private let hashes: UnsafeMutablePointer<UInt64>
-    private let customers: UnsafeMutablePointer<HashIndex.Seeming>
+    private let customers: UnsafeMutablePointer<HashIndex.Probe>
     private let lines: UnsafeMutablePointer<UnsafeRawPointer>
     private var lineCount = 0
     private var count = 0
 
     init() {
-        let places = Lookahead.steps * Lookahead.group
-        hashes = .allocate(capacity: places)
-        hashes.initialize(repeating: 0, count: places)
-        customers = .allocate(capacity: places)
-        customers.initialize(repeating: .nobody, count: places)
-        lines = .allocate(capacity: Lookahead.group * Lookahead.mostLines)
+        let capacity = Lookahead.steps * Lookahead.groupSize
+        hashes = .allocate(capacity: capacity)
+        hashes.initialize(repeating: 0, count: capacity)
+        customers = .allocate(capacity: capacity)
+        customers.initialize(repeating: .absent, count: capacity)
+        lines = .allocate(capacity: Lookahead.groupSize * Lookahead.maxLines)
     }
 
     func deallocate() {
@@ -36,18 +36,18 @@ struct Lookahead {
     /// Adds a customer's hash. Returns true if that completes a group.
     @inline(__always)
     mutating func push(_ hash: UInt64) -> Bool {
-        hashes[count & (Lookahead.steps * Lookahead.group - 1)] = hash
+        hashes[count & (Lookahead.steps * Lookahead.groupSize - 1)] = hash
         count &+= 1
-        return count & (Lookahead.group - 1) == 0
+        return count & (Lookahead.groupSize - 1) == 0
     }
 
     /// Returns the hashes and the probe results of the group that has reached `step`. The most recently completed group
     /// is at step 1.
     @inline(__always)
     func atStep(_ step: Int)
-        -> (hashes: UnsafeMutablePointer<UInt64>, customers: UnsafeMutablePointer<HashIndex.Seeming>)
+        -> (hashes: UnsafeMutablePointer<UInt64>, customers: UnsafeMutablePointer<HashIndex.Probe>)
     {
-        let first = (count &- step * Lookahead.group) & (Lookahead.steps * Lookahead.group - 1)
+        let first = (count &- step * Lookahead.groupSize) & (Lookahead.steps * Lookahead.groupSize - 1)
         return (hashes + first, customers + first)
     }
 
@@ -67,55 +67,57 @@ struct Lookahead {
 extension Engine {
     /// How many events in advance a customer should be announced: one group for each step, plus a few events to give
     /// the last cache lines time to arrive.
-    package static var lookahead: Int { Lookahead.steps * Lookahead.group + 4 }
+    package static var lookahead: Int { Lookahead.steps * Lookahead.groupSize + 4 }
 
     /// Hints that an event for this customer will be applied soon. It does not change the state, and a wrong hint is
     /// harmless.
     @inline(__always)
     package func announce(_ customer: UnsafeRawBufferPointer) {
-        if ahead.push(table.hash(customer)) { prefetchGroups() }
+        if prefetchQueue.push(table.hash(customer)) { prefetchGroups() }
     }
 
     /// Advances every group by one step. The steps prefetch, in this order, the index buckets, the rows, the rows of
     /// customers in overflow lines, and the data that the rows point to.
     @inline(never)
     private func prefetchGroups() {
-        let fourth = ahead.atStep(4).customers
-        for place in 0..<Lookahead.group {
-            if case .ordinal(let ordinal) = fourth[place] { addLines(ordinal, mayClick: self.table.hasActivities) }
+        let fourth = prefetchQueue.atStep(4).customers
+        for index in 0..<Lookahead.groupSize {
+            if case .ordinal(let ordinal) = fourth[index] {
+                queueCacheLines(ordinal, mayClick: self.table.hasActivities)
+            }
         }
-        ahead.prefetchLines()
+        prefetchQueue.prefetchLines()
         // Copy the table once. Otherwise it would be copied for every customer.
         let table = table
-        let third = ahead.atStep(3)
-        for place in 0..<Lookahead.group {
-            guard case .further = third.customers[place], let ordinal = table.ordinal(seeming: third.hashes[place])
+        let third = prefetchQueue.atStep(3)
+        for index in 0..<Lookahead.groupSize {
+            guard case .inOverflow = third.customers[index], let ordinal = table.ordinal(matching: third.hashes[index])
             else { continue }
-            third.customers[place] = .ordinal(ordinal)
+            third.customers[index] = .ordinal(ordinal)
             rfmd_prefetch(table.row(ordinal))
         }
-        let second = ahead.atStep(2)
-        for place in 0..<Lookahead.group {
-            second.customers[place] = table.nearest(second.hashes[place])
-            if case .ordinal(let ordinal) = second.customers[place] { rfmd_prefetch(table.row(ordinal)) }
+        let second = prefetchQueue.atStep(2)
+        for index in 0..<Lookahead.groupSize {
+            second.customers[index] = table.probe(second.hashes[index])
+            if case .ordinal(let ordinal) = second.customers[index] { rfmd_prefetch(table.row(ordinal)) }
         }
-        let first = ahead.atStep(1).hashes
-        for place in 0..<Lookahead.group { table.prefetchSlot(first[place]) }
+        let first = prefetchQueue.atStep(1).hashes
+        for index in 0..<Lookahead.groupSize { table.prefetchSlot(first[index]) }
     }
 
     /// Prefetches the state of the next group of due customers, beginning at ordinal `start`. Returns the ordinal at
     /// which that group ends.
     func prefetchDue(from start: Int) -> Int {
         let end = nextDue(from: start) { rfmd_prefetch(table.row($0)) }
-        _ = nextDue(from: start) { addLines($0, mayClick: false) }
-        ahead.prefetchLines()
+        _ = nextDue(from: start) { queueCacheLines($0, mayClick: false) }
+        prefetchQueue.prefetchLines()
         return end
     }
 
     @inline(__always)
     private func nextDue(from start: Int, _ body: (Int) -> Void) -> Int {
         var at = start
-        for _ in 0..<Lookahead.group {
+        for _ in 0..<Lookahead.groupSize {
             guard let ordinal = wheel.due.next(from: at) else { break }
             body(ordinal)
             at = ordinal + 1
@@ -126,20 +128,20 @@ extension Engine {
     /// Queues the cache lines besides the row that an event or a timer may read, and those that a first click would
     /// write.
     @inline(__always)
-    private func addLines(_ ordinal: Int, mayClick: Bool) {
+    private func queueCacheLines(_ ordinal: Int, mayClick: Bool) {
         let row = table.row(ordinal)
         if mayClick || row.pointee.contents.contains(.activity) {
             // A quarter of the `Activity` values straddle two cache lines.
             let activity = UnsafeRawPointer(table.activity(ordinal))
-            ahead.add(activity)
-            ahead.add(activity + MemoryLayout<Activity>.size - 1)
+            prefetchQueue.add(activity)
+            prefetchQueue.add(activity + MemoryLayout<Activity>.size - 1)
         }
         if row.pointee.entryCount == 0 { return }
-        if let next = store.nextOfMany(row) { ahead.add(next) }
+        if let next = store.appendAddress(row) { prefetchQueue.add(next) }
         let bytes = store.bytes(of: row)
         // Up to three lines are already used: two for the activity and one for the next entry.
-        for line in 0..<min(Lookahead.mostLines - 3, (bytes.count + 63) >> 6) {
-            ahead.add(bytes.baseAddress! + line << 6)
+        for line in 0..<min(Lookahead.maxLines - 3, (bytes.count + 63) >> 6) {
+            prefetchQueue.add(bytes.baseAddress! + line << 6)
         }
     }
 }

@@ -25,20 +25,20 @@ public struct EngineInput {
     /// currency of its order. It is nil if the amount is in the base currency.
     public var paid: UnsafePointer<Paid>?
     /// The state of the order. Set only for events of kind `order`.
-    public var standing: UnsafePointer<OrderState>?
+    public var orderState: UnsafePointer<OrderState>?
     /// True if the record is marked as backfill (header `rfm-backfill`). An unknown order then counts as new, however
     /// old it is.
-    public var isHistory: Bool
+    public var isBackfill: Bool
     /// True if an import found that the order was, or may have been, sent before. If the order is unknown, it is
     /// compared with the rolled-up orders with a day of slack, because only its date may be accurate.
-    public var isToldAgain: Bool
+    public var isReimported: Bool
 
     @inlinable
     public init(
         kind: Kind, customer: UnsafeRawBufferPointer, event: UnsafeRawBufferPointer, order: UnsafeRawBufferPointer,
         occurredAt: Int64, amount: Int64?, addsToOrder: Bool = false, clickDeduplication: Int64 = 0,
-        mute: Mute = .none, paid: UnsafePointer<Paid>? = nil, standing: UnsafePointer<OrderState>? = nil,
-        isHistory: Bool = false, isToldAgain: Bool = false
+        mute: Mute = .none, paid: UnsafePointer<Paid>? = nil, orderState: UnsafePointer<OrderState>? = nil,
+        isBackfill: Bool = false, isReimported: Bool = false
     ) {
         self.kind = kind
         self.customer = customer
@@ -50,15 +50,15 @@ public struct EngineInput {
         self.clickDeduplication = clickDeduplication
         self.mute = mute
         self.paid = paid
-        self.standing = standing
-        self.isHistory = isHistory
-        self.isToldAgain = isToldAgain
+        self.orderState = orderState
+        self.isBackfill = isBackfill
+        self.isReimported = isReimported
     }
 }
 
 extension EngineInput {
     /// True if the record names a foreign currency for its amount.
-    var isForeign: Bool { paid.map { !$0.pointee.rate.isOfTheOrder } ?? false }
+    var isForeign: Bool { paid.map { !$0.pointee.rate.isOrderCurrency } ?? false }
 }
 
 /// The reason why an effect is not emitted.

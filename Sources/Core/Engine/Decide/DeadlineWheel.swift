@@ -21,9 +21,9 @@ struct DeadlineWheel {
     private static let slotCount = levels * slotsPerLevel
     private static let none = UInt32.max
     /// Set in `row.previous` for the first customer of a slot. The lower bits then hold the slot's index.
-    private static let isFirst: UInt32 = 0x8000_0000
+    private static let headFlag: UInt32 = 0x8000_0000
     /// The most customers that cascade ahead of time when the clock advances once.
-    private static let mostAhead = 16_384
+    private static let maxCascadeAhead = 16_384
 
     private let heads: UnsafeMutablePointer<UInt32>
     /// An upper bound on the number of customers in each slot. Only the first customer of a list knows its slot, so one
@@ -33,7 +33,7 @@ struct DeadlineWheel {
     private var now: Int64 = 0
     private(set) var due = OrdinalSet()
     /// How many times a customer was put in a slot, by an event or by cascading. Used by tests.
-    private(set) var filings = 0
+    private(set) var scheduleCount = 0
 
     init() {
         heads = .allocate(capacity: DeadlineWheel.slotCount)
@@ -52,25 +52,25 @@ struct DeadlineWheel {
 
     /// Schedules a customer for `row.due`. The customer must not be in the wheel already.
     @inline(__always)
-    mutating func file(_ ordinal: Int, _ rows: SegmentedArray<CustomerRow>) {
+    mutating func schedule(_ ordinal: Int, _ rows: SegmentedArray<CustomerRow>) {
         let row = rows.pointer(ordinal)
-        let instant = row.pointee.due
-        if instant == CustomerRow.never {
+        let timestamp = row.pointee.due
+        if timestamp == CustomerRow.never {
             row.pointee.queued = CustomerRow.never
             return
         }
-        let at = instant - PackedInstant.origin
+        let at = timestamp - PackedTimestamp.origin
         if at <= now {
             row.pointee.queued = CustomerRow.isDue
             due.insert(ordinal)
             return
         }
-        precondition(PackedInstant.holds(instant), "a deadline is outside the range of the timing wheel")
-        row.pointee.queued = instant
-        filings += 1
+        precondition(PackedTimestamp.canRepresent(timestamp), "a deadline is outside the range of the timing wheel")
+        row.pointee.queued = timestamp
+        scheduleCount += 1
         let slot = slot(of: at)
         let head = heads[slot]
-        (row.pointee.next, row.pointee.previous) = (head, DeadlineWheel.isFirst | UInt32(slot))
+        (row.pointee.next, row.pointee.previous) = (head, DeadlineWheel.headFlag | UInt32(slot))
         if head != DeadlineWheel.none { rows.pointer(Int(head)).pointee.previous = UInt32(ordinal) }
         heads[slot] = UInt32(ordinal)
         counts[slot] += 1
@@ -82,19 +82,20 @@ struct DeadlineWheel {
         // Estimate the level from the number of bits. The estimate is never too high, and the loop below raises it by
         // at most a level or two.
         var level = max(0, Int64.bitWidth - (at - now).leadingZeroBitCount - 7) / 6
-        while DeadlineWheel.number(at, level) - DeadlineWheel.number(now, level) >= DeadlineWheel.slotsPerLevel {
+        while DeadlineWheel.slotNumber(at, level) - DeadlineWheel.slotNumber(now, level) >= DeadlineWheel.slotsPerLevel
+        {
             level += 1
         }
-        return DeadlineWheel.slot(level, DeadlineWheel.number(at, level))
+        return DeadlineWheel.slot(level, DeadlineWheel.slotNumber(at, level))
     }
 
     /// Returns how many slots of `level` lie before `timestamp`.
     @inline(__always)
-    private static func number(_ instant: Int64, _ level: Int) -> Int { Int(instant >> Int64(level * 6)) }
+    private static func slotNumber(_ timestamp: Int64, _ level: Int) -> Int { Int(timestamp >> Int64(level * 6)) }
 
     @inline(__always)
-    private static func slot(_ level: Int, _ number: Int) -> Int {
-        level * slotsPerLevel + number & (slotsPerLevel - 1)
+    private static func slot(_ level: Int, _ slotNumber: Int) -> Int {
+        level * slotsPerLevel + slotNumber & (slotsPerLevel - 1)
     }
 
     /// Removes a customer from the wheel or from the `due` set.
@@ -106,8 +107,8 @@ struct DeadlineWheel {
         default:
             let (next, previous) = (row.pointee.next, row.pointee.previous)
             if next != DeadlineWheel.none { rows.pointer(Int(next)).pointee.previous = previous }
-            if previous & DeadlineWheel.isFirst != 0 {
-                let slot = Int(previous & ~DeadlineWheel.isFirst)
+            if previous & DeadlineWheel.headFlag != 0 {
+                let slot = Int(previous & ~DeadlineWheel.headFlag)
                 heads[slot] = next
                 counts[slot] -= 1
             } else {
@@ -124,24 +125,24 @@ struct DeadlineWheel {
         let row = rows.pointer(ordinal)
         if row.pointee.queued != CustomerRow.isDue && row.pointee.queued <= row.pointee.due { return }
         remove(ordinal, rows)
-        file(ordinal, rows)
+        schedule(ordinal, rows)
     }
 
     /// Moves every customer who is due at or before `timestamp` to `due`.
-    mutating func collect(upTo instant: Int64, _ rows: SegmentedArray<CustomerRow>) {
-        let (before, target) = (now, instant - PackedInstant.origin)
+    mutating func collect(upTo timestamp: Int64, _ rows: SegmentedArray<CustomerRow>) {
+        let (before, target) = (now, timestamp - PackedTimestamp.origin)
         if target <= before { return }
         now = target
         for level in 0..<DeadlineWheel.levels {
-            let first = DeadlineWheel.number(before, level)
-            let passed = min(DeadlineWheel.number(target, level) - first, DeadlineWheel.slotsPerLevel)
-            for step in 0..<passed { take(DeadlineWheel.slot(level, first + 1 + step), rows) }
+            let first = DeadlineWheel.slotNumber(before, level)
+            let elapsed = min(DeadlineWheel.slotNumber(target, level) - first, DeadlineWheel.slotsPerLevel)
+            for step in 0..<elapsed { cascade(DeadlineWheel.slot(level, first + 1 + step), rows) }
         }
-        dealOutAhead(passed: target - before, rows)
+        cascadeAhead(elapsed: target - before, rows)
     }
 
     /// Reschedules all customers of an expired slot.
-    private mutating func take(_ slot: Int, _ rows: SegmentedArray<CustomerRow>) {
+    private mutating func cascade(_ slot: Int, _ rows: SegmentedArray<CustomerRow>) {
         var next = heads[slot]
         heads[slot] = DeadlineWheel.none
         counts[slot] = 0
@@ -149,38 +150,38 @@ struct DeadlineWheel {
             let ordinal = Int(next)
             next = rows.pointer(ordinal).pointee.next
             if next != DeadlineWheel.none { rfmd_prefetch(rows.pointer(Int(next))) }
-            file(ordinal, rows)
+            schedule(ordinal, rows)
         }
     }
 
     /// Cascades a part of the next slot of each level. If a tenth of the time until that slot has elapsed, a tenth of
     /// its customers move.
-    private mutating func dealOutAhead(passed: Int64, _ rows: SegmentedArray<CustomerRow>) {
-        var rest = DeadlineWheel.mostAhead
-        for level in 1..<DeadlineWheel.levels where rest > 0 {
-            let next = DeadlineWheel.number(now, level) + 1
+    private mutating func cascadeAhead(elapsed: Int64, _ rows: SegmentedArray<CustomerRow>) {
+        var budget = DeadlineWheel.maxCascadeAhead
+        for level in 1..<DeadlineWheel.levels where budget > 0 {
+            let next = DeadlineWheel.slotNumber(now, level) + 1
             let slot = DeadlineWheel.slot(level, next)
             if counts[slot] == 0 { continue }
-            let left = Int64(next) << Int64(level * 6) - now
-            let share = Double(passed) / Double(left + passed)
-            let count = min(rest, Int(Double(counts[slot]) * share) + 1)
-            for _ in 0..<count { fileFirst(of: slot, rows) }
-            rest -= count
+            let remaining = Int64(next) << Int64(level * 6) - now
+            let share = Double(elapsed) / Double(remaining + elapsed)
+            let count = min(budget, Int(Double(counts[slot]) * share) + 1)
+            for _ in 0..<count { rescheduleFirst(of: slot, rows) }
+            budget -= count
             if heads[slot] == DeadlineWheel.none { counts[slot] = 0 }
         }
     }
 
     /// Reschedules the first customer of a slot, if there is one.
     @inline(__always)
-    private mutating func fileFirst(of slot: Int, _ rows: SegmentedArray<CustomerRow>) {
+    private mutating func rescheduleFirst(of slot: Int, _ rows: SegmentedArray<CustomerRow>) {
         if heads[slot] == DeadlineWheel.none { return }
         let ordinal = Int(heads[slot])
         let next = rows.pointer(ordinal).pointee.next
         heads[slot] = next
         counts[slot] -= 1
         if next != DeadlineWheel.none {
-            rows.pointer(Int(next)).pointee.previous = DeadlineWheel.isFirst | UInt32(slot)
+            rows.pointer(Int(next)).pointee.previous = DeadlineWheel.headFlag | UInt32(slot)
         }
-        file(ordinal, rows)
+        schedule(ordinal, rows)
     }
 }

@@ -7,24 +7,24 @@ extension Engine {
     /// Evaluates all ladders and warnings for one customer at `now`, and sets the customer's next deadline. Their
     /// earlier deadlines must already have fired.
     func decide(
-        _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64, cause: Cause, mute: Mute,
+        _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, cause: Cause, mute: Mute,
         event: UnsafeRawBufferPointer?
     ) {
-        if cause != .event { prune(ordinal, row, horizon(at: instant)) }
-        let features = features(ordinal, row, at: instant)
+        if cause != .event { prune(ordinal, row, horizon(at: now)) }
+        let features = features(ordinal, row, at: now)
         let decision = Decision(
-            ordinal: ordinal, instant: instant, cause: cause, mute: mute, event: event,
+            ordinal: ordinal, decidedAt: now, cause: cause, mute: mute, event: event,
             recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
         var due = Int64.max
-        var heedsClicks = false
+        var dependsOnClicks = false
         // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
         // `rules` alive.
         let (table, constants) = (rules.decisions, rules.constants)
         for ladder in 0..<table.ladders.count {
             let code = table.ladders[ladder]
-            let (rung, until, heeds) = code.decide(features, constants)
+            let (rung, until, ladderDependsOnClicks) = code.decide(features, constants)
             due = min(due, until)
-            if heeds { heedsClicks = true }
+            if ladderDependsOnClicks { dependsOnClicks = true }
             ladderTexts[ladder] = code.text(ofRung: rung)
             let before = row.pointee.rung(ladder)
             if Int(before) != rung {
@@ -41,16 +41,16 @@ extension Engine {
         for warning in 0..<table.warnings.count {
             let outlook = table.warnings[warning].rule.outlook(features, constants)
             due = min(due, decideWarning(warning, table.warnings[warning], row, outlook, decision))
-            if outlook.heedsClicks { heedsClicks = true }
+            if outlook.dependsOnClicks { dependsOnClicks = true }
         }
         headcount.moveDeadline(from: row.pointee.due, to: due)
         row.pointee.due = due
-        row.pointee.ignoresClicks = !heedsClicks
+        row.pointee.ignoresClicks = !dependsOnClicks
     }
 
     struct Decision {
         var ordinal: Int
-        var instant: Int64
+        var decidedAt: Int64
         var cause: Cause
         var mute: Mute
         var event: UnsafeRawBufferPointer?
@@ -60,7 +60,7 @@ extension Engine {
     private func rungName(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
         if rung == CustomerRow.noRung { return nil }
         // A rung that the new rules version no longer has is reported under its old name.
-        if Int(rung) >= Engine.goneRung { return goneNames(ladder, rung) }
+        if Int(rung) >= Engine.firstRemovedRung { return removedRungName(ladder, rung) }
         return names.rung(Int(rung), of: ladder)
     }
 
@@ -71,7 +71,7 @@ extension Engine {
     ) -> Int64 {
         let (holds, next) = (outlook.holds, outlook.until)
         let entry = find(.warning, warning.key, row)
-        var cooled = entry.map { $0.pointee.time + warning.cooldown } ?? .min
+        var cooldownEnd = entry.map { $0.pointee.time + warning.cooldown } ?? .min
         if let entry, entry.pointee.flags.contains(.open) {
             if holds { return next }
             let raiseMuted = entry.pointee.flags.contains(.muted)
@@ -79,21 +79,21 @@ extension Engine {
             if raiseMuted {
                 // The raise was never emitted, so it starts no cooldown.
                 remove(entry - store.first(of: row), row)
-                cooled = .min
+                cooldownEnd = .min
             } else if decision.mute == .none {
                 emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
             }
         } else if holds {
-            if decision.instant < cooled { return cooled }
+            if decision.decidedAt < cooldownEnd { return cooldownEnd }
             let flags: Entry.Flags = decision.mute == .backfill ? [.open, .muted] : .open
-            let raise = Entry(.warning, key: warning.key, time: decision.instant, value: 0, flags: flags)
+            let raise = Entry(.warning, key: warning.key, time: decision.decidedAt, value: 0, flags: flags)
             if let entry { entry.pointee = raise } else { append(raise, row) }
-            if decision.mute == .none { emitWarning(index, .warningRaised, decision, raisedAt: decision.instant) }
+            if decision.mute == .none { emitWarning(index, .warningRaised, decision, raisedAt: decision.decidedAt) }
             return next
         }
         // The condition is false. The warning can be raised when it becomes true again, but not before the cooldown
         // ends.
-        return next == .max ? .max : max(next, cooled)
+        return next == .max ? .max : max(next, cooldownEnd)
     }
 
     private func emitWarning(_ index: Int, _ kind: EffectKind, _ decision: Decision, raisedAt: Int64) {
@@ -112,7 +112,7 @@ extension Engine {
             for window in 0..<count { windows[window] = (windowValues[window].orders, windowValues[window].spend) }
             table.withID(decision.ordinal) { id in
                 effects.appendEffect(
-                    kind, cause: decision.cause, rung: UInt8(rung), decidedAt: decision.instant, raisedAt: raisedAt,
+                    kind, cause: decision.cause, rung: UInt8(rung), decidedAt: decision.decidedAt, raisedAt: raisedAt,
                     recency: decision.recency, windows: UnsafeBufferPointer(rebasing: windows[..<count]),
                     name: name, from: from ?? empty, to: to, customer: id, event: decision.event ?? empty)
             }
@@ -121,23 +121,23 @@ extension Engine {
     }
 
     /// Computes the customer's features at `now`. The result is valid until the next call.
-    func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64) -> Features {
-        let today = day(at: instant)
+    func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Features {
+        let today = day(at: now)
         var features = Features(
-            instant: instant, day: today.day, dayEnds: today.ends, dayGoesBack: today.goesBack, windows: windowValues,
+            time: now, day: today.day, dayEndsAt: today.ends, dayGoesBack: today.goesBack, windows: windowValues,
             ladderTexts: ladderTexts)
         let constants = rules.constants
         let windows = constants.windows
         for window in windows.indices {
             windowValues[window] = WindowValues(lastDayOutside: today.day - Int64(windows[window]))
         }
-        complete(&features, orderSums(row, today.day), ordinal, row)
+        addLifetimeFeatures(&features, orderSums(row, today.day), ordinal, row)
         return features
     }
 
     /// Fills in the features that do not depend on a window.
     @inline(__always)
-    func complete(
+    func addLifetimeFeatures(
         _ features: inout Features, _ orders: OrderSums, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>
     ) {
         (features.ordersTotal, features.spendTotal) = (orders.count, orders.spend)
@@ -145,7 +145,7 @@ extension Engine {
             (features.firstOrder, features.lastOrder) = (orders.first, orders.last)
             features.lastOrderDay = orders.lastDay
         }
-        if row.pointee.contents.contains(.aged) { add(table.agedOrders(ordinal).pointee, to: &features) }
+        if row.pointee.contents.contains(.rolledUp) { add(table.rolledUpOrders(ordinal).pointee, to: &features) }
         features.lastEvent = row.pointee.lastEvent
         if row.pointee.contents.contains(.activity) {
             let activity = table.activity(ordinal).pointee
@@ -154,14 +154,14 @@ extension Engine {
         }
     }
 
-    private func add(_ aged: RolledUpOrders, to features: inout Features) {
+    private func add(_ rolledUp: RolledUpOrders, to features: inout Features) {
         let hasOthers = features.ordersTotal > 0
-        features.ordersTotal += Int64(aged.count)
-        features.spendTotal += aged.net
-        features.firstOrder = hasOthers ? min(aged.first, features.firstOrder) : aged.first
-        if !hasOthers || features.lastOrder < aged.last {
-            features.lastOrder = aged.last
-            features.lastOrderDay = rules.constants.zone.day(of: aged.last)
+        features.ordersTotal += Int64(rolledUp.count)
+        features.spendTotal += rolledUp.net
+        features.firstOrder = hasOthers ? min(rolledUp.first, features.firstOrder) : rolledUp.first
+        if !hasOthers || features.lastOrder < rolledUp.last {
+            features.lastOrder = rolledUp.last
+            features.lastOrderDay = rules.constants.zone.day(of: rolledUp.last)
         }
     }
 
@@ -172,12 +172,12 @@ extension Engine {
         if row.pointee.entryCount == 0 { return sums }
         let (version, windows) = (UInt32(truncatingIfNeeded: versionNumber), rules.constants.windows.count)
         let summary = store.summary(of: row)
-        if let known = summary?.sums(today: today, version: version, windowValues, windows) { return known }
+        if let cached = summary?.sums(today: today, version: version, windowValues, windows) { return cached }
         for window in 0..<windows {
             windowValues[window] = WindowValues(lastDayOutside: windowValues[window].lastDayOutside)
         }
         for entry in store.entries(of: row) where entry.kind == .order { sums.add(entry, to: windowValues, windows) }
-        summary?.keep(sums, today: today, version: version, windowValues, windows)
+        summary?.cache(sums, today: today, version: version, windowValues, windows)
         return sums
     }
 }

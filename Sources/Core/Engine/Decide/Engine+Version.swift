@@ -5,7 +5,7 @@ import Rules
 
 extension Engine {
     /// Rung numbers from this value up to 254 stand for rungs that the current rules version no longer has.
-    static let goneRung = 128
+    static let firstRemovedRung = 128
 
     /// The reason why a rules version cannot replace the current one.
     package enum VersionRefusal: Error, Equatable, Sendable {
@@ -22,7 +22,8 @@ extension Engine {
     /// Checks that `new` can replace `rules` in an engine that has customers.
     package static func check(_ new: Ruleset, after rules: Ruleset) throws(VersionRefusal) {
         if new.longestWindow > rules.longestWindow {
-            throw .longerWindow(kept: rules.longestWindow, rules: new.users(ofWindowsOver: rules.longestWindow))
+            throw .longerWindow(
+                kept: rules.longestWindow, rules: new.ruleNames(withWindowsLongerThan: rules.longestWindow))
         }
         let (old, changed) = (rules.constants, new.constants)
         if old.halfLife0 != changed.halfLife0 || old.halfLife1 != changed.halfLife1 { throw .otherHalfLives }
@@ -37,8 +38,8 @@ extension Engine {
         rules = new
         names = RuleNames(new)
         versionNumber += 1
-        forgetDays()
-        headcount.forgetRungs()
+        resetDayCache()
+        headcount.resetRungs()
         guard let clock, table.count > 0 else { return }
         sweep = Sweep(cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1)
     }
@@ -69,10 +70,10 @@ extension Engine {
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         translateRungs(row, sweep)
         headcount.addRungs(of: row)
-        let kept = store.open(row)
-        defer { store.close(row, kept) }
+        let savedBlock = store.open(row)
+        defer { store.close(row, savedBlock) }
         let entries = store.entries(of: row)
-        for index in entries.indices where ![.warning, .paid, .standing].contains(entries[index].kind) {
+        for index in entries.indices where ![.warning, .paid, .orderState].contains(entries[index].kind) {
             entries[index].setTime(entries[index].time, zone: rules.constants.zone)
         }
         let mute = mute(ofDeadline: sweep.clock)
@@ -87,25 +88,27 @@ extension Engine {
         for ladder in 0..<Limits.ladders {
             var rung = CustomerRow.noRung
             if ladder < rules.ladders.count,
-                let place = sweep.oldRules.ladders.firstIndex(where: {
+                let oldIndex = sweep.oldRules.ladders.firstIndex(where: {
                     $0.source.name == rules.ladders[ladder].source.name
                 }),
-                oldRungs[place] != CustomerRow.noRung
+                oldRungs[oldIndex] != CustomerRow.noRung
             {
-                let name = sweep.oldRules.ladders[place].source.rungs[Int(oldRungs[place])].name
-                let now = rules.ladders[ladder].source.rungs.firstIndex { $0.name == name }
-                rung = UInt8(now ?? Engine.goneRung + Int(oldRungs[place]))
+                let name = sweep.oldRules.ladders[oldIndex].source.rungs[Int(oldRungs[oldIndex])].name
+                let newRung = rules.ladders[ladder].source.rungs.firstIndex { $0.name == name }
+                rung = UInt8(newRung ?? Engine.firstRemovedRung + Int(oldRungs[oldIndex]))
             }
             row.pointee.setRung(ladder, rung)
         }
     }
 
-    func goneNames(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
+    func removedRungName(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
         guard let sweep,
-            let place = sweep.oldRules.ladders.firstIndex(where: { $0.source.name == rules.ladders[ladder].source.name }
+            let oldIndex = sweep.oldRules.ladders.firstIndex(where: {
+                $0.source.name == rules.ladders[ladder].source.name
+            }
             )
         else { return nil }
-        return sweep.oldNames.rung(Int(rung) - Engine.goneRung, of: place)
+        return sweep.oldNames.rung(Int(rung) - Engine.firstRemovedRung, of: oldIndex)
     }
 
     private func resolveRemovedWarnings(
@@ -123,7 +126,7 @@ extension Engine {
             {
                 let features = features(ordinal, row, at: sweep.clock)
                 let decision = Decision(
-                    ordinal: ordinal, instant: sweep.clock, cause: .version, mute: mute, event: nil,
+                    ordinal: ordinal, decidedAt: sweep.clock, cause: .version, mute: mute, event: nil,
                     recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
                 emit(
                     decision, .warningResolved, name: sweep.oldNames.warnings[old], from: nil,

@@ -13,19 +13,19 @@ final class RuleNames {
     let severities: Names
 
     init(_ rules: Ruleset) {
-        ladders = RuleNames.keep(rules.ladders.map(\.source.name))
+        ladders = RuleNames.copyNames(rules.ladders.map(\.source.name))
         rungs = .allocate(capacity: rules.ladders.count)
-        _ = rungs.initialize(from: rules.ladders.map { RuleNames.keep($0.source.rungs.map(\.name)) })
-        warnings = RuleNames.keep(rules.warnings.map(\.source.name))
-        severities = RuleNames.keep(rules.warnings.map(\.source.severity.rawValue))
+        _ = rungs.initialize(from: rules.ladders.map { RuleNames.copyNames($0.source.rungs.map(\.name)) })
+        warnings = RuleNames.copyNames(rules.warnings.map(\.source.name))
+        severities = RuleNames.copyNames(rules.warnings.map(\.source.severity.rawValue))
     }
 
-    private static func keep(_ texts: [String]) -> Names {
-        let names = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: texts.count)
+    private static func copyNames(_ strings: [String]) -> Names {
+        let names = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: strings.count)
         _ = names.initialize(
-            from: texts.map { text in
-                let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: text.utf8.count, alignment: 1)
-                copy.copyBytes(from: text.utf8)
+            from: strings.map { string in
+                let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: string.utf8.count, alignment: 1)
+                copy.copyBytes(from: string.utf8)
                 return UnsafeRawBufferPointer(copy)
             })
         return Names(names)

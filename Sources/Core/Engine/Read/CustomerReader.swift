@@ -6,52 +6,52 @@ import Rules
 /// A read-only view of one engine. Use it only between slices, on the thread that applies them.
 package final class CustomerReader {
     let engine: Engine
-    package let question: Query
+    package let query: Query
     /// The time at which customers are evaluated, in ms.
-    package private(set) var instant: Int64 = 0
+    package private(set) var timestamp: Int64 = 0
     private let constants: RuleConstants
     private var day: Int64 = 0
     /// True if the query's rules use a different time zone from the engine's, so that the days of orders must be
     /// recomputed.
-    private let hasOtherZone: Bool
+    private let hasDifferentZone: Bool
     private let windowCount: Int
     private let windows: UnsafeMutablePointer<WindowValues>
-    private let noOrders: UnsafeMutablePointer<WindowValues>
+    private let emptyWindows: UnsafeMutablePointer<WindowValues>
     private let ladderTexts: UnsafeMutablePointer<Int32>
-    private let rungs: RungNames
+    private let rungs: RungStringIDs
     /// The mapping for customers who have not been re-evaluated under the current rules version yet.
-    private let rungsBefore: RungNames?
+    private let previousRungs: RungStringIDs?
 
     /// Creates a reader for all customers at the shard's clock.
     package convenience init(_ engine: Engine) { self.init(engine, Query(to: engine.rules), at: engine.clock ?? 0) }
 
     /// Creates a reader for `query`, which may use different rules from the engine's.
-    package init(_ engine: Engine, _ question: Query, at instant: Int64) {
-        (self.engine, self.question) = (engine, question)
-        constants = question.constants
-        hasOtherZone = question.rules !== engine.rules && question.rules.zone != engine.rules.zone
+    package init(_ engine: Engine, _ query: Query, at timestamp: Int64) {
+        (self.engine, self.query) = (engine, query)
+        constants = query.constants
+        hasDifferentZone = query.rules !== engine.rules && query.rules.zone != engine.rules.zone
         windowCount = constants.windows.count
         windows = .allocate(capacity: windowCount)
         windows.initialize(repeating: WindowValues(lastDayOutside: 0), count: windowCount)
-        noOrders = .allocate(capacity: windowCount)
-        noOrders.initialize(repeating: WindowValues(lastDayOutside: 0), count: windowCount)
+        emptyWindows = .allocate(capacity: windowCount)
+        emptyWindows.initialize(repeating: WindowValues(lastDayOutside: 0), count: windowCount)
         ladderTexts = .allocate(capacity: Limits.ladders)
         ladderTexts.initialize(repeating: -1, count: Limits.ladders)
-        rungs = RungNames(question.rules, of: engine.rules)
-        rungsBefore = engine.sweep.map { RungNames(question.rules, of: $0.oldRules) }
-        ask(at: instant)
+        rungs = RungStringIDs(query.rules, of: engine.rules)
+        previousRungs = engine.sweep.map { RungStringIDs(query.rules, of: $0.oldRules) }
+        setTime(at: timestamp)
     }
 
     /// Makes later reads evaluate customers at `timestamp`, assuming that no event arrives until then.
-    func ask(at instant: Int64) {
-        self.instant = instant
-        day = constants.zone.day(of: instant)
-        for (window, days) in constants.windows.enumerated() { noOrders[window].lastDayOutside = day - Int64(days) }
+    func setTime(at timestamp: Int64) {
+        self.timestamp = timestamp
+        day = constants.zone.day(of: timestamp)
+        for (window, days) in constants.windows.enumerated() { emptyWindows[window].lastDayOutside = day - Int64(days) }
     }
 
     deinit {
         windows.deallocate()
-        noOrders.deallocate()
+        emptyWindows.deallocate()
         ladderTexts.deallocate()
     }
 
@@ -71,14 +71,14 @@ package final class CustomerReader {
     package func features(_ ordinal: Int) -> Features {
         let row = engine.table.row(ordinal)
         var features = Features(
-            instant: instant, day: day, dayEnds: .max, dayGoesBack: false, windows: windows, ladderTexts: ladderTexts)
-        windows.update(from: noOrders, count: windowCount)
-        let isBehind = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
-        let hasOtherDays = hasOtherZone || isBehind
+            time: timestamp, day: day, dayEndsAt: .max, dayGoesBack: false, windows: windows, ladderTexts: ladderTexts)
+        windows.update(from: emptyWindows, count: windowCount)
+        let hasOldVersion = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
+        let recomputesDays = hasDifferentZone || hasOldVersion
         var orders = OrderSums()
         engine.store.forEach(of: row) { entry in
             if entry.kind == .order {
-                if hasOtherDays {
+                if recomputesDays {
                     var moved = entry
                     moved.setTime(entry.time, zone: constants.zone)
                     orders.add(moved, to: windows, windowCount)
@@ -86,29 +86,29 @@ package final class CustomerReader {
                     orders.add(entry, to: windows, windowCount)
                 }
             } else if entry.kind == .warning, entry.flags.contains(.open),
-                let place = question.rules.warnings.firstIndex(where: { $0.key == entry.key })
+                let index = query.rules.warnings.firstIndex(where: { $0.key == entry.key })
             {
-                features.openWarnings |= 1 << UInt32(place)
+                features.openWarnings |= 1 << UInt32(index)
             }
         }
-        engine.complete(&features, orders, ordinal, row)
-        if hasOtherDays && features.ordersTotal > 0 {
+        engine.addLifetimeFeatures(&features, orders, ordinal, row)
+        if recomputesDays && features.ordersTotal > 0 {
             features.lastOrderDay = constants.zone.day(of: features.lastOrder)
         }
-        let names = isBehind ? rungsBefore ?? rungs : rungs
+        let names = hasOldVersion ? previousRungs ?? rungs : rungs
         for ladder in 0..<names.count { ladderTexts[ladder] = names.text(ladder, row) }
         return features
     }
 
     /// Returns the first time before `end` at which the customer would move to another rung without any new event, and
     /// that rung. The ladder must not refer to another ladder.
-    package func fall(of ordinal: Int, on ladder: Int, before end: Int64) -> (at: Int64, rung: Int)? {
-        let now = instant
-        defer { ask(at: now) }
-        let code = question.rules.ladders[ladder].code
+    package func nextRungChange(of ordinal: Int, on ladder: Int, before end: Int64) -> (at: Int64, rung: Int)? {
+        let now = timestamp
+        defer { setTime(at: now) }
+        let code = query.rules.ladders[ladder].code
         var (rung, until, _) = code.decide(features(ordinal), constants)
         while until < end {
-            ask(at: until)
+            setTime(at: until)
             let next = code.decide(features(ordinal), constants)
             if next.rung != rung { return (until, next.rung) }
             (rung, until) = (next.rung, next.until)
@@ -121,7 +121,7 @@ package final class CustomerReader {
     package func orders(of ordinal: Int) -> [(at: Int64, left: Int64, isRefunded: Bool)] {
         var orders: [(at: Int64, left: Int64, isRefunded: Bool)] = []
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
-            if entry.kind == .order { orders.append((entry.time, entry.net, entry.isWhollyRefunded)) }
+            if entry.kind == .order { orders.append((entry.time, entry.net, entry.isFullyRefunded)) }
         }
         return orders.sorted { $0.at < $1.at }
     }
@@ -130,17 +130,17 @@ package final class CustomerReader {
     /// in minor units, and whether it counts as an order.
     package func forEachOrder(of ordinal: Int, _ body: (_ day: Int64, _ net: Int64, _ isCounted: Bool) -> Void) {
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
-            if entry.kind == .order { body(entry.day, entry.net, !entry.isWhollyRefunded) }
+            if entry.kind == .order { body(entry.day, entry.net, !entry.isFullyRefunded) }
         }
     }
 
     /// Returns the time in ms at which each warning was raised, or nil for a warning that is not open.
     package func episodes(of ordinal: Int) -> [Int64?] {
-        var raised = [Int64?](repeating: nil, count: question.rules.warnings.count)
+        var raised = [Int64?](repeating: nil, count: query.rules.warnings.count)
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             guard entry.kind == .warning, entry.flags.contains(.open) else { return }
-            if let place = question.rules.warnings.firstIndex(where: { $0.key == entry.key }) {
-                raised[place] = entry.time
+            if let index = query.rules.warnings.firstIndex(where: { $0.key == entry.key }) {
+                raised[index] = entry.time
             }
         }
         return raised
@@ -153,12 +153,12 @@ package final class CustomerReader {
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             if entry.kind == .warning, entry.flags.contains([.open, .muted]) { keys.append(entry.key) }
         }
-        return question.rules.warnings.filter { keys.contains($0.key) }.map(\.source.name)
+        return query.rules.warnings.filter { keys.contains($0.key) }.map(\.source.name)
     }
 
     /// Returns the time in ms at which one warning was raised, or nil if it is not open.
     package func episode(of ordinal: Int, warning: Int) -> Int64? {
-        let key = question.rules.warnings[warning].key
+        let key = query.rules.warnings[warning].key
         var raised: Int64?
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             if entry.kind == .warning, entry.flags.contains(.open), entry.key == key { raised = entry.time }
@@ -184,19 +184,19 @@ package final class CustomerReader {
     /// nil if the engine's rules have no ladder of that name.
     package func rung(of ordinal: Int, on ladder: Int) -> String? {
         let row = engine.table.row(ordinal)
-        let isBehind = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
-        let rules = isBehind ? engine.sweep?.oldRules ?? engine.rules : engine.rules
-        let name = question.rules.ladders[ladder].source.name
-        guard let place = rules.ladders.firstIndex(where: { $0.source.name == name }) else { return nil }
-        let rung = Int(row.pointee.rung(place))
-        let rungs = rules.ladders[place].source.rungs
+        let hasOldVersion = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
+        let rules = hasOldVersion ? engine.sweep?.oldRules ?? engine.rules : engine.rules
+        let name = query.rules.ladders[ladder].source.name
+        guard let index = rules.ladders.firstIndex(where: { $0.source.name == name }) else { return nil }
+        let rung = Int(row.pointee.rung(index))
+        let rungs = rules.ladders[index].source.rungs
         return rung < rungs.count ? rungs[rung].name : nil
     }
 
     /// Calls `body` with a view of one customer for display.
     package func withCustomer<Result>(_ ordinal: Int, _ body: (CustomerView) -> Result) -> Result {
         let features = features(ordinal)
-        let (rules, row) = (question.rules, engine.table.row(ordinal))
+        let (rules, row) = (query.rules, engine.table.row(ordinal))
         let rungs = rules.ladders.indices.map { ladder in
             let text = ladderTexts[ladder]
             return text < 0 ? rules.ladders[ladder].source.rungs.last?.name ?? "" : rules.texts[Int(text)]
@@ -216,26 +216,26 @@ package final class CustomerReader {
 }
 
 /// Maps the rung indexes stored in rows to the string ids that the query's rules use for those rungs.
-private struct RungNames {
+private struct RungStringIDs {
     /// For each ladder of the query's rules: its index in the rows' rules, and the string id of each of its rungs
     /// there. The id is -1 for a rung that only the rows' rules have.
-    private let ladders: [(place: Int, texts: [Int32])]
+    private let ladders: [(index: Int, texts: [Int32])]
 
-    init(_ asked: Ruleset, of rows: Ruleset) {
-        ladders = asked.ladders.map { ladder in
-            guard let place = rows.ladders.firstIndex(where: { $0.source.name == ladder.source.name }) else {
+    init(_ queried: Ruleset, of rows: Ruleset) {
+        ladders = queried.ladders.map { ladder in
+            guard let index = rows.ladders.firstIndex(where: { $0.source.name == ladder.source.name }) else {
                 return (0, [])
             }
-            let rungs = rows.ladders[place].source.rungs
-            return (place, rungs.map { rung in asked.texts.firstIndex(of: rung.name).map { Int32($0) } ?? -1 })
+            let rungs = rows.ladders[index].source.rungs
+            return (index, rungs.map { rung in queried.texts.firstIndex(of: rung.name).map { Int32($0) } ?? -1 })
         }
     }
 
     var count: Int { ladders.count }
 
     func text(_ ladder: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Int32 {
-        let (place, texts) = ladders[ladder]
-        let rung = Int(row.pointee.rung(place))
+        let (index, texts) = ladders[ladder]
+        let rung = Int(row.pointee.rung(index))
         return rung < texts.count ? texts[rung] : -1
     }
 }

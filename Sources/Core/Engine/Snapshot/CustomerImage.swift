@@ -22,13 +22,13 @@ struct CustomerImage: BitwiseCopyable {
 
         static let ignoresClicks = Parts(rawValue: 1 << 0)
         /// `RolledUpOrders` follows the id.
-        static let aged = Parts(rawValue: 1 << 1)
+        static let rolledUp = Parts(rawValue: 1 << 1)
         /// `Activity` follows the id and any rolled-up orders.
         static let activity = Parts(rawValue: 1 << 2)
         /// The entries are stored as `PackedEntry`.
         static let packed = Parts(rawValue: 1 << 3)
 
-        static let all: Parts = [.ignoresClicks, .aged, .activity, .packed]
+        static let all: Parts = [.ignoresClicks, .rolledUp, .activity, .packed]
     }
 
     /// Creates the image of a row. `epoch` is the epoch of the entries if they are packed.
@@ -42,7 +42,7 @@ struct CustomerImage: BitwiseCopyable {
         idLength = row.idLength
         version = row.version
         var parts: Parts = row.ignoresClicks ? .ignoresClicks : []
-        if row.contents.contains(.aged) { parts.insert(.aged) }
+        if row.contents.contains(.rolledUp) { parts.insert(.rolledUp) }
         if row.contents.contains(.activity) { parts.insert(.activity) }
         if epoch != nil { parts.insert(.packed) }
         self.parts = parts
@@ -59,7 +59,7 @@ struct CustomerImage: BitwiseCopyable {
         row.pointee.ignoresClicks = parts.contains(.ignoresClicks)
     }
 
-    @inline(__always) var agedBytes: Int { parts.contains(.aged) ? MemoryLayout<RolledUpOrders>.size : 0 }
+    @inline(__always) var rolledUpBytes: Int { parts.contains(.rolledUp) ? MemoryLayout<RolledUpOrders>.size : 0 }
     @inline(__always) var activityBytes: Int { parts.contains(.activity) ? MemoryLayout<Activity>.size : 0 }
     @inline(__always) var entryBytes: Int {
         Int(entryCount)
@@ -67,8 +67,8 @@ struct CustomerImage: BitwiseCopyable {
     }
 
     /// The size of the whole encoded customer, including the variable parts.
-    @inline(__always) var wholeBytes: Int {
-        CustomerImage.bytes + Int(idLength) + agedBytes + activityBytes + entryBytes
+    @inline(__always) var totalBytes: Int {
+        CustomerImage.bytes + Int(idLength) + rolledUpBytes + activityBytes + entryBytes
     }
 }
 
@@ -79,44 +79,45 @@ struct EncodedCustomer {
     /// The whole encoded customer, `image.totalBytes` long.
     let bytes: UnsafeRawBufferPointer
 
-    private var agedAt: Int { CustomerImage.bytes + Int(image.idLength) }
-    private var entriesAt: Int { agedAt + image.agedBytes + image.activityBytes }
+    private var rolledUpOffset: Int { CustomerImage.bytes + Int(image.idLength) }
+    private var entriesOffset: Int { rolledUpOffset + image.rolledUpBytes + image.activityBytes }
 
     var ordinal: Int { Int(image.ordinal) }
-    var id: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[CustomerImage.bytes..<agedAt]) }
-    var entries: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[entriesAt...]) }
+    var id: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[CustomerImage.bytes..<rolledUpOffset]) }
+    var entries: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[entriesOffset...]) }
     /// The epoch of the entries, or nil if they are unpacked.
     var epoch: UInt8? { image.parts.contains(.packed) ? image.epoch : nil }
 
-    var aged: RolledUpOrders? {
-        image.parts.contains(.aged) ? bytes.loadUnaligned(fromByteOffset: agedAt, as: RolledUpOrders.self) : nil
+    var rolledUp: RolledUpOrders? {
+        image.parts.contains(.rolledUp)
+            ? bytes.loadUnaligned(fromByteOffset: rolledUpOffset, as: RolledUpOrders.self) : nil
     }
 
     var activity: Activity? {
         if !image.parts.contains(.activity) { return nil }
-        return bytes.loadUnaligned(fromByteOffset: agedAt + image.agedBytes, as: Activity.self)
+        return bytes.loadUnaligned(fromByteOffset: rolledUpOffset + image.rolledUpBytes, as: Activity.self)
     }
 }
 
 /// Iterates over encoded customers in bytes that may be corrupt.
 struct CustomerScan {
-    private var rest: UnsafeRawBufferPointer
+    private var remaining: UnsafeRawBufferPointer
 
-    init(_ bytes: UnsafeRawBufferPointer) { rest = bytes }
+    init(_ bytes: UnsafeRawBufferPointer) { remaining = bytes }
 
     /// Returns the next customer, or nil at the end.
     mutating func next() throws(Engine.DamagedState) -> EncodedCustomer? {
-        if rest.isEmpty { return nil }
-        guard rest.count >= CustomerImage.bytes else { throw CustomerScan.cutOff }
-        let image = rest.loadUnaligned(as: CustomerImage.self)
+        if remaining.isEmpty { return nil }
+        guard remaining.count >= CustomerImage.bytes else { throw CustomerScan.truncated }
+        let image = remaining.loadUnaligned(as: CustomerImage.self)
         guard image.idLength > 0, image.entryCount <= 2 * Limits.entriesPerCustomer + Limits.warnings else {
             throw Engine.DamagedState(reason: "customer \(image.ordinal) is out of range")
         }
-        let length = image.wholeBytes
-        guard rest.count >= length else { throw CustomerScan.cutOff }
-        defer { rest = UnsafeRawBufferPointer(rebasing: rest[length...]) }
-        return EncodedCustomer(image: image, bytes: UnsafeRawBufferPointer(rebasing: rest[..<length]))
+        let length = image.totalBytes
+        guard remaining.count >= length else { throw CustomerScan.truncated }
+        defer { remaining = UnsafeRawBufferPointer(rebasing: remaining[length...]) }
+        return EncodedCustomer(image: image, bytes: UnsafeRawBufferPointer(rebasing: remaining[..<length]))
     }
 
-    private static var cutOff: Engine.DamagedState { Engine.DamagedState(reason: "a customer is cut off") }
+    private static var truncated: Engine.DamagedState { Engine.DamagedState(reason: "a customer is cut off") }
 }

@@ -7,7 +7,7 @@ final class RestoredIndex {
     /// The final number of customers.
     private let expected: Int
     /// True if two customers have the same id. The snapshot is then corrupt, and indexing has stopped.
-    private(set) var hasTwins = false
+    private(set) var hasDuplicateIDs = false
 
     init(expected: Int) { self.expected = expected }
 
@@ -16,14 +16,16 @@ final class RestoredIndex {
     func add(_ customers: [PlacedCustomer], _ ids: CustomerIDs) {
         if count == 0 { index.reserve(expected) }
         // Index buckets are prefetched this many customers ahead.
-        let ahead = 32
-        for customer in customers.prefix(ahead) { index.prefetch(customer.hash) }
-        for (place, customer) in customers.enumerated() where !hasTwins {
-            if place + ahead < customers.count { index.prefetch(customers[place + ahead].hash) }
+        let prefetchDistance = 32
+        for customer in customers.prefix(prefetchDistance) { index.prefetch(customer.hash) }
+        for (position, customer) in customers.enumerated() where !hasDuplicateIDs {
+            if position + prefetchDistance < customers.count {
+                index.prefetch(customers[position + prefetchDistance].hash)
+            }
             let ordinal = Int(customer.ordinal)
             let isNew = index.insert(
                 customer.hash, ordinal, unless: { ids.areSame($0, ordinal) }, hashOf: { ids.hash(of: $0) })
-            hasTwins = !isNew
+            hasDuplicateIDs = !isNew
         }
     }
 
@@ -47,7 +49,7 @@ struct PlacedCustomer {
 ///
 /// It is safe to send to another thread because nothing else uses the index until then, and ids never change. It holds
 /// the engine only to keep the ids alive.
-package final class Indexing: @unchecked Sendable {
+package final class IndexingTask: @unchecked Sendable {
     private let engine: Engine
     private let index: RestoredIndex
     private let customers: [PlacedCustomer]

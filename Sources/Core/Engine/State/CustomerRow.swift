@@ -13,18 +13,18 @@ struct CustomerRow: BitwiseCopyable {
     var id0: UInt64
     var id1: UInt64
     // A timestamp takes six bytes. The fields after each one fill up its eight-byte word.
-    private var packedDue: PackedInstant
+    private var packedDue: PackedTimestamp
     var entryCount: UInt16
-    private var packedQueued: PackedInstant
+    private var packedQueued: PackedTimestamp
     /// The size of the entry block as a power of two (see EntryStore). Valid if `entryCount` > 0, or while the entries
     /// are open.
     var entryOrder: UInt8
     var idLength: UInt8
-    private var packedFirstSeen: PackedInstant
+    private var packedFirstSeen: PackedTimestamp
     /// The shard's number for the rules version that last evaluated this customer, modulo 256.
     var version: UInt8
     var contents: Contents
-    private var packedLastEvent: PackedInstant
+    private var packedLastEvent: PackedTimestamp
     /// True if no in-order click (`Engine.countClick`) can change a decision about this customer before `due`.
     var ignoresClicks: Bool
     /// The epoch that the times of packed entries are relative to (see PackedEntry). Valid if the entries are packed.
@@ -50,7 +50,7 @@ struct CustomerRow: BitwiseCopyable {
         /// The customer has clicked at least once (see Activity).
         static let activity = Contents(rawValue: 1 << 5)
         /// The customer has rolled-up orders (see RolledUpOrders).
-        static let aged = Contents(rawValue: 1 << 6)
+        static let rolledUp = Contents(rawValue: 1 << 6)
 
         /// The entries are packed (see PackedEntry).
         static let packed = Contents(rawValue: 1 << 7)
@@ -63,26 +63,26 @@ struct CustomerRow: BitwiseCopyable {
     @inline(__always)
     var due: Int64 {
         get { packedDue.deadline }
-        set { packedDue = PackedInstant(deadline: newValue) }
+        set { packedDue = PackedTimestamp(deadline: newValue) }
     }
 
     @inline(__always)
     var queued: Int64 {
         get { packedQueued.deadline }
-        set { packedQueued = PackedInstant(deadline: newValue) }
+        set { packedQueued = PackedTimestamp(deadline: newValue) }
     }
 
     /// The time of the customer's earliest event, in ms.
     @inline(__always)
     var firstSeen: Int64 {
-        get { packedFirstSeen.instant }
-        set { packedFirstSeen = PackedInstant(newValue) }
+        get { packedFirstSeen.timestamp }
+        set { packedFirstSeen = PackedTimestamp(newValue) }
     }
 
     @inline(__always)
     var lastEvent: Int64 {
-        get { packedLastEvent.instant }
-        set { packedLastEvent = PackedInstant(newValue) }
+        get { packedLastEvent.timestamp }
+        set { packedLastEvent = PackedTimestamp(newValue) }
     }
 
     @inline(__always)
@@ -125,7 +125,7 @@ struct RolledUpOrders: BitwiseCopyable {
 }
 
 /// A timestamp in six bytes. It counts ms from the year 1691 and reaches the year 10611.
-struct PackedInstant: BitwiseCopyable {
+struct PackedTimestamp: BitwiseCopyable {
     /// The zero point in Unix ms. It is early enough that every time a record may contain has a positive offset.
     static let origin: Int64 = -(1 << 43)
     private static let last: Int64 = 1 << 48 - 1
@@ -136,7 +136,7 @@ struct PackedInstant: BitwiseCopyable {
     /// Returns true if `timestamp` is in range. The two ends of the range are reserved for `CustomerRow.never` and
     /// `CustomerRow.isDue`.
     @inline(__always)
-    static func holds(_ instant: Int64) -> Bool { instant > origin && instant < origin + last }
+    static func canRepresent(_ timestamp: Int64) -> Bool { timestamp > origin && timestamp < origin + last }
 
     @inline(__always)
     private init(offset: Int64) {
@@ -147,14 +147,14 @@ struct PackedInstant: BitwiseCopyable {
     @inline(__always) private var offset: Int64 { Int64(high) << 32 | Int64(low) }
 
     @inline(__always)
-    init(_ instant: Int64) { self.init(offset: instant &- PackedInstant.origin) }
+    init(_ timestamp: Int64) { self.init(offset: timestamp &- PackedTimestamp.origin) }
 
-    @inline(__always) var instant: Int64 { offset &+ PackedInstant.origin }
+    @inline(__always) var timestamp: Int64 { offset &+ PackedTimestamp.origin }
 
     @inline(__always)
     init(deadline: Int64) {
         switch deadline {
-        case CustomerRow.never: self.init(offset: PackedInstant.last)
+        case CustomerRow.never: self.init(offset: PackedTimestamp.last)
         case CustomerRow.isDue: self.init(offset: 0)
         default: self.init(deadline)
         }
@@ -163,9 +163,9 @@ struct PackedInstant: BitwiseCopyable {
     @inline(__always)
     var deadline: Int64 {
         switch offset {
-        case PackedInstant.last: CustomerRow.never
+        case PackedTimestamp.last: CustomerRow.never
         case 0: CustomerRow.isDue
-        default: instant
+        default: timestamp
         }
     }
 }

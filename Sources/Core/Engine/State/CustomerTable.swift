@@ -10,7 +10,7 @@ struct CustomerTable {
     // These are also indexed by ordinal. Pages that no customer uses take no memory, except that activity pages are
     // prefaulted in a large shard (`takePages`).
     private var activities: SegmentedArray<Activity>
-    private var aged: SegmentedArray<RolledUpOrders>
+    private var rolledUp: SegmentedArray<RolledUpOrders>
     /// True once any customer has clicked. From then on, activity is prefetched for every customer, because many are
     /// likely to click soon.
     private(set) var hasActivities = false
@@ -25,17 +25,17 @@ struct CustomerTable {
         // Each segment is a whole number of huge pages.
         rows = SegmentedArray(shift: 18)
         activities = SegmentedArray(shift: 18)
-        aged = SegmentedArray(shift: 18)
+        rolledUp = SegmentedArray(shift: 18)
         longIDs = SegmentedArray(shift: CustomerIDs.longIDShift)
         index = HashIndex()
     }
 
-    var bytes: Int { rows.bytes + activities.bytes + aged.bytes + index.bytes + longIDs.bytes }
+    var bytes: Int { rows.bytes + activities.bytes + rolledUp.bytes + index.bytes + longIDs.bytes }
 
     func deallocate() {
         rows.deallocate()
         activities.deallocate()
-        aged.deallocate()
+        rolledUp.deallocate()
         longIDs.deallocate()
         index.deallocate()
     }
@@ -48,7 +48,7 @@ struct CustomerTable {
     func activity(_ ordinal: Int) -> UnsafeMutablePointer<Activity> { activities.pointer(ordinal) }
 
     @inline(__always)
-    func agedOrders(_ ordinal: Int) -> UnsafeMutablePointer<RolledUpOrders> { aged.pointer(ordinal) }
+    func rolledUpOrders(_ ordinal: Int) -> UnsafeMutablePointer<RolledUpOrders> { rolledUp.pointer(ordinal) }
 
     /// Stores the activity of a customer who has clicked for the first time.
     mutating func startActivity(_ ordinal: Int, _ activity: Activity) {
@@ -114,7 +114,7 @@ struct CustomerTable {
         count = customers
         rows.grow(toHold: count)
         activities.grow(toHold: count)
-        aged.grow(toHold: count)
+        rolledUp.grow(toHold: count)
     }
 
     mutating func place(_ id: UnsafeRawBufferPointer, at ordinal: Int) {
@@ -133,16 +133,16 @@ struct CustomerTable {
         }
     }
 
-    mutating func use(_ index: HashIndex) {
+    mutating func replaceIndex(_ index: HashIndex) {
         self.index.deallocate()
         self.index = index
     }
 
     /// Appends the pages that the table will grow into next.
-    mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        rows.takePages(ahead, into: &pages)
-        index.takePages(ahead, into: &pages)
-        if hasActivities { activities.takePages(ahead, into: &pages) }
+    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        rows.takePages(policy, into: &pages)
+        index.takePages(policy, into: &pages)
+        if hasActivities { activities.takePages(policy, into: &pages) }
     }
 
     // The next functions prefetch the memory that `find` reads (see Engine+Prefetch.swift).
@@ -151,11 +151,11 @@ struct CustomerTable {
     func prefetchSlot(_ hash: UInt64) { index.prefetch(hash) }
 
     @inline(__always)
-    func nearest(_ hash: UInt64) -> HashIndex.Seeming { index.nearest(hash) }
+    func probe(_ hash: UInt64) -> HashIndex.Probe { index.probe(hash) }
 
     /// Returns the first candidate for this hash, without comparing ids.
     @inline(__always)
-    func ordinal(seeming hash: UInt64) -> Int? {
+    func ordinal(matching hash: UInt64) -> Int? {
         var candidates = index.candidates(hash)
         return candidates.next()
     }

@@ -23,7 +23,7 @@ struct Entry: BitwiseCopyable {
         case paid
         /// An order update (see Engine+OrderState.swift). `key` is the order key, `time` is the time of the update, and
         /// `value` is its `returned` amount, if any, in minor units of the order's currency.
-        case standing
+        case orderState
 
         /// The flag for this kind in `CustomerRow.contents`.
         @inline(__always) var content: CustomerRow.Contents {
@@ -38,18 +38,18 @@ struct Entry: BitwiseCopyable {
         static let refunded = Flags(rawValue: 1 << firstOrderFlag)
         /// Set on an order that is permanently worth nothing, because it was cancelled or refunded without an amount.
         /// Also set on a pending refund without an amount.
-        static let wiped = Flags(rawValue: 2 << firstOrderFlag)
+        static let voided = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on a `seen` entry for an order line, as opposed to a refund.
         static let line = Flags(rawValue: 1 << firstOrderFlag)
         /// Set on a `seen` refund that stores the amount it deducted (see SeenRefund.swift).
-        static let sized = Flags(rawValue: 2 << firstOrderFlag)
+        static let hasAmount = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on a `seen` refund that currently deducts nothing, because it is still pending or because the order was
         /// paid again after it.
-        static let idle = Flags(rawValue: 4 << firstOrderFlag)
+        static let inactive = Flags(rawValue: 4 << firstOrderFlag)
         /// Set on the newest update of an order.
         static let latest = Flags(rawValue: 1 << firstOrderFlag)
         /// Set on the newest order update that carries a `returned` amount.
-        static let telling = Flags(rawValue: 2 << firstOrderFlag)
+        static let hasReturned = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
         /// Set on an open warning whose raise was not emitted. Its resolution must not be emitted either.
@@ -65,10 +65,10 @@ struct Entry: BitwiseCopyable {
     static let delayBits: Int64 = 9
     /// The width of an order's sum in `value`. The high bits of `delay` are stored above it.
     static let sumBits: Int64 = 56
-    static let mostDelay: Int64 = 1 << (delayBits + 64 - sumBits) - 1
-    private static let lowDelay: Int64 = 1 << delayBits - 1
+    static let maxDelay: Int64 = 1 << (delayBits + 64 - sumBits) - 1
+    private static let lowDelayMask: Int64 = 1 << delayBits - 1
     static let dayDistanceBits: Int64 = 3 << firstDayBit
-    static let orderFlags: Flags = [.refunded, .wiped]
+    static let orderFlags: Flags = [.refunded, .voided]
     static let warningFlags: Flags = [.open, .muted]
 
     var key: UInt64
@@ -91,23 +91,23 @@ struct Entry: BitwiseCopyable {
     /// False if the bits do not form a valid entry, which means that a snapshot is corrupt.
     var isValid: Bool {
         guard let kind = Kind(rawValue: UInt8(timeAndFlags & 7)), (timeAndFlags >> 3) & 3 <= 2 else { return false }
-        let possible: Flags =
+        let allowed: Flags =
             switch kind {
             case .order: Entry.orderFlags
-            case .pendingRefund: .wiped
-            case .seen: flags.contains(.line) ? .line : [.sized, .idle]
-            case .standing: [.latest, .telling]
+            case .pendingRefund: .voided
+            case .seen: flags.contains(.line) ? .line : [.hasAmount, .inactive]
+            case .orderState: [.latest, .hasReturned]
             case .click, .paid: []
             case .warning: Entry.warningFlags
             }
-        return (kind == .order ? flags.intersection(Entry.orderFlags) : flags).isSubset(of: possible)
+        return (kind == .order ? flags.intersection(Entry.orderFlags) : flags).isSubset(of: allowed)
     }
 
     @inline(__always) var time: Int64 { timeAndFlags >> 16 }
 
     /// Returns true if an entry can represent the day of `clock` and the days of its longest window. The range runs
     /// from before 1900 to after 4000.
-    static func holds(_ clock: Int64) -> Bool { PackedInstant.holds(clock) && clock < 1 << 46 }
+    static func canRepresent(_ clock: Int64) -> Bool { PackedTimestamp.canRepresent(clock) && clock < 1 << 46 }
 
     /// The entry's day in the configured time zone. It uses an unsigned division by a literal for speed, because it
     /// runs for every order on every event.
@@ -133,14 +133,14 @@ struct Entry: BitwiseCopyable {
     }
 
     /// Returns the smallest `timeAndFlags` of any entry whose time is on or after that UTC day.
-    static func firstOf(utcDay: Int64) -> Int64 { utcDay * CivilTime.millisecondsPerDay << 16 }
+    static func lowerBound(utcDay: Int64) -> Int64 { utcDay * CivilTime.millisecondsPerDay << 16 }
 
     /// For an order, the lines minus the refunds, in minor units.
     @inline(__always) var sum: Int64 {
         get { (value << (64 - Entry.sumBits)) >> (64 - Entry.sumBits) }
         set {
             let delay = delay
-            value = newValue.asOrderSum
+            value = newValue.clampedToOrderLimit
             self.delay = delay
         }
     }
@@ -150,14 +150,14 @@ struct Entry: BitwiseCopyable {
     @inline(__always) var delay: Int64 {
         get {
             let high = UInt64(bitPattern: value ^ sum) >> UInt64(Entry.sumBits)
-            return Int64(high) << Entry.delayBits | (timeAndFlags >> Entry.firstDelayBit) & Entry.lowDelay
+            return Int64(high) << Entry.delayBits | (timeAndFlags >> Entry.firstDelayBit) & Entry.lowDelayMask
         }
         set {
-            let delay = max(0, min(newValue, Entry.mostDelay))
+            let delay = max(0, min(newValue, Entry.maxDelay))
             value = sum ^ ((delay >> Entry.delayBits) << Entry.sumBits)
             timeAndFlags =
-                timeAndFlags & ~(Entry.lowDelay << Entry.firstDelayBit)
-                | (delay & Entry.lowDelay) << Entry.firstDelayBit
+                timeAndFlags & ~(Entry.lowDelayMask << Entry.firstDelayBit)
+                | (delay & Entry.lowDelayMask) << Entry.firstDelayBit
         }
     }
 
@@ -173,26 +173,26 @@ struct Entry: BitwiseCopyable {
         delay = read - utcDay
     }
 
-    mutating func readAgain(at instant: Int64) {
-        let since = CivilTime.floorDivide(instant, CivilTime.millisecondsPerDay) - utcDay
-        if since > delay { delay = since }
+    mutating func markRead(at timestamp: Int64) {
+        let daysSincePlaced = CivilTime.floorDivide(timestamp, CivilTime.millisecondsPerDay) - utcDay
+        if daysSincePlaced > delay { delay = daysSincePlaced }
     }
 
     /// True for an entry that expires by its own date: an order or a pending refund.
-    @inline(__always) var isOfItself: Bool { kind == .order || kind == .pendingRefund }
+    @inline(__always) var isPrimary: Bool { kind == .order || kind == .pendingRefund }
 
     /// True for an entry that expires together with its order.
-    var isBesideOrder: Bool { kind == .seen || kind == .paid || kind == .standing }
+    var isAttachedToOrder: Bool { kind == .seen || kind == .paid || kind == .orderState }
 
     /// For an order or a pending refund, the start of its retention period on the scale of `timeAndFlags`. It falls on
     /// the UTC day on which the entry was placed or last read.
-    @inline(__always) var knownSince: Int64 {
+    @inline(__always) var retentionStart: Int64 {
         kind == .order ? timeAndFlags &+ delay &* (CivilTime.millisecondsPerDay << 16) : timeAndFlags
     }
 
     /// For an order, the amount that remains after refunds.
-    @inline(__always) var net: Int64 { flags.contains(.wiped) ? 0 : max(0, sum) }
+    @inline(__always) var net: Int64 { flags.contains(.voided) ? 0 : max(0, sum) }
 
     /// True for an order that has had a refund and has no amount left.
-    @inline(__always) var isWhollyRefunded: Bool { flags.contains(.refunded) && net == 0 }
+    @inline(__always) var isFullyRefunded: Bool { flags.contains(.refunded) && net == 0 }
 }

@@ -16,15 +16,15 @@ struct EntryStore {
     static let summarizedOrder = 6
     /// Blocks of at least this order are modified in place. They are used for more than eight packed entries or more
     /// than five unpacked ones. This is independent of `summarizedOrder`.
-    private static let manyOrder = 4
+    private static let inPlaceOrder = 4
     /// The entry count at which in-place entries move back to a small block. It is well below the count at which they
     /// left it, because otherwise every event might move them back and forth.
-    private static let fewAgain = 4
+    private static let shrinkThreshold = 4
     /// The value of `row.entries` while the entries are in the workspace.
     private static let workspaceBlock = UInt32.max
     private static let none = UInt32.max
 
-    private var places: SegmentedArray<PackedEntry>
+    private var slots: SegmentedArray<PackedEntry>
     /// One bit for each slot, set if a free block starts there.
     private var freeStarts: SegmentedArray<UInt64>
     /// The head of the free list of each order. The links are stored in the free blocks themselves.
@@ -32,10 +32,10 @@ struct EntryStore {
     /// The buffer for open entries. It has the capacity of the smallest in-place block, and entries that outgrow it
     /// move to a block of their own.
     private let workspace: UnsafeMutablePointer<Entry>
-    private static let workspaceCapacity = capacity(order: manyOrder)
+    private static let workspaceCapacity = capacity(order: inPlaceOrder)
 
     init() {
-        places = SegmentedArray(shift: EntryStore.segmentShift)
+        slots = SegmentedArray(shift: EntryStore.segmentShift)
         // Each segment covers just one block of the largest order, so that a small shard uses little memory.
         freeStarts = SegmentedArray(shift: EntryStore.largestOrder - 6)
         free = .allocate(capacity: EntryStore.largestOrder + 1)
@@ -43,24 +43,24 @@ struct EntryStore {
         workspace = .allocate(capacity: EntryStore.workspaceCapacity)
     }
 
-    var bytes: Int { places.bytes + freeStarts.bytes }
+    var bytes: Int { slots.bytes + freeStarts.bytes }
 
     func deallocate() {
-        places.deallocate()
+        slots.deallocate()
         freeStarts.deallocate()
         free.deallocate()
         workspace.deallocate()
     }
 
     /// Appends the pages that the store will grow into next.
-    mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        places.takePages(ahead, into: &pages)
+    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        slots.takePages(policy, into: &pages)
     }
 
     // MARK: A customer's entries
 
     /// The block that a customer's entries came from while they are in the workspace.
-    struct Kept {
+    struct SavedBlock {
         fileprivate var block: UInt32
         fileprivate var order: Int
     }
@@ -68,64 +68,64 @@ struct EntryStore {
     /// Makes a customer's entries available in unpacked form until `close`. Only one customer's entries may be open at
     /// a time.
     @inline(__always)
-    func open(_ row: UnsafeMutablePointer<CustomerRow>) -> Kept? {
+    func open(_ row: UnsafeMutablePointer<CustomerRow>) -> SavedBlock? {
         if row.pointee.entryCount == 0 {
             row.pointee.entries = EntryStore.workspaceBlock
             row.pointee.entryOrder = 0
             return nil
         }
-        if Int(row.pointee.entryOrder) >= EntryStore.manyOrder { return nil }
+        if Int(row.pointee.entryOrder) >= EntryStore.inPlaceOrder { return nil }
         precondition(row.pointee.entries != EntryStore.workspaceBlock, "the customer's entries are already open")
-        let kept = Kept(block: row.pointee.entries, order: Int(row.pointee.entryOrder))
+        let saved = SavedBlock(block: row.pointee.entries, order: Int(row.pointee.entryOrder))
         // `release` reads this word if the entries outgrow their block.
-        rfmd_prefetch(freeStarts.pointer(Int(kept.block >> 6)))
+        rfmd_prefetch(freeStarts.pointer(Int(saved.block >> 6)))
         let count = Int(row.pointee.entryCount)
         if row.pointee.contents.contains(.packed) {
-            let packed = places.pointer(Int(kept.block))
-            for place in 0..<count { workspace[place] = packed[place].entry(epoch: row.pointee.entryEpoch) }
+            let packed = slots.pointer(Int(saved.block))
+            for index in 0..<count { workspace[index] = packed[index].entry(epoch: row.pointee.entryEpoch) }
             row.pointee.contents.remove(.packed)
         } else {
-            workspace.update(from: whole(kept.block), count: count)
+            workspace.update(from: unpacked(saved.block), count: count)
         }
         row.pointee.entries = EntryStore.workspaceBlock
         row.pointee.entryOrder = 0
-        return kept
+        return saved
     }
 
     /// Writes open entries back to a block, packed if possible.
-    mutating func close(_ row: UnsafeMutablePointer<CustomerRow>, _ kept: Kept?) {
+    mutating func close(_ row: UnsafeMutablePointer<CustomerRow>, _ saved: SavedBlock?) {
         let count = Int(row.pointee.entryCount)
         if count == 0 { row.pointee.contents.subtract(.entries) }
         guard row.pointee.entries == EntryStore.workspaceBlock && count > 0 else {
             // There is nothing to write back. Either no entries are left, or they are in an in-place block.
-            if let kept { release(kept.block, order: kept.order) }
+            if let saved { release(saved.block, order: saved.order) }
             return
         }
         let entries = UnsafeMutableBufferPointer(start: workspace, count: count)
         let epoch = EntryStore.packedEpoch(of: entries)
         let order = epoch == nil ? EntryStore.order(for: count) : EntryStore.packedOrder(for: count)
-        let block = take(order: order, insteadOf: kept)
+        let block = reallocate(order: order, insteadOf: saved)
         row.pointee.entries = block
         row.pointee.entryOrder = UInt8(order)
         if let epoch {
             row.pointee.contents.insert(.packed)
             row.pointee.entryEpoch = epoch
-            let packed = places.pointer(Int(block))
-            for place in 0..<count { packed[place] = PackedEntry(entries[place], epoch: epoch) }
+            let packed = slots.pointer(Int(block))
+            for index in 0..<count { packed[index] = PackedEntry(entries[index], epoch: epoch) }
         } else {
-            whole(block).update(from: workspace, count: count)
+            unpacked(block).update(from: workspace, count: count)
         }
     }
 
-    private mutating func take(order: Int, insteadOf kept: Kept?) -> UInt32 {
-        guard let kept else { return allocate(order: order) }
-        if kept.order == order { return kept.block }
-        release(kept.block, order: kept.order)
+    private mutating func reallocate(order: Int, insteadOf saved: SavedBlock?) -> UInt32 {
+        guard let saved else { return allocate(order: order) }
+        if saved.order == order { return saved.block }
+        release(saved.block, order: saved.order)
         return allocate(order: order)
     }
 
     /// Runs `body` with the customer's entries open. `body` must not modify them.
-    func reading<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
+    func withOpenEntries<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
         let (block, order, contents) = (row.pointee.entries, row.pointee.entryOrder, row.pointee.contents)
         defer {
             (row.pointee.entries, row.pointee.entryOrder, row.pointee.contents) = (block, order, contents)
@@ -140,11 +140,11 @@ struct EntryStore {
         let count = Int(row.pointee.entryCount)
         if count == 0 { return }
         if row.pointee.contents.contains(.packed) {
-            let packed = places.pointer(Int(row.pointee.entries))
-            for place in 0..<count { body(packed[place].entry(epoch: row.pointee.entryEpoch)) }
+            let packed = slots.pointer(Int(row.pointee.entries))
+            for index in 0..<count { body(packed[index].entry(epoch: row.pointee.entryEpoch)) }
         } else {
-            let entries = whole(row.pointee.entries)
-            for place in 0..<count { body(entries[place]) }
+            let entries = unpacked(row.pointee.entries)
+            for index in 0..<count { body(entries[index]) }
         }
     }
 
@@ -154,7 +154,7 @@ struct EntryStore {
         of row: UnsafeMutablePointer<CustomerRow>, _ body: (_ entries: UnsafeRawBufferPointer, _ epoch: UInt8?) -> Void
     ) {
         if row.pointee.contents.contains(.packed) { return body(bytes(of: row), row.pointee.entryEpoch) }
-        reading(row) {
+        withOpenEntries(row) {
             let entries = entries(of: row)
             // Entries in an in-place block stay unpacked even when few are left. A state must have only one encoding,
             // so they are packed here.
@@ -162,7 +162,7 @@ struct EntryStore {
                 return body(UnsafeRawBufferPointer(entries), nil)
             }
             withUnsafeTemporaryAllocation(of: PackedEntry.self, capacity: entries.count) { packed in
-                for place in entries.indices { packed[place] = PackedEntry(entries[place], epoch: epoch) }
+                for index in entries.indices { packed[index] = PackedEntry(entries[index], epoch: epoch) }
                 body(UnsafeRawBufferPointer(packed), epoch)
             }
         }
@@ -175,7 +175,7 @@ struct EntryStore {
     ) {
         if let epoch { return placePacked(bytes, epoch: epoch, row) }
         let count = bytes.count / MemoryLayout<Entry>.stride
-        let kept = open(row)
+        let saved = open(row)
         if count > EntryStore.workspaceCapacity {
             let order = EntryStore.order(for: count)
             row.pointee.entries = allocate(order: order)
@@ -183,18 +183,18 @@ struct EntryStore {
         }
         row.pointee.entryCount = UInt16(count)
         UnsafeMutableRawBufferPointer(entries(of: row)).copyMemory(from: bytes)
-        noteKeys(of: row)
-        close(row, kept)
+        rebuildTags(of: row)
+        close(row, saved)
     }
 
     private mutating func placePacked(
         _ bytes: UnsafeRawBufferPointer, epoch: UInt8, _ row: UnsafeMutablePointer<CustomerRow>
     ) {
         let count = bytes.count / MemoryLayout<PackedEntry>.stride
-        precondition(count > 0 && EntryStore.mayBePacked(count), "the caller must validate the packed entries")
+        precondition(count > 0 && EntryStore.canPack(count), "the caller must validate the packed entries")
         let order = EntryStore.packedOrder(for: count)
         let block = allocate(order: order)
-        UnsafeMutableRawPointer(places.pointer(Int(block)))
+        UnsafeMutableRawPointer(slots.pointer(Int(block)))
             .copyMemory(from: bytes.baseAddress!, byteCount: bytes.count)
         row.pointee.entries = block
         row.pointee.entryOrder = UInt8(order)
@@ -211,14 +211,14 @@ struct EntryStore {
     /// Returns the address of the first open entry, even if there are no entries yet.
     @inline(__always)
     func first(of row: UnsafeMutablePointer<CustomerRow>) -> UnsafeMutablePointer<Entry> {
-        row.pointee.entries == EntryStore.workspaceBlock ? workspace : whole(row.pointee.entries)
+        row.pointee.entries == EntryStore.workspaceBlock ? workspace : unpacked(row.pointee.entries)
     }
 
     /// Appends an entry. The customer's entries must be open.
     mutating func append(_ entry: Entry, _ row: UnsafeMutablePointer<CustomerRow>) {
         let count = Int(row.pointee.entryCount)
         let isInWorkspace = row.pointee.entries == EntryStore.workspaceBlock
-        let order = isInWorkspace ? EntryStore.manyOrder : Int(row.pointee.entryOrder)
+        let order = isInWorkspace ? EntryStore.inPlaceOrder : Int(row.pointee.entryOrder)
         if count == EntryStore.capacity(order: order) { move(row, toOrder: order + 1) }
         first(of: row)[count] = entry
         row.pointee.entryCount += 1
@@ -231,7 +231,7 @@ struct EntryStore {
         if row.pointee.entries == EntryStore.workspaceBlock { return }
         let order = Int(row.pointee.entryOrder)
         let half = EntryStore.capacity(order: order - 1) / 2
-        if row.pointee.entryCount <= (order == EntryStore.manyOrder ? EntryStore.fewAgain : half) {
+        if row.pointee.entryCount <= (order == EntryStore.inPlaceOrder ? EntryStore.shrinkThreshold : half) {
             move(row, toOrder: order - 1)
         }
     }
@@ -240,25 +240,25 @@ struct EntryStore {
     private mutating func move(_ row: UnsafeMutablePointer<CustomerRow>, toOrder order: Int) {
         let entries = entries(of: row)
         let (block, before) = (row.pointee.entries, Int(row.pointee.entryOrder))
-        let isFew = order < EntryStore.manyOrder
-        row.pointee.entries = isFew ? EntryStore.workspaceBlock : allocate(order: order)
-        row.pointee.entryOrder = isFew ? 0 : UInt8(order)
+        let usesWorkspace = order < EntryStore.inPlaceOrder
+        row.pointee.entries = usesWorkspace ? EntryStore.workspaceBlock : allocate(order: order)
+        row.pointee.entryOrder = usesWorkspace ? 0 : UInt8(order)
         first(of: row).update(from: entries.baseAddress!, count: entries.count)
         if block != EntryStore.workspaceBlock { release(block, order: before) }
-        noteEntries(of: row)
+        rebuildContents(of: row)
     }
 
     /// Recomputes the row's `contents` and the summary's tags after the entries have moved.
-    private func noteEntries(of row: UnsafeMutablePointer<CustomerRow>) {
+    private func rebuildContents(of row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.contents.subtract(.entries)
         for entry in entries(of: row) { row.pointee.contents.insert(entry.kind.content) }
-        noteKeys(of: row)
+        rebuildTags(of: row)
     }
 
     /// Writes the tags of all entries to the customer's summary, if there is one.
-    private func noteKeys(of row: UnsafeMutablePointer<CustomerRow>) {
+    private func rebuildTags(of row: UnsafeMutablePointer<CustomerRow>) {
         guard let summary = summary(of: row) else { return }
-        for (place, entry) in entries(of: row).enumerated() { summary.setTag(place, key: entry.key) }
+        for (index, entry) in entries(of: row).enumerated() { summary.setTag(index, key: entry.key) }
     }
 
     /// Returns the customer's summary, or nil if their block is too small to have one.
@@ -270,8 +270,8 @@ struct EntryStore {
 
     /// Returns the address at which the next entry will be appended, or nil if the customer has no summary.
     @inline(__always)
-    func nextOfMany(_ row: UnsafeMutablePointer<CustomerRow>) -> UnsafeMutablePointer<Entry>? {
-        summary(of: row) == nil ? nil : whole(row.pointee.entries) + Int(row.pointee.entryCount)
+    func appendAddress(_ row: UnsafeMutablePointer<CustomerRow>) -> UnsafeMutablePointer<Entry>? {
+        summary(of: row) == nil ? nil : unpacked(row.pointee.entries) + Int(row.pointee.entryCount)
     }
 
     /// Returns the memory that an event will read of entries that are not open. If there is a summary, that is read
@@ -279,10 +279,10 @@ struct EntryStore {
     @inline(__always)
     func bytes(of row: UnsafeMutablePointer<CustomerRow>) -> UnsafeRawBufferPointer {
         let count = Int(row.pointee.entryCount)
-        if let summary = summary(of: row) { return summary.lines(entries: count) }
+        if let summary = summary(of: row) { return summary.cacheLines(entries: count) }
         let isPacked = row.pointee.contents.contains(.packed)
         return UnsafeRawBufferPointer(
-            start: places.pointer(Int(row.pointee.entries)),
+            start: slots.pointer(Int(row.pointee.entries)),
             count: count * (isPacked ? MemoryLayout<PackedEntry>.stride : MemoryLayout<Entry>.stride))
     }
 
@@ -290,8 +290,8 @@ struct EntryStore {
 
     /// Returns a block's memory as unpacked entries.
     @inline(__always)
-    func whole(_ block: UInt32) -> UnsafeMutablePointer<Entry> {
-        UnsafeMutableRawPointer(places.pointer(Int(block))).assumingMemoryBound(to: Entry.self)
+    func unpacked(_ block: UInt32) -> UnsafeMutablePointer<Entry> {
+        UnsafeMutableRawPointer(slots.pointer(Int(block))).assumingMemoryBound(to: Entry.self)
     }
 
     /// Returns how many unpacked entries fit in a block of this order.
@@ -299,7 +299,7 @@ struct EntryStore {
     static func capacity(order: Int) -> Int {
         let bytes = MemoryLayout<PackedEntry>.stride << order
         if order < summarizedOrder { return bytes / MemoryLayout<Entry>.stride }
-        return (bytes - OrderSummary.bytes - OrderSummary.tagBytesReadBehind)
+        return (bytes - OrderSummary.bytes - OrderSummary.tagPaddingBytes)
             / (MemoryLayout<Entry>.stride + OrderSummary.tagBytes)
     }
 
@@ -312,17 +312,17 @@ struct EntryStore {
 
     @inline(__always)
     private func summary(_ block: UInt32, order: Int) -> OrderSummary {
-        OrderSummary(at: whole(block) + EntryStore.capacity(order: order))
+        OrderSummary(at: unpacked(block) + EntryStore.capacity(order: order))
     }
 
-    static func mayBePacked(_ count: Int) -> Bool { packedOrder(for: count) < manyOrder }
+    static func canPack(_ count: Int) -> Bool { packedOrder(for: count) < inPlaceOrder }
 
     /// Returns the order of the smallest block that holds `count` packed entries.
     private static func packedOrder(for count: Int) -> Int { Int.bitWidth - max(0, count - 1).leadingZeroBitCount }
 
     /// Returns the epoch to pack the entries with, or nil if they cannot be packed.
     private static func packedEpoch(of entries: UnsafeMutableBufferPointer<Entry>) -> UInt8? {
-        mayBePacked(entries.count) ? PackedEntry.epoch(of: entries) : nil
+        canPack(entries.count) ? PackedEntry.epoch(of: entries) : nil
     }
 
     /// Allocates a block. Its summary, if any, is cleared, and the rest of its memory is not.
@@ -339,10 +339,10 @@ struct EntryStore {
             precondition(order <= EntryStore.largestOrder, "a customer's entries exceed the largest block")
             // Otherwise the index of the new block's last slot would be the value that means "no block".
             precondition(
-                places.reach < Int(UInt32.max) - 1 << EntryStore.largestOrder, "a shard's entries exceed 64 GiB")
-            let first = UInt32(places.reach)
-            places.grow(toHold: places.reach + (1 << EntryStore.largestOrder))
-            freeStarts.grow(toHold: places.reach >> 6)
+                slots.reservedCount < Int(UInt32.max) - 1 << EntryStore.largestOrder, "a shard's entries exceed 64 GiB")
+            let first = UInt32(slots.reservedCount)
+            slots.grow(toHold: slots.reservedCount + (1 << EntryStore.largestOrder))
+            freeStarts.grow(toHold: slots.reservedCount >> 6)
             push(first, order: EntryStore.largestOrder)
             found = EntryStore.largestOrder
         }
@@ -376,7 +376,7 @@ struct EntryStore {
     }
 
     private func freeBlock(_ block: UInt32) -> UnsafeMutablePointer<FreeBlock> {
-        UnsafeMutableRawPointer(places.pointer(Int(block))).assumingMemoryBound(to: FreeBlock.self)
+        UnsafeMutableRawPointer(slots.pointer(Int(block))).assumingMemoryBound(to: FreeBlock.self)
     }
 
     private func isFree(_ block: UInt32, order: Int) -> Bool {

@@ -48,26 +48,26 @@ struct HashIndex {
         /// Returns a bit mask of the slots that have this tag. It is branch-free, because a customer's position in the
         /// line is unpredictable.
         @inline(__always)
-        func found(_ tag: UInt16) -> UInt32 {
-            var found: UInt32 = 0
-            for slot in 0..<slotsPerLine { found |= (tags[slot] == tag ? 1 : 0) &<< UInt32(slot) }
-            return found
+        func matches(_ tag: UInt16) -> UInt32 {
+            var matches: UInt32 = 0
+            for slot in 0..<slotsPerLine { matches |= (tags[slot] == tag ? 1 : 0) &<< UInt32(slot) }
+            return matches
         }
 
         /// Returns the ordinal in the first occupied slot of `matches`, and clears the bits up to that slot. Returns
         /// nil if there is none.
         @inline(__always)
-        func takeFirst(_ found: inout UInt32) -> Int? {
-            while found != 0 {
-                let ordinal = Int(ordinals[found.trailingZeroBitCount]) - 1
-                found &= found &- 1
+        func takeFirst(_ matches: inout UInt32) -> Int? {
+            while matches != 0 {
+                let ordinal = Int(ordinals[matches.trailingZeroBitCount]) - 1
+                matches &= matches &- 1
                 // The tag of an empty slot can match too, so check that the slot holds an ordinal.
                 if ordinal >= 0 { return ordinal }
             }
             return nil
         }
 
-        func empty() {
+        func clear() {
             for slot in 0..<slotsPerLine { (tags[slot], ordinals[slot]) = (0, 0) }
             next.pointee = 0
         }
@@ -88,7 +88,7 @@ struct HashIndex {
 
     /// Returns the bucket for a hash. Buckets that have already been split use one more bit of it.
     @inline(__always)
-    private func home(_ hash: UInt64) -> Int {
+    private func bucketIndex(_ hash: UInt64) -> Int {
         let wide = Int(truncatingIfNeeded: hash & 0xFFFF_FFFF) & (mask &<< 1 | 1)
         return wide < bucketCount ? wide : wide & mask
     }
@@ -102,32 +102,32 @@ struct HashIndex {
     private func overflow(_ number: Int) -> Slots { Slots(overflows.pointer(number)) }
 
     @inline(__always)
-    func prefetch(_ hash: UInt64) { rfmd_prefetch(buckets.pointer(home(hash))) }
+    func prefetch(_ hash: UInt64) { rfmd_prefetch(buckets.pointer(bucketIndex(hash))) }
 
     /// Returns the ordinals whose tag matches this hash. Usually there is one or none.
     @inline(__always)
     func candidates(_ hash: UInt64) -> Candidates {
-        Candidates(tag: HashIndex.tag(hash), in: bucket(home(hash)), overflows)
+        Candidates(tag: HashIndex.tag(hash), in: bucket(bucketIndex(hash)), overflows)
     }
 
     /// The result of looking up a hash in only the first line of its bucket.
-    enum Seeming {
+    enum Probe {
         case ordinal(Int)
-        case nobody
+        case absent
         /// The customer can only be in an overflow line, which is now being prefetched.
-        case further
+        case inOverflow
     }
 
     /// Looks for the first candidate in the bucket's first line only.
     @inline(__always)
-    func nearest(_ hash: UInt64) -> Seeming {
-        let slots = bucket(home(hash))
-        var found = slots.found(HashIndex.tag(hash))
-        if let ordinal = slots.takeFirst(&found) { return .ordinal(ordinal) }
+    func probe(_ hash: UInt64) -> Probe {
+        let slots = bucket(bucketIndex(hash))
+        var matches = slots.matches(HashIndex.tag(hash))
+        if let ordinal = slots.takeFirst(&matches) { return .ordinal(ordinal) }
         let next = Int(slots.next.pointee)
-        if next == 0 { return .nobody }
+        if next == 0 { return .absent }
         rfmd_prefetch(overflows.pointer(next))
-        return .further
+        return .inOverflow
     }
 
     /// The candidates for a hash. This is a sequence rather than a callback, because a closure that captures the
@@ -137,24 +137,24 @@ struct HashIndex {
         private var slots: Slots
         private let overflows: SegmentedArray<Line>
         /// A bit mask of the matching slots that have not been visited yet.
-        private var found: UInt32
+        private var matches: UInt32
 
         @inline(__always)
         fileprivate init(tag: UInt16, in slots: Slots, _ overflows: SegmentedArray<Line>) {
             self.tag = tag
             self.slots = slots
             self.overflows = overflows
-            found = slots.found(tag)
+            matches = slots.matches(tag)
         }
 
         @inline(__always)
         mutating func next() -> Int? {
             while true {
-                if let ordinal = slots.takeFirst(&found) { return ordinal }
+                if let ordinal = slots.takeFirst(&matches) { return ordinal }
                 let next = Int(slots.next.pointee)
                 if next == 0 { return nil }
                 slots = Slots(overflows.pointer(next))
-                found = slots.found(tag)
+                matches = slots.matches(tag)
             }
         }
     }
@@ -168,12 +168,12 @@ struct HashIndex {
         buckets.grow(toHold: bucketCount)
         // Hashes are spread over all buckets, so all of these pages are written soon and prefaulting would gain
         // nothing.
-        buckets.keepPages()
+        buckets.skipCurrentPages()
     }
 
     /// Appends the pages that the index will grow into next.
-    mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        buckets.takePages(ahead, into: &pages)
+    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        buckets.takePages(policy, into: &pages)
     }
 
     /// Inserts an ordinal that is not in the index yet. `hashOf` must return the hash of any ordinal that is.
@@ -187,7 +187,7 @@ struct HashIndex {
         _ hash: UInt64, _ ordinal: Int, unless isSame: (Int) -> Bool, hashOf: (Int) -> UInt64
     ) -> Bool {
         if (count + 1) * 2 > bucketCount * HashIndex.doubleLoad { split(hashOf) }
-        let isNew = append(HashIndex.tag(hash), UInt32(ordinal + 1), to: home(hash), unless: isSame)
+        let isNew = append(HashIndex.tag(hash), UInt32(ordinal + 1), to: bucketIndex(hash), unless: isSame)
         if isNew { count += 1 }
         return isNew
     }
@@ -225,19 +225,19 @@ struct HashIndex {
     private mutating func split(_ hashOf: (Int) -> UInt64) {
         let from = bucketCount & mask
         // The hashes in the bucket agree in all bits below this one.
-        let deciding = (mask + 1).trailingZeroBitCount
+        let splitBit = (mask + 1).trailingZeroBitCount
         bucketCount += 1
         buckets.grow(toHold: bucketCount)
         if bucketCount == 2 * (mask + 1) { mask = 2 * mask + 1 }
         // The buffer is on the stack unless the overflow chain is very long.
-        withUnsafeTemporaryAllocation(of: (tag: UInt16, entry: UInt32).self, capacity: slotCount(from)) { dealt in
-            let count = take(from, into: dealt)
-            for (tag, entry) in dealt[..<count] {
+        withUnsafeTemporaryAllocation(of: (tag: UInt16, entry: UInt32).self, capacity: slotCount(from)) { moved in
+            let count = drain(from, into: moved)
+            for (tag, entry) in moved[..<count] {
                 let bit =
-                    deciding >= HashIndex.tagShift
-                    ? Int(tag) >> (deciding - HashIndex.tagShift) & 1
-                    : Int(truncatingIfNeeded: hashOf(Int(entry) - 1) >> UInt64(deciding) & 1)
-                _ = append(tag, entry, to: from | bit << deciding) { _ in false }
+                    splitBit >= HashIndex.tagShift
+                    ? Int(tag) >> (splitBit - HashIndex.tagShift) & 1
+                    : Int(truncatingIfNeeded: hashOf(Int(entry) - 1) >> UInt64(splitBit) & 1)
+                _ = append(tag, entry, to: from | bit << splitBit) { _ in false }
             }
         }
     }
@@ -254,26 +254,26 @@ struct HashIndex {
     }
 
     /// Empties a bucket and its overflow lines into `moved`. Returns the number of customers that it held.
-    private mutating func take(
-        _ number: Int, into dealt: UnsafeMutableBufferPointer<(tag: UInt16, entry: UInt32)>
+    private mutating func drain(
+        _ number: Int, into moved: UnsafeMutableBufferPointer<(tag: UInt16, entry: UInt32)>
     ) -> Int {
         var slots = bucket(number)
-        var overflowing = 0
+        var currentOverflow = 0
         var count = 0
         while true {
             for slot in 0..<HashIndex.slotsPerLine where slots.ordinals[slot] != 0 {
-                dealt[count] = (slots.tags[slot], slots.ordinals[slot])
+                moved[count] = (slots.tags[slot], slots.ordinals[slot])
                 count += 1
             }
-            let following = Int(slots.next.pointee)
-            slots.empty()
-            if overflowing != 0 {
+            let nextOverflow = Int(slots.next.pointee)
+            slots.clear()
+            if currentOverflow != 0 {
                 slots.next.pointee = UInt32(freeOverflow)
-                freeOverflow = overflowing
+                freeOverflow = currentOverflow
             }
-            if following == 0 { return count }
-            overflowing = following
-            slots = overflow(following)
+            if nextOverflow == 0 { return count }
+            currentOverflow = nextOverflow
+            slots = overflow(nextOverflow)
         }
     }
 }

@@ -22,7 +22,7 @@ struct Headcount {
     }
 
     /// Resets the counts for a new rules version, which numbers its rungs differently.
-    func forgetRungs() { rungs.update(repeating: 0) }
+    func resetRungs() { rungs.update(repeating: 0) }
 
     func addRungs(of row: UnsafeMutablePointer<CustomerRow>) {
         for ladder in 0..<Limits.ladders { self[ladder, row.pointee.rung(ladder)] &+= 1 }
@@ -47,10 +47,10 @@ extension Engine {
     /// Returns the number of customers by rung name. Returns nil if there is no such ladder, or while a sweep for a new
     /// rules version is in progress.
     package func customers(on ladder: String) -> [String: Int]? {
-        guard sweep == nil, let place = rules.ladders.firstIndex(where: { $0.source.name == ladder }) else {
+        guard sweep == nil, let index = rules.ladders.firstIndex(where: { $0.source.name == ladder }) else {
             return nil
         }
-        let rungs = rules.ladders[place].source.rungs.enumerated()
-        return Dictionary(rungs.map { ($1.name, headcount[place, UInt8($0)]) }, uniquingKeysWith: +)
+        let rungs = rules.ladders[index].source.rungs.enumerated()
+        return Dictionary(rungs.map { ($1.name, headcount[index, UInt8($0)]) }, uniquingKeysWith: +)
     }
 }

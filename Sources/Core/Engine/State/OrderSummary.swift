@@ -69,7 +69,7 @@ struct OrderSummary {
     static let tagBytes = MemoryLayout<UInt16>.size
     /// Tags are loaded eight at a time even when fewer are left, so the last tag must be followed by padding.
     private typealias Tags = SIMD8<UInt16>
-    static let tagBytesReadBehind = MemoryLayout<Tags>.size - tagBytes
+    static let tagPaddingBytes = MemoryLayout<Tags>.size - tagBytes
 
     @inline(__always)
     init(at memory: UnsafeMutableRawPointer) {
@@ -83,13 +83,13 @@ struct OrderSummary {
 
     /// Records the key of the entry at `index`.
     @inline(__always)
-    func setTag(_ place: Int, key: UInt64) {
-        tags.storeBytes(of: OrderSummary.tag(key), toByteOffset: place * OrderSummary.tagBytes, as: UInt16.self)
+    func setTag(_ index: Int, key: UInt64) {
+        tags.storeBytes(of: OrderSummary.tag(key), toByteOffset: index * OrderSummary.tagBytes, as: UInt16.self)
     }
 
     /// Returns the first index below `count` whose tag matches `key` and for which `matches` is true.
     @inline(__always)
-    func place(of key: UInt64, count: Int, where matches: (Int) -> Bool) -> Int? {
+    func index(of key: UInt64, count: Int, where matches: (Int) -> Bool) -> Int? {
         let tag = Tags(repeating: OrderSummary.tag(key))
         var at = 0
         // The last load may read past the tags. The check against `count` keeps those bytes from matching.
@@ -107,14 +107,14 @@ struct OrderSummary {
 
     /// Returns the memory of the summary that an event will read.
     @inline(__always)
-    func lines(entries: Int) -> UnsafeRawBufferPointer {
+    func cacheLines(entries: Int) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: header, count: OrderSummary.bytes + entries * OrderSummary.tagBytes)
     }
 
     /// Invalidates the sums and `earliest`.
     func clear() {
         header.pointee.earliest = .min
-        forgetSums()
+        invalidateSums()
     }
 
     /// A lower bound on the `retentionStart` of all orders and pending refunds. It is .min if unknown, or if there are
@@ -127,18 +127,18 @@ struct OrderSummary {
 
     /// Invalidates the sums. Call it when an order changes or is removed.
     @inline(__always)
-    func forgetSums() { header.pointee.day = OrderSummary.unknown }
+    func invalidateSums() { header.pointee.day = OrderSummary.unknown }
 
     /// Updates the summary for a new entry at `index`. `lengths` holds the length of each window in days.
-    func add(_ entry: Entry, at place: Int, windows lengths: UnsafeMutableBufferPointer<Int>) {
-        setTag(place, key: entry.key)
+    func add(_ entry: Entry, at index: Int, windows lengths: UnsafeMutableBufferPointer<Int>) {
+        setTag(index, key: entry.key)
         switch entry.kind {
         // These do not affect `earliest`: warnings do not expire, and the others expire with their order.
-        case .warning, .seen, .paid, .standing: return
+        case .warning, .seen, .paid, .orderState: return
         case .click: earliest = .min
-        case .pendingRefund: earliest = min(earliest, entry.knownSince)
+        case .pendingRefund: earliest = min(earliest, entry.retentionStart)
         case .order:
-            earliest = min(earliest, entry.knownSince)
+            earliest = min(earliest, entry.retentionStart)
             if header.pointee.day != OrderSummary.unknown { addOrder(entry, lengths) }
         }
     }
@@ -164,18 +164,18 @@ struct OrderSummary {
             return nil
         }
         for window in 0..<count {
-            let known = windows[window]
-            let oldest = known.orders == 0 ? .max : Int64(known.oldestDay)
+            let cached = windows[window]
+            let oldest = cached.orders == 0 ? .max : Int64(cached.oldestDay)
             // A window's sums are valid until its oldest order leaves it.
             if oldest <= values[window].lastDayOutside { return nil }
-            values[window].orders = Int64(known.orders)
-            values[window].spend = known.spend
+            values[window].orders = Int64(cached.orders)
+            values[window].spend = cached.spend
             values[window].oldestDay = oldest
         }
         return header.sums
     }
 
-    func keep(
+    func cache(
         _ sums: OrderSums, today: Int64, version: UInt32, _ values: UnsafeMutablePointer<WindowValues>, _ count: Int
     ) {
         header.pointee.day = Int32(today)

@@ -10,30 +10,30 @@ struct PackedEntry: BitwiseCopyable {
     // The fields of `payload`, from the lowest bit up: the time, the day distance, the kind and flags, and the value.
     private static let timeBits: UInt64 = 36
     private static let dayBits: UInt64 = 2
-    private static let whatBits: UInt64 = 3
-    private static let valueBits: UInt64 = 64 - timeBits - dayBits - whatBits
+    private static let kindAndFlagsBits: UInt64 = 3
+    private static let valueBits: UInt64 = 64 - timeBits - dayBits - kindAndFlagsBits
 
     /// Bit 2 of the kind and flags marks a warning. The two bits below it are the entry's flags.
-    private static let warning: UInt64 = 4
+    private static let warningBit: UInt64 = 4
     /// The day distance that no valid entry has.
-    private static let noDay: UInt64 = 3
+    private static let invalidDayDistance: UInt64 = 3
 
     private var key: UInt64
-    private var rest: UInt64
+    private var payload: UInt64
 
     /// Returns the epoch with which all of the entries can be packed. Returns nil if one of them cannot be packed, or
     /// if they are too far apart. A span of one and a half years always fits.
     static func epoch(of entries: UnsafeMutableBufferPointer<Entry>) -> UInt8? {
         var (first, last) = (Int64.max, Int64.min)
-        var (values, others): (UInt64, Int64) = (0, 0)
+        var (values, unpackableBits): (UInt64, Int64) = (0, 0)
         for entry in entries {
             first = min(first, entry.timeAndFlags)
             last = max(last, entry.timeAndFlags)
             values |= UInt64(bitPattern: entry.value)
-            others |= entry.timeAndFlags & ~packedBits(isWarning: entry.kind == .warning)
+            unpackableBits |= entry.timeAndFlags & ~packedBits(isWarning: entry.kind == .warning)
         }
         let epoch = (first >> 16) >> epochShift
-        guard others == 0, values >> valueBits == 0, epoch >= 0, epoch <= UInt8.max,
+        guard unpackableBits == 0, values >> valueBits == 0, epoch >= 0, epoch <= UInt8.max,
             last >> 16 - epoch << epochShift < 1 << Int64(timeBits)
         else { return nil }
         return UInt8(epoch)
@@ -53,29 +53,29 @@ struct PackedEntry: BitwiseCopyable {
         let bits = UInt64(bitPattern: entry.timeAndFlags & 0xFFFF)
         let isWarning = entry.kind == .warning
         let flags = bits >> (isWarning ? Entry.firstWarningFlag : Entry.firstOrderFlag) & 3
-        let what = isWarning ? flags | PackedEntry.warning : flags
+        let kindAndFlags = isWarning ? flags | PackedEntry.warningBit : flags
         key = entry.key
-        rest =
+        payload =
             UInt64(bitPattern: entry.time - Int64(epoch) << PackedEntry.epochShift)
             | (bits >> Entry.firstDayBit & 3) << PackedEntry.timeBits
-            | what << (PackedEntry.timeBits + PackedEntry.dayBits)
+            | kindAndFlags << (PackedEntry.timeBits + PackedEntry.dayBits)
             | UInt64(bitPattern: entry.value) << (64 - PackedEntry.valueBits)
     }
 
     @inline(__always)
     func entry(epoch: UInt8) -> Entry {
-        let time = Int64(epoch) << PackedEntry.epochShift + Int64(rest & (1 << PackedEntry.timeBits - 1))
-        let day = rest >> PackedEntry.timeBits & 3
-        let what = rest >> (PackedEntry.timeBits + PackedEntry.dayBits)
-        let isWarning = what & PackedEntry.warning != 0
-        let flags = what & 3
+        let time = Int64(epoch) << PackedEntry.epochShift + Int64(payload & (1 << PackedEntry.timeBits - 1))
+        let day = payload >> PackedEntry.timeBits & 3
+        let kindAndFlags = payload >> (PackedEntry.timeBits + PackedEntry.dayBits)
+        let isWarning = kindAndFlags & PackedEntry.warningBit != 0
+        let flags = kindAndFlags & 3
         let bits =
             day << Entry.firstDayBit
             | (isWarning
                 ? flags << Entry.firstWarningFlag | UInt64(Entry.Kind.warning.rawValue) : flags << Entry.firstOrderFlag)
         return Entry(
             key: key, timeAndFlags: time << 16 | Int64(bits),
-            value: Int64(rest >> (64 - PackedEntry.valueBits)))
+            value: Int64(payload >> (64 - PackedEntry.valueBits)))
     }
 
     /// Validates packed entries from a snapshot. Returns their kinds and the sum of their orders in minor units, or nil
@@ -86,15 +86,15 @@ struct PackedEntry: BitwiseCopyable {
         var sum: UInt64 = 0
         var isInEpoch = false
         for offset in stride(from: 0, to: bytes.count, by: MemoryLayout<PackedEntry>.stride) {
-            let rest = bytes.loadUnaligned(fromByteOffset: offset, as: PackedEntry.self).rest
-            if rest >> timeBits & noDay == noDay { return nil }
-            if rest & (1 << timeBits - 1) < 1 << UInt64(epochShift) { isInEpoch = true }
-            if rest >> (timeBits + dayBits) & warning != 0 {
+            let payload = bytes.loadUnaligned(fromByteOffset: offset, as: PackedEntry.self).payload
+            if payload >> timeBits & invalidDayDistance == invalidDayDistance { return nil }
+            if payload & (1 << timeBits - 1) < 1 << UInt64(epochShift) { isInEpoch = true }
+            if payload >> (timeBits + dayBits) & warningBit != 0 {
                 contents.insert(.warnings)
-                if rest >> (64 - valueBits) != 0 { return nil }
+                if payload >> (64 - valueBits) != 0 { return nil }
             } else {
                 contents.insert(.orders)
-                sum += rest >> (64 - valueBits)
+                sum += payload >> (64 - valueBits)
             }
         }
         return isInEpoch ? (contents, sum) : nil

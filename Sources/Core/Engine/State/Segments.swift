@@ -6,7 +6,7 @@ enum Pages {
     static let bytes = 1 << 21
 
     /// Rounds `bytes` up to a whole number of huge pages.
-    static func whole(_ bytes: Int) -> Int { (bytes + Pages.bytes - 1) & ~(Pages.bytes - 1) }
+    static func roundUp(_ bytes: Int) -> Int { (bytes + Pages.bytes - 1) & ~(Pages.bytes - 1) }
 }
 
 /// An array of plain values in segments of 2^`shift` elements. Elements are zero until they are written.
@@ -17,9 +17,9 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     private var segmentCount = 0
     private var directoryCapacity = 64
     /// The largest count that was passed to `grow(toHold:)`.
-    private(set) var reach = 0
+    private(set) var reservedCount = 0
     /// The byte offset up to which `takePages` has handed out pages.
-    private var pagesTo = 0
+    private var prefaultedBytes = 0
 
     init(shift: Int) {
         self.shift = shift
@@ -30,7 +30,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     private var capacity: Int { segmentCount << shift }
 
     /// The number of bytes in use.
-    var bytes: Int { reach * MemoryLayout<Element>.stride }
+    var bytes: Int { reservedCount * MemoryLayout<Element>.stride }
 
     @inline(__always)
     func pointer(_ index: Int) -> UnsafeMutablePointer<Element> { segments[index &>> shift] + (index & mask) }
@@ -42,8 +42,8 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     }
 
     mutating func grow(toHold count: Int) {
-        if count <= reach { return }
-        reach = count
+        if count <= reservedCount { return }
+        reservedCount = count
         if count > capacity { map(toHold: count) }
     }
 
@@ -66,14 +66,14 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     /// Appends the huge pages that this array will grow into next, once half of the previous lead is in use. Each page
     /// is handed out only once. After a jump in size, some may already be in use, which is harmless. An array with
     /// segments smaller than a huge page appends nothing.
-    mutating func takePages(_ ahead: MemoryAhead.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        let lead = ahead.bytes(beyond: bytes)
-        if lead == 0 || pagesTo - bytes > lead / 2 { return }
+    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        let lead = policy.bytes(beyond: bytes)
+        if lead == 0 || prefaultedBytes - bytes > lead / 2 { return }
         let stride = MemoryLayout<Element>.stride
-        var from = pagesTo
-        let end = Pages.whole((reach + lead / stride) * stride)
+        var from = prefaultedBytes
+        let end = Pages.roundUp((reservedCount + lead / stride) * stride)
         if segmentBytes < Pages.bytes || from >= end { return }
-        pagesTo = end
+        prefaultedBytes = end
         map(toHold: (end + stride - 1) / stride)
         while from < end {
             let (segment, offset) = from.quotientAndRemainder(dividingBy: segmentBytes)
@@ -84,7 +84,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     }
 
     /// Excludes the pages of the current elements from prefaulting, because they are about to be written anyway.
-    mutating func keepPages() { pagesTo = max(pagesTo, Pages.whole(bytes)) }
+    mutating func skipCurrentPages() { prefaultedBytes = max(prefaultedBytes, Pages.roundUp(bytes)) }
 
     private var segmentBytes: Int { MemoryLayout<Element>.stride << shift }
 
@@ -133,7 +133,7 @@ struct OrdinalSet {
     private var words: SegmentedArray<UInt64>
     private var summary: SegmentedArray<UInt64>
     private(set) var count = 0
-    private var reach = 0
+    private var reservedCount = 0
 
     init() {
         words = SegmentedArray(shift: 10)
@@ -146,14 +146,14 @@ struct OrdinalSet {
     }
 
     mutating func grow(toHold ordinals: Int) {
-        if ordinals <= reach { return }
-        reach = ordinals
-        words.grow(toHold: (reach >> 6) + 1)
-        summary.grow(toHold: (reach >> 12) + 1)
+        if ordinals <= reservedCount { return }
+        reservedCount = ordinals
+        words.grow(toHold: (reservedCount >> 6) + 1)
+        summary.grow(toHold: (reservedCount >> 12) + 1)
     }
 
     func contains(_ ordinal: Int) -> Bool {
-        ordinal < reach && words[ordinal >> 6] & (1 << UInt64(ordinal & 63)) != 0
+        ordinal < reservedCount && words[ordinal >> 6] & (1 << UInt64(ordinal & 63)) != 0
     }
 
     mutating func insert(_ ordinal: Int) {
@@ -174,11 +174,11 @@ struct OrdinalSet {
 
     /// Returns the smallest member at or after `start`.
     func next(from start: Int) -> Int? {
-        if count == 0 || start >= reach { return nil }
+        if count == 0 || start >= reservedCount { return nil }
         let first = words[start >> 6] & (~0 << UInt64(start & 63))
         if first != 0 { return (start & ~63) + first.trailingZeroBitCount }
         var word = (start >> 6) + 1
-        while word <= reach >> 6 {
+        while word <= reservedCount >> 6 {
             let group = summary[word >> 6] & (~0 << UInt64(word & 63))
             if group == 0 {
                 word = (word | 63) + 1

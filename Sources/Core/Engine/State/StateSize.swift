@@ -13,20 +13,20 @@ package enum StateSize {
     package static let shortID = 16
     /// The bytes per entry slot: an unpacked entry (24) and one byte in a summary. Packed entries take less, and blocks
     /// of unpacked ones up to a quarter more.
-    package static let place = 25
+    package static let slot = 25
     /// Only refunds and updates of known orders may exceed the budget, by at most the budget divided by this.
-    static let refundShare = 8
+    static let refundOverrunDivisor = 8
     /// More bytes than one event can ever add. While at least this much is free, the exact check is skipped. The factor
     /// 2 allows for an attached entry for each order.
-    static let mostAdded = 2 * place * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
+    static let maxGrowthPerEvent = 2 * slot * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
     /// The state is low on space when less than the budget divided by this is free. Orders that no window needs are
     /// then rolled up, so they are all gone before the budget is used up.
-    static let rememberingShare = 8
+    static let lowSpaceDivisor = 8
 
     package static func customer(idLength: Int) -> Int { customer + (idLength > shortID ? idLength : 0) }
 
     /// Returns the number of slots that `entries` entries count as, rounded up to a power of two.
-    package static func places(for entries: Int) -> Int {
+    package static func slots(for entries: Int) -> Int {
         entries == 0 ? 0 : 1 << (Int.bitWidth - (entries - 1).leadingZeroBitCount)
     }
 }
@@ -35,104 +35,105 @@ extension Engine {
     /// True if orders are kept only while a window needs them. Retaining orders for longer must never cause the budget
     /// to refuse an event.
     @inline(__always)
-    var hasLittleRoom: Bool {
-        guard let most = limits.bytes else { return false }
-        return size + max(StateSize.mostAdded, most / StateSize.rememberingShare) > most
+    var isLowOnSpace: Bool {
+        guard let budget = limits.bytes else { return false }
+        return size + max(StateSize.maxGrowthPerEvent, budget / StateSize.lowSpaceDivisor) > budget
     }
 
     /// Returns true if the event must be refused because it would grow the state beyond the budget. Timers and the
     /// warnings that they raise are never refused, whatever they add.
     @inline(__always)
-    func exceedsBudget(_ input: EngineInput, _ ordinal: Int?, at instant: Int64) -> Bool {
-        guard let most = limits.bytes, size + StateSize.mostAdded > most else { return false }
-        return wouldExceed(most, input, ordinal, at: instant)
+    func exceedsBudget(_ input: EngineInput, _ ordinal: Int?, at now: Int64) -> Bool {
+        guard let budget = limits.bytes, size + StateSize.maxGrowthPerEvent > budget else { return false }
+        return wouldExceed(budget, input, ordinal, at: now)
     }
 
     @inline(never)
-    private func wouldExceed(_ most: Int, _ input: EngineInput, _ ordinal: Int?, at instant: Int64) -> Bool {
+    private func wouldExceed(_ budget: Int, _ input: EngineInput, _ ordinal: Int?, at now: Int64) -> Bool {
         guard let ordinal else {
             let added = StateSize.customer(idLength: input.customer.count)
-            return size + added + StateSize.place
-                * StateSize.places(for: Found().added(by: input, letsWait(input, at: instant)))
-                > most
+            return size + added + StateSize.slot
+                * StateSize.slots(for: ExistingEntries().added(by: input, allowsPendingRefund(input, at: now)))
+                > budget
         }
         let row = table.row(ordinal)
-        let (found, kept) = lookUp(input, ordinal, row, at: instant)
-        let after = StateSize.places(for: kept + found.added(by: input, letsWait(input, at: instant)))
-        let added = StateSize.place * (after - StateSize.places(for: Int(row.pointee.entryCount)))
+        let (existing, retained) = lookUp(input, ordinal, row, at: now)
+        let after = StateSize.slots(for: retained + existing.added(by: input, allowsPendingRefund(input, at: now)))
+        let added = StateSize.slot * (after - StateSize.slots(for: Int(row.pointee.entryCount)))
         // If the refund or cancellation of a known order were refused, the order's amount would count for ever.
-        let isAboutKnown = (input.kind == .refund || input.kind == .order) && found.order
-        return added > 0 && size + added > most + (isAboutKnown ? most / StateSize.refundShare : 0)
+        let updatesKnownOrder = (input.kind == .refund || input.kind == .order) && existing.order
+        return added > 0 && size + added > budget + (updatesKnownOrder ? budget / StateSize.refundOverrunDivisor : 0)
     }
 
-    private func letsWait(_ input: EngineInput, at instant: Int64) -> Bool {
-        windowsOnly(at: instant).letsWait(input.occurredAt, rules.constants.zone)
+    private func allowsPendingRefund(_ input: EngineInput, at now: Int64) -> Bool {
+        windowsHorizon(at: now).allowsPendingRefund(input.occurredAt, rules.constants.zone)
     }
 
     /// The entries related to an event that the customer has before the event is applied.
-    private struct Found {
+    private struct ExistingEntries {
         /// True if the event's order is stored.
         var order = false
         /// True if the event itself is stored.
         var event = false
         /// The number of pending refunds for the order.
-        var waiting = 0
+        var pendingRefunds = 0
         /// True if the order is probably one that was rolled up.
-        var isForgotten = false
+        var isLikelyRolledUp = false
         /// 1 if the order has a foreign-currency entry, otherwise 0.
         var paid = 0
         /// The number of stored updates of the order.
-        var standings = 0
+        var orderStates = 0
         var latest = Int64.min
-        var isTelling = false
+        var hasReturned = false
 
         /// Returns the net number of entries that the event adds. This mirrors `applyPurchase`, `applyRefund`,
         /// `applyClick` and `applyOrderState`, but may overestimate when an order is reopened.
-        func added(by input: EngineInput, _ isInside: Bool) -> Int {
+        func added(by input: EngineInput, _ isInsideWindows: Bool) -> Int {
             switch input.kind {
             case .purchase:
-                if isForgotten || standings > 0 || (input.addsToOrder && event) { return 0 }
-                if !order && !isInside { return -waiting }
-                return (order ? 0 : 1 - waiting + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
-            case .refund: return event ? 0 : order ? 1 : isInside ? 2 : 0
+                if isLikelyRolledUp || orderStates > 0 || (input.addsToOrder && event) { return 0 }
+                if !order && !isInsideWindows { return -pendingRefunds }
+                return (order ? 0 : 1 - pendingRefunds + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
+            case .refund: return event ? 0 : order ? 1 : isInsideWindows ? 2 : 0
             case .click: return input.clickDeduplication == 0 || event ? 0 : 1
             case .order:
-                let told = input.standing?.pointee
-                if isForgotten || told?.updatedAt.map({ $0 < latest }) ?? false { return 0 }
-                if !isInside { return -waiting }
-                let coming = 1 + (isTelling && told?.returned == nil ? 1 : 0) + (input.isForeign ? 1 : 0)
-                return (order ? 0 : 1 - waiting) + coming - standings - paid
+                let state = input.orderState?.pointee
+                if isLikelyRolledUp || state?.updatedAt.map({ $0 < latest }) ?? false { return 0 }
+                if !isInsideWindows { return -pendingRefunds }
+                let newEntries = 1 + (hasReturned && state?.returned == nil ? 1 : 0) + (input.isForeign ? 1 : 0)
+                return (order ? 0 : 1 - pendingRefunds) + newEntries - orderStates - paid
             }
         }
     }
 
     /// Returns the entries related to the event, and the number of entries that `prune` would keep at `now`.
     private func lookUp(
-        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at instant: Int64
-    ) -> (Found, Int) {
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
+    ) -> (ExistingEntries, Int) {
         let order = orderKey(input)
         let event = eventKey(input)
-        var found = Found()
-        var kept = 0
-        let horizon = windowsOnly(at: instant)
-        eachSurvivor(row, horizon) { entry in
-            kept += 1
+        var existing = ExistingEntries()
+        var retained = 0
+        let horizon = windowsHorizon(at: now)
+        forEachRetainedEntry(row, horizon) { entry in
+            retained += 1
             switch entry.kind {
-            case .order: if entry.key == order { found.order = true }
-            case .pendingRefund: if entry.key == order { found.waiting += 1 }
-            case .seen where input.kind == .refund: if entry.isRefund(event, of: order) { found.event = true }
-            case .seen: if input.kind == .purchase && entry.key == event { found.event = true }
-            case .standing where entry.key == order:
-                found.standings += 1
-                if entry.flags.contains(.latest) { found.latest = entry.time }
-                if entry.flags.contains(.telling) { found.isTelling = true }
-            case .paid where entry.key == order: found.paid = 1
-            case .click: if input.kind == .click && entry.key == event { found.event = true }
-            case .paid, .standing, .warning: break
+            case .order: if entry.key == order { existing.order = true }
+            case .pendingRefund: if entry.key == order { existing.pendingRefunds += 1 }
+            case .seen where input.kind == .refund: if entry.isRefund(event, of: order) { existing.event = true }
+            case .seen: if input.kind == .purchase && entry.key == event { existing.event = true }
+            case .orderState where entry.key == order:
+                existing.orderStates += 1
+                if entry.flags.contains(.latest) { existing.latest = entry.time }
+                if entry.flags.contains(.hasReturned) { existing.hasReturned = true }
+            case .paid where entry.key == order: existing.paid = 1
+            case .click: if input.kind == .click && entry.key == event { existing.event = true }
+            case .paid, .orderState, .warning: break
             }
         }
-        found.isForgotten =
-            [.purchase, .order].contains(input.kind) && !found.order && isForgotten(input, ordinal, row, horizon)
-        return (found, kept)
+        existing.isLikelyRolledUp =
+            [.purchase, .order].contains(input.kind) && !existing.order
+            && isLikelyRolledUp(input, ordinal, row, horizon)
+        return (existing, retained)
     }
 }

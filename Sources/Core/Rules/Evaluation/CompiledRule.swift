@@ -4,12 +4,12 @@
 package final class CompiledRule: @unchecked Sendable {
     /// Written only in `init`, and read-only afterwards.
     let nodes: UnsafeMutableBufferPointer<Node>
-    package let code: Code
+    package let code: RuleCode
     /// The source text of each comparison in `conditions`.
     package let conditionTexts: [String]
 
     /// Parses and type-checks `text`, and adds the windows and strings that it uses to `scope`.
-    package init(_ text: String, as expected: Expected = .condition, scope: inout RuleScope) throws(RuleProblem) {
+    package init(_ text: String, as expected: ExpressionKind = .condition, scope: inout RuleScope) throws(RuleProblem) {
         var parser = try Parser(text, scope: scope)
         try parser.parse(expected)
         scope = parser.scope
@@ -17,26 +17,28 @@ package final class CompiledRule: @unchecked Sendable {
         _ = nodes.initialize(from: parser.nodes)
         let conditions = UnsafeMutableBufferPointer<Condition>.allocate(capacity: parser.comparisons.count)
         _ = conditions.initialize(from: parser.comparisons.map { Condition($0.node, parser.nodes) })
-        code = Code(
+        code = RuleCode(
             nodes: UnsafePointer(nodes.baseAddress!), root: parser.nodes.count - 1,
             conditions: UnsafeBufferPointer(conditions))
         let bytes = Array(text.utf8)
         conditionTexts = parser.comparisons.map { String(decoding: bytes[$0.bytes], as: UTF8.self) }
-        for number in nodes.indices { mark(&nodes[number]) }
+        for nodeIndex in nodes.indices { annotate(&nodes[nodeIndex]) }
     }
 
     /// Records the node's evaluation cost and whether it has a fast path. Its operands must already be annotated.
-    private func mark(_ node: inout Node) {
+    private func annotate(_ node: inout Node) {
         let operands = [node.left, node.right].filter { $0 >= 0 }.map { nodes[Int($0)] }
-        node.heedsClicks = node.clickEffect.changesValue || operands.contains { $0.heedsClicks }
+        node.dependsOnClicks = node.clickEffect.changesValue || operands.contains { $0.dependsOnClicks }
         defer {
-            let isSlow = node.kind == .compareExact && !node.isWhole
-            node.cost = node.heedsClicks ? 2 : isSlow ? 1 : operands.map(\.cost).max() ?? 0
+            let isSlow = node.kind == .compareExact && !node.isIntegerComparison
+            node.cost = node.dependsOnClicks ? 2 : isSlow ? 1 : operands.map(\.cost).max() ?? 0
         }
         guard node.kind == .compareExact, operands[0].kind == .feature, operands[1].kind == .constant else { return }
         guard operands[0].feature.descriptor.isInteger, operands[1].constant.denominator == 1 else { return }
-        guard let limit = Int64(exactly: operands[1].constant.numerator) else { return }
-        (node.isWhole, node.limit, node.feature, node.index) = (true, limit, operands[0].feature, operands[0].index)
+        guard let threshold = Int64(exactly: operands[1].constant.numerator) else { return }
+        (node.isIntegerComparison, node.threshold, node.feature, node.index) = (
+            true, threshold, operands[0].feature, operands[0].index
+        )
         node.clickEffect = operands[0].clickEffect
     }
 
@@ -64,17 +66,17 @@ package final class CompiledRule: @unchecked Sendable {
 }
 
 /// A view of a rule's nodes as raw memory, which avoids reference counting. It is valid for the lifetime of its rule.
-package struct Code: BitwiseCopyable, @unchecked Sendable {
+package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
     let nodes: UnsafePointer<Node>
     let root: Int
     package let conditions: UnsafeBufferPointer<Condition>
 
     @inline(__always)
-    func pointer(_ number: Int) -> UnsafePointer<Node> { nodes + number }
+    func pointer(_ nodeIndex: Int) -> UnsafePointer<Node> { nodes + nodeIndex }
 
-    func holds(_ number: Int, _ features: Features, _ constants: RuleConstants) -> Bool {
+    func holds(_ nodeIndex: Int, _ features: Features, _ constants: RuleConstants) -> Bool {
         // Use a pointer, because a node is too large to copy at every step.
-        let node = pointer(number)
+        let node = pointer(nodeIndex)
         switch node.pointee.kind {
         case .always: return true
         case .never: return false
@@ -98,12 +100,12 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
     /// Evaluates a numeric comparison at `features.time`.
     @inline(__always)
     func comparisonHolds(_ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants) -> Bool {
-        if node.pointee.isWhole {
-            guard let value = wholeValue(of: node, features) else { return false }
-            return wholeHolds(node, value)
+        if node.pointee.isIntegerComparison {
+            guard let value = comparedInteger(of: node, features) else { return false }
+            return integerHolds(node, value)
         }
         if node.pointee.kind == .compareInexact {
-            return inexactHolds(node, features, constants, at: features.instant)
+            return inexactHolds(node, features, constants, at: features.time)
         }
         return node.pointee.wideLimbs > 0 ? wideHolds(node, features) : exactHolds(node, features)
     }
@@ -118,18 +120,18 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
     /// Returns the feature's value for the most common kind of comparison, an integer feature against a constant.
     /// Returns nil if the value is absent.
     @inline(__always)
-    func wholeValue(of comparison: UnsafePointer<Node>, _ features: Features) -> Int64? {
-        whole(comparison.pointee.feature, Int(comparison.pointee.index), features)
+    func comparedInteger(of comparison: UnsafePointer<Node>, _ features: Features) -> Int64? {
+        integerValue(comparison.pointee.feature, Int(comparison.pointee.index), features)
     }
 
     @inline(__always)
-    func wholeHolds(_ comparison: UnsafePointer<Node>, _ value: Int64) -> Bool {
-        let limit = comparison.pointee.limit
-        return comparison.pointee.comparison.holds(value < limit ? -1 : value == limit ? 0 : 1)
+    func integerHolds(_ comparison: UnsafePointer<Node>, _ value: Int64) -> Bool {
+        let threshold = comparison.pointee.threshold
+        return comparison.pointee.comparison.holds(value < threshold ? -1 : value == threshold ? 0 : 1)
     }
 
-    func exact(_ number: Int, _ features: Features) -> Exact {
-        let node = pointer(number)
+    func exact(_ nodeIndex: Int, _ features: Features) -> Exact {
+        let node = pointer(nodeIndex)
         func left() -> Exact { exact(Int(node.pointee.left), features) }
         func right() -> Exact { exact(Int(node.pointee.right), features) }
         switch node.pointee.kind {
@@ -146,15 +148,15 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
 
     /// Returns the value of an integer feature, or nil if it is absent.
     @inline(__always)
-    func whole(_ feature: Feature, _ index: Int, _ features: Features) -> Int64? {
+    func integerValue(_ feature: Feature, _ index: Int, _ features: Features) -> Int64? {
         switch feature {
         case .orders: features.windows[index].orders
         case .spend: features.windows[index].spend
         case .ordersTotal: features.ordersTotal
         case .spendTotal: features.spendTotal
         case .recency: features.ordersTotal == 0 ? nil : features.recency
-        case .idle: max(0, features.instant - features.lastEvent)
-        case .sinceOrder: features.ordersTotal == 0 ? nil : max(0, features.instant - features.lastOrder)
+        case .idle: max(0, features.time - features.lastEvent)
+        case .sinceOrder: features.ordersTotal == 0 ? nil : max(0, features.time - features.lastOrder)
         case .averageOrder, .typicalGap, .activity, .activityTrend: preconditionFailure("the feature is not an integer")
         }
     }
@@ -173,14 +175,16 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
                 denominator: Int128(features.ordersTotal - 1))
         case .activity, .activityTrend: preconditionFailure("the feature has no exact value")
         case .orders, .spend, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder:
-            guard let value = whole(node.pointee.feature, Int(node.pointee.index), features) else { return .absent }
+            guard let value = integerValue(node.pointee.feature, Int(node.pointee.index), features) else {
+                return .absent
+            }
             return Exact(value)
         }
     }
 
     @inline(__always)
-    func text(_ number: Int, _ features: Features) -> Int32 {
-        let node = pointer(number)
+    func text(_ nodeIndex: Int, _ features: Features) -> Int32 {
+        let node = pointer(nodeIndex)
         let index = node.pointee.index
         return node.pointee.kind == .constant ? index : features.ladderTexts[Int(index)]
     }
@@ -189,10 +193,10 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
     // the rule language requires.
 
     func inexactHolds(
-        _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at instant: Int64
+        _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at time: Int64
     ) -> Bool {
-        let left = inexact(Int(node.pointee.left), features, constants, at: instant)
-        let right = inexact(Int(node.pointee.right), features, constants, at: instant)
+        let left = inexact(Int(node.pointee.left), features, constants, at: time)
+        let right = inexact(Int(node.pointee.right), features, constants, at: time)
         switch node.pointee.comparison {
         case .less: return left < right
         case .lessOrEqual: return left <= right
@@ -202,24 +206,24 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
         }
     }
 
-    func inexact(_ number: Int, _ features: Features, _ constants: RuleConstants, at instant: Int64) -> Double {
-        let node = pointer(number)
-        if !node.pointee.isInexact { return double(ofExact: number, features) }
+    func inexact(_ nodeIndex: Int, _ features: Features, _ constants: RuleConstants, at time: Int64) -> Double {
+        let node = pointer(nodeIndex)
+        if !node.pointee.isInexact { return double(ofExact: nodeIndex, features) }
         switch node.pointee.kind {
-        case .negate: return -inexact(Int(node.pointee.left), features, constants, at: instant)
+        case .negate: return -inexact(Int(node.pointee.left), features, constants, at: time)
         case .add:
-            return inexact(Int(node.pointee.left), features, constants, at: instant)
-                + inexact(Int(node.pointee.right), features, constants, at: instant)
+            return inexact(Int(node.pointee.left), features, constants, at: time)
+                + inexact(Int(node.pointee.right), features, constants, at: time)
         case .subtract:
-            return inexact(Int(node.pointee.left), features, constants, at: instant)
-                - inexact(Int(node.pointee.right), features, constants, at: instant)
+            return inexact(Int(node.pointee.left), features, constants, at: time)
+                - inexact(Int(node.pointee.right), features, constants, at: time)
         case .multiply:
-            return inexact(Int(node.pointee.left), features, constants, at: instant)
-                * inexact(Int(node.pointee.right), features, constants, at: instant)
+            return inexact(Int(node.pointee.left), features, constants, at: time)
+                * inexact(Int(node.pointee.right), features, constants, at: time)
         case .divide:
-            let divisor = inexact(Int(node.pointee.right), features, constants, at: instant)
-            return divisor == 0 ? .nan : inexact(Int(node.pointee.left), features, constants, at: instant) / divisor
-        default: return decaying(node, features, constants, at: instant)
+            let divisor = inexact(Int(node.pointee.right), features, constants, at: time)
+            return divisor == 0 ? .nan : inexact(Int(node.pointee.left), features, constants, at: time) / divisor
+        default: return decayedValue(node, features, constants, at: time)
         }
     }
 
@@ -227,20 +231,21 @@ package struct Code: BitwiseCopyable, @unchecked Sendable {
     ///
     /// activity(h) is the sum of 2^(-age/h) over all clicks. activity_trend is (activity(h0)/h0) / (activity(h1)/h1),
     /// which is itself a single exponential.
-    func decaying(
-        _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at instant: Int64
+    func decayedValue(
+        _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants, at time: Int64
     ) -> Double {
         switch node.pointee.feature {
         case .activity:
             if features.activity0 < 0 { return 0 }
-            let age = Double(instant - features.activityAt)
+            let age = Double(time - features.activityAt)
             let halfLife = node.pointee.index == 0 ? constants.halfLife0 : constants.halfLife1
             return (node.pointee.index == 0 ? features.activity0 : features.activity1)
                 * Exponential.exp2(-age / halfLife)
         case .activityTrend:
             if features.activity0 < 0 { return .nan }
-            let age = Double(instant - features.activityAt)
-            return Code.trendAtReference(features, constants) * Exponential.exp2(-age * Code.trendRate(constants))
+            let age = Double(time - features.activityAt)
+            return RuleCode.trendAtReference(features, constants)
+                * Exponential.exp2(-age * RuleCode.trendRate(constants))
         case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
             preconditionFailure("the feature does not decay")
         }

@@ -17,20 +17,20 @@ package struct Condition: BitwiseCopyable, Sendable {
         let node = nodes[Int(comparison)]
         // The checker may have swapped the sides. The original left side starts before the operator in the source text,
         // so the offsets reveal a swap.
-        let isExchanged = nodes[Int(node.left)].offset > node.offset
-        let (left, right) = isExchanged ? (node.right, node.left) : (node.left, node.right)
-        let isTurned = Condition.isFixed(left, nodes) && !Condition.isFixed(right, nodes)
+        let isSwapped = nodes[Int(node.left)].offset > node.offset
+        let (left, right) = isSwapped ? (node.right, node.left) : (node.left, node.right)
+        let valueIsOnRight = Condition.isConstant(left, nodes) && !Condition.isConstant(right, nodes)
         self.node = comparison
-        (value, threshold) = isTurned ? (right, left) : (left, right)
+        (value, threshold) = valueIsOnRight ? (right, left) : (left, right)
         unit = nodes[Int(left)].type
-        dependsOnCustomer = !Condition.isFixed(threshold, nodes)
+        dependsOnCustomer = !Condition.isConstant(threshold, nodes)
     }
 
     /// Returns true if the expression reads no feature or ladder, and so has the same value for every customer.
-    private static func isFixed(_ number: Int32, _ nodes: [Node]) -> Bool {
-        let node = nodes[Int(number)]
+    private static func isConstant(_ nodeIndex: Int32, _ nodes: [Node]) -> Bool {
+        let node = nodes[Int(nodeIndex)]
         if node.kind == .feature || node.kind == .ladder { return false }
-        return [node.left, node.right].allSatisfy { $0 < 0 || isFixed($0, nodes) }
+        return [node.left, node.right].allSatisfy { $0 < 0 || isConstant($0, nodes) }
     }
 
     /// Effects store only integers, so a plain number, which may have a fraction, is reported in millionths. Money is
@@ -38,7 +38,7 @@ package struct Condition: BitwiseCopyable, Sendable {
     package static let numberScale: Int64 = 1_000_000
 
     /// Returns the value, the threshold and the result of the comparison at `features.time`.
-    package func measure(_ code: Code, _ features: Features, _ constants: RuleConstants) -> EffectCondition {
+    package func measure(_ code: RuleCode, _ features: Features, _ constants: RuleConstants) -> EffectCondition {
         let holds = code.holds(Int(node), features, constants)
         if unit == .text {
             return EffectCondition(
@@ -52,13 +52,13 @@ package struct Condition: BitwiseCopyable, Sendable {
     }
 }
 
-extension Code {
-    func rounded(_ number: Int, scale: Int64, _ features: Features, _ constants: RuleConstants) -> Int64? {
-        let node = pointer(number)
+extension RuleCode {
+    func rounded(_ nodeIndex: Int, scale: Int64, _ features: Features, _ constants: RuleConstants) -> Int64? {
+        let node = pointer(nodeIndex)
         if node.pointee.isInexact {
-            return Exact(of: inexact(number, features, constants, at: features.instant)).rounded(scale: scale)
+            return Exact(of: inexact(nodeIndex, features, constants, at: features.time)).rounded(scale: scale)
         }
-        if node.pointee.wideLimbs > 0 { return wideRounded(number, scale: scale, features) }
-        return exact(number, features).rounded(scale: scale)
+        if node.pointee.wideLimbs > 0 { return wideRounded(nodeIndex, scale: scale, features) }
+        return exact(nodeIndex, features).rounded(scale: scale)
     }
 }

@@ -4,12 +4,12 @@
 /// A ladder in raw memory. It is valid for the lifetime of the `Ladder` that owns it.
 package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// One rule for each rung except the last.
-    private let rules: UnsafeMutablePointer<Code>
+    private let rules: UnsafeMutablePointer<RuleCode>
     private let ruleCount: Int
     /// For each rung, the index of its name in `Ruleset.texts`.
     private let texts: UnsafeMutablePointer<Int32>
 
-    init(_ rules: [Code], _ texts: [Int32]) {
+    init(_ rules: [RuleCode], _ texts: [Int32]) {
         ruleCount = rules.count
         self.rules = .allocate(capacity: rules.count)
         self.rules.initialize(from: rules, count: rules.count)
@@ -27,24 +27,24 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// Returns the first rung whose rule holds, the earliest time at which that can change without a new event, and
     /// whether a click could change it sooner.
     package func decide(_ features: Features, _ constants: RuleConstants) -> (
-        rung: Int, until: Int64, heedsClicks: Bool
+        rung: Int, until: Int64, dependsOnClicks: Bool
     ) {
         var until = Int64.max
-        var heedsClicks = false
+        var dependsOnClicks = false
         for rung in 0..<ruleCount {
             let outlook = rules[rung].outlook(features, constants)
             until = min(until, outlook.until)
-            if outlook.heedsClicks { heedsClicks = true }
-            if outlook.holds { return (rung, until, heedsClicks) }
+            if outlook.dependsOnClicks { dependsOnClicks = true }
+            if outlook.holds { return (rung, until, dependsOnClicks) }
         }
-        return (ruleCount, until, heedsClicks)
+        return (ruleCount, until, dependsOnClicks)
     }
 
     /// Returns the rule that a customer on `rung` must meet to move up by one rung, or nil for the top rung.
-    package func rule(above rung: Int) -> Code? { rung == 0 ? nil : rules[rung - 1] }
+    package func rule(above rung: Int) -> RuleCode? { rung == 0 ? nil : rules[rung - 1] }
 
     /// Returns the rule of `rung` itself, or nil for the last rung, which has none.
-    package func rule(of rung: Int) -> Code? { rung < ruleCount ? rules[rung] : nil }
+    package func rule(of rung: Int) -> RuleCode? { rung < ruleCount ? rules[rung] : nil }
 
     @inline(__always)
     package func text(ofRung rung: Int) -> Int32 { texts[rung] }
@@ -52,7 +52,7 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
 
 /// A warning in raw memory. It is valid for the lifetime of the `Warning` that owns its rule.
 package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
-    package let rule: Code
+    package let rule: RuleCode
     package let key: UInt64
     /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64

@@ -4,10 +4,10 @@ import Model
 /// The state of one customer at one point in time, as rules see it. The engine fills it in.
 package struct Features {
     /// The time of the evaluation, in ms since 1970.
-    package var instant: Int64
+    package var time: Int64
     /// The calendar day of `time` in the configured time zone. `dayEndsAt` is the next time at which the day changes.
     package var day: Int64
-    package var dayEnds: Int64
+    package var dayEndsAt: Int64
     /// True if the date moves backwards at `dayEndsAt`, because the clocks are set back across midnight.
     package var dayGoesBack: Bool
 
@@ -35,12 +35,12 @@ package struct Features {
     package var ladderTexts: UnsafeMutablePointer<Int32>
 
     package init(
-        instant: Int64, day: Int64, dayEnds: Int64, dayGoesBack: Bool, windows: UnsafeMutablePointer<WindowValues>,
+        time: Int64, day: Int64, dayEndsAt: Int64, dayGoesBack: Bool, windows: UnsafeMutablePointer<WindowValues>,
         ladderTexts: UnsafeMutablePointer<Int32>
     ) {
-        self.instant = instant
+        self.time = time
         self.day = day
-        self.dayEnds = dayEnds
+        self.dayEndsAt = dayEndsAt
         self.dayGoesBack = dayGoesBack
         self.windows = windows
         self.ladderTexts = ladderTexts
@@ -58,7 +58,7 @@ package struct WindowValues {
     package var lastDayOutside: Int64
     /// Caches the time, in ms, at which the oldest order leaves the window. It is .min until NextChange.swift computes
     /// it.
-    var oldestLeaves: Int64 = .min
+    var oldestExpiresAt: Int64 = .min
 
     package init(lastDayOutside: Int64) { self.lastDayOutside = lastDayOutside }
 }

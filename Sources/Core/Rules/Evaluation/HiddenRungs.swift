@@ -10,8 +10,8 @@ extension Ladder {
         compiled.indices.compactMap { rung in
             let required = compiled[rung].bounds(joinedBy: .and)
             let above = compiled[..<rung].firstIndex { higher in
-                let enough = higher.bounds(joinedBy: .or)
-                return required.contains { bound in enough.contains { $0.includes(bound) } }
+                let sufficient = higher.bounds(joinedBy: .or)
+                return required.contains { bound in sufficient.contains { $0.includes(bound) } }
             }
             return above.map { (rung, $0) }
         }
@@ -34,27 +34,27 @@ private struct Bound {
 extension CompiledRule {
     /// Returns the bounds of the comparisons that `connective` joins at the top level of the rule. A rule that is a
     /// single comparison yields the bound of that comparison.
-    fileprivate func bounds(joinedBy joint: Node.Kind) -> [Bound] {
+    fileprivate func bounds(joinedBy connective: Node.Kind) -> [Bound] {
         var bounds: [Bound] = []
-        var left = [code.root]
-        while let number = left.popLast() {
-            let node = nodes[number]
-            if node.kind == joint {
-                left += [Int(node.left), Int(node.right)]
-            } else if node.isWhole, let values = CompiledRule.values(node.comparison, node.limit) {
+        var pending = [code.root]
+        while let nodeIndex = pending.popLast() {
+            let node = nodes[nodeIndex]
+            if node.kind == connective {
+                pending += [Int(node.left), Int(node.right)]
+            } else if node.isIntegerComparison, let values = CompiledRule.values(node.comparison, node.threshold) {
                 bounds.append(Bound(feature: node.feature, index: node.index, values: values))
             }
         }
         return bounds
     }
 
-    private static func values(_ comparison: Comparison, _ limit: Int64) -> ClosedRange<Int64>? {
+    private static func values(_ comparison: Comparison, _ threshold: Int64) -> ClosedRange<Int64>? {
         switch comparison {
-        case .less: limit == .min ? nil : .min...(limit - 1)
-        case .lessOrEqual: .min...limit
-        case .greater: limit == .max ? nil : (limit + 1)...(.max)
-        case .greaterOrEqual: limit...(.max)
-        case .equal: limit...limit
+        case .less: threshold == .min ? nil : .min...(threshold - 1)
+        case .lessOrEqual: .min...threshold
+        case .greater: threshold == .max ? nil : (threshold + 1)...(.max)
+        case .greaterOrEqual: threshold...(.max)
+        case .equal: threshold...threshold
         case .notEqual: nil
         }
     }

@@ -13,19 +13,19 @@ package struct Outlook {
     package var until: Int64
     /// True if a click may change the result sooner. If false, clicks that arrive in order (see `Engine.countClick`)
     /// cannot change the result before `until`.
-    package var heedsClicks: Bool
+    package var dependsOnClicks: Bool
 }
 
-extension Code {
+extension RuleCode {
     /// Returns the rule's result at `features.time`, and the earliest time at which it can change.
     package func outlook(_ features: Features, _ constants: RuleConstants) -> Outlook {
         outlook(root, features, constants)
     }
 
-    private func outlook(_ number: Int, _ features: Features, _ constants: RuleConstants) -> Outlook {
-        let node = pointer(number)
+    private func outlook(_ nodeIndex: Int, _ features: Features, _ constants: RuleConstants) -> Outlook {
+        let node = pointer(nodeIndex)
         switch node.pointee.kind {
-        case .always, .never: return Outlook(holds: node.pointee.kind == .always, until: .max, heedsClicks: false)
+        case .always, .never: return Outlook(holds: node.pointee.kind == .always, until: .max, dependsOnClicks: false)
         case .not:
             var inner = outlook(Int(node.pointee.left), features, constants)
             inner.holds.toggle()
@@ -39,30 +39,33 @@ extension Code {
             // `decisive` is the result with which one side decides the rule by itself: true for `||`, false for `&&`.
             // The rule cannot change while either side keeps that result.
             let decisive = node.pointee.kind == .or
-            let one = outlook(first, features, constants)
+            let firstOutlook = outlook(first, features, constants)
             // If the first side is decisive and the second depends on clicks, skip the second. The rule is evaluated
             // again when the first side changes, and until then clicks can be ignored.
-            if one.holds == decisive && (one.until == .max || pointer(second).pointee.heedsClicks) { return one }
-            if one.holds == decisive && lasts(first, longerThan: second) { return one }
-            let other = outlook(second, features, constants)
-            switch (one.holds == decisive, other.holds == decisive) {
+            if firstOutlook.holds == decisive && (firstOutlook.until == .max || pointer(second).pointee.dependsOnClicks)
+            {
+                return firstOutlook
+            }
+            if firstOutlook.holds == decisive && lasts(first, longerThan: second) { return firstOutlook }
+            let secondOutlook = outlook(second, features, constants)
+            switch (firstOutlook.holds == decisive, secondOutlook.holds == decisive) {
             // Both sides are decisive, so the result lasts until the later of them changes.
             case (true, true):
                 return Outlook(
-                    holds: decisive, until: max(one.until, other.until),
-                    heedsClicks: one.heedsClicks || other.heedsClicks)
-            case (true, false): return one
-            case (false, true): return other
+                    holds: decisive, until: max(firstOutlook.until, secondOutlook.until),
+                    dependsOnClicks: firstOutlook.dependsOnClicks || secondOutlook.dependsOnClicks)
+            case (true, false): return firstOutlook
+            case (false, true): return secondOutlook
             case (false, false):
                 return Outlook(
-                    holds: !decisive, until: min(one.until, other.until),
-                    heedsClicks: one.heedsClicks || other.heedsClicks)
+                    holds: !decisive, until: min(firstOutlook.until, secondOutlook.until),
+                    dependsOnClicks: firstOutlook.dependsOnClicks || secondOutlook.dependsOnClicks)
             }
         case .compareText:
-            return Outlook(holds: holds(number, features, constants), until: .max, heedsClicks: false)
+            return Outlook(holds: holds(nodeIndex, features, constants), until: .max, dependsOnClicks: false)
         case .compareExact, .compareInexact:
-            return node.pointee.isWhole
-                ? wholeOutlook(node, features, constants) : comparisonOutlook(node, features, constants)
+            return node.pointee.isIntegerComparison
+                ? integerOutlook(node, features, constants) : comparisonOutlook(node, features, constants)
         default: preconditionFailure("expected a condition node of a rule")
         }
     }
@@ -71,30 +74,31 @@ extension Code {
     /// then need not be evaluated. That is so if it changes only when an order leaves one of its windows, and `other`
     /// reads all of those windows too.
     @inline(__always)
-    private func lasts(_ number: Int, longerThan other: Int) -> Bool {
-        let node = pointer(number)
-        let (windows, others) = (node.pointee.windows, pointer(other).pointee.windows)
+    private func lasts(_ nodeIndex: Int, longerThan other: Int) -> Bool {
+        let node = pointer(nodeIndex)
+        let (windows, otherWindows) = (node.pointee.windows, pointer(other).pointee.windows)
         return node.pointee.kind == .compareExact && pointer(other).pointee.kind == .compareExact
-            && node.pointee.mover < 0 && windows != 0 && windows & ~others == 0
+            && node.pointee.timeVaryingNode < 0 && windows != 0 && windows & ~otherWindows == 0
     }
 
-    private func wholeOutlook(
+    private func integerOutlook(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Outlook {
-        var outlook = Outlook(holds: false, until: .max, heedsClicks: node.pointee.heedsClicks)
+        var outlook = Outlook(holds: false, until: .max, dependsOnClicks: node.pointee.dependsOnClicks)
         if node.pointee.windows != 0 {
             outlook.until = nextWindowChange(node.pointee.windows, features, constants)
-        } else if node.pointee.mover >= 0 {
-            let limit = node.pointee.limit
+        } else if node.pointee.timeVaryingNode >= 0 {
+            let threshold = node.pointee.threshold
             outlook.until = crossing(
-                node.pointee.feature, reaches: limit, passes: limit == .max ? .max : limit + 1, node.pointee.comparison,
+                node.pointee.feature, reaches: threshold, passes: threshold == .max ? .max : threshold + 1,
+                node.pointee.comparison,
                 features, constants)
         }
-        if let value = wholeValue(of: node, features) { outlook.holds = wholeHolds(node, value) }
+        if let value = comparedInteger(of: node, features) { outlook.holds = integerHolds(node, value) }
         switch node.pointee.clickEffect {
         case .resets:
             // While the value is below its threshold, a reset to 0 only postpones the change, so the timer can stay.
-            if node.pointee.comparison.putsLeftBelow(if: outlook.holds) { outlook.heedsClicks = false }
+            if node.pointee.comparison.impliesLeftIsNotGreater(if: outlook.holds) { outlook.dependsOnClicks = false }
         case .unaffected, .raises, .raisesIfInOrder: break
         }
         return outlook
@@ -103,11 +107,11 @@ extension Code {
     private func comparisonOutlook(
         _ node: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Outlook {
-        var at = node.pointee.windows == 0 ? Int64.max : nextWindowChange(node.pointee.windows, features, constants)
-        if node.pointee.mover >= 0 { at = min(at, crossing(node, features, constants)) }
+        var until = node.pointee.windows == 0 ? Int64.max : nextWindowChange(node.pointee.windows, features, constants)
+        if node.pointee.timeVaryingNode >= 0 { until = min(until, crossing(node, features, constants)) }
         let holds = comparisonHolds(node, features, constants)
         return Outlook(
-            holds: holds, until: at, heedsClicks: areClicksToBeHeeded(node, holds, features, constants))
+            holds: holds, until: until, dependsOnClicks: canClickChangeResult(node, holds, features, constants))
     }
 
     /// Returns true if a click can change the comparison's result before its timer fires.
@@ -117,40 +121,40 @@ extension Code {
     /// contributes the highest value. So while the feature itself is above its threshold, a click only postpones the
     /// crossing and can be ignored.
     @inline(__always)
-    private func areClicksToBeHeeded(
+    private func canClickChangeResult(
         _ comparison: UnsafePointer<Node>, _ holds: Bool, _ features: Features, _ constants: RuleConstants
     ) -> Bool {
-        guard comparison.pointee.heedsClicks else { return false }
+        guard comparison.pointee.dependsOnClicks else { return false }
         let left = pointer(Int(comparison.pointee.left))
         guard comparison.pointee.kind == .compareInexact, left.pointee.kind == .feature else { return true }
         switch left.pointee.clickEffect {
         case .unaffected, .resets: return true
         case .raises, .raisesIfInOrder:
             let isPostponed =
-                features.activity0 >= 0 && !comparison.pointee.comparison.putsLeftBelow(if: holds)
-                && inexact(Int(comparison.pointee.right), features, constants, at: features.instant) > 0
+                features.activity0 >= 0 && !comparison.pointee.comparison.impliesLeftIsNotGreater(if: holds)
+                && inexact(Int(comparison.pointee.right), features, constants, at: features.time) > 0
             return !isPostponed
         }
     }
 
     /// Returns the time at which the next order leaves one of the windows.
     private func nextWindowChange(_ windows: UInt32, _ features: Features, _ constants: RuleConstants) -> Int64 {
-        if features.dayGoesBack && features.ordersTotal > 0 { return features.dayEnds }
-        var (next, rest) = (Int64.max, windows)
-        while rest != 0 {
-            let window = rest.trailingZeroBitCount
-            rest &= rest - 1
+        if features.dayGoesBack && features.ordersTotal > 0 { return features.dayEndsAt }
+        var (next, remaining) = (Int64.max, windows)
+        while remaining != 0 {
+            let window = remaining.trailingZeroBitCount
+            remaining &= remaining - 1
             // Cache the result, because many rules use the same few windows.
-            if features.windows[window].oldestLeaves == .min {
+            if features.windows[window].oldestExpiresAt == .min {
                 let oldest = features.windows[window].oldestDay
-                let leaves =
+                let expiresAt =
                     oldest == .max
                     ? nil
                     : constants.zone.nextChange(
-                        reaching: oldest + Int64(constants.windows[window]), after: features.instant)
-                features.windows[window].oldestLeaves = leaves ?? .max
+                        reaching: oldest + Int64(constants.windows[window]), after: features.time)
+                features.windows[window].oldestExpiresAt = expiresAt ?? .max
             }
-            next = min(next, features.windows[window].oldestLeaves)
+            next = min(next, features.windows[window].oldestExpiresAt)
         }
         return next
     }
@@ -165,37 +169,37 @@ extension Code {
         // that this needs. Change all three together.
         var target = exact(Int(comparison.pointee.right), features)
         var operation = comparison.pointee.comparison
-        var at = pointer(Int(comparison.pointee.left))
-        while at.pointee.kind != .feature {
+        var node = pointer(Int(comparison.pointee.left))
+        while node.pointee.kind != .feature {
             if target.isAbsent { return .max }
-            if at.pointee.kind == .negate {
+            if node.pointee.kind == .negate {
                 target = -target
                 operation = operation.mirrored
-                at = pointer(Int(at.pointee.left))
+                node = pointer(Int(node.pointee.left))
                 continue
             }
-            let inLeft = pointer(Int(at.pointee.left)).pointee.mover >= 0
-            let other = exact(Int(inLeft ? at.pointee.right : at.pointee.left), features)
+            let inLeft = pointer(Int(node.pointee.left)).pointee.timeVaryingNode >= 0
+            let other = exact(Int(inLeft ? node.pointee.right : node.pointee.left), features)
             if other.isAbsent { return .max }
-            switch at.pointee.kind {
+            switch node.pointee.kind {
             case .add: target = target - other
             case .subtract:
                 target = inLeft ? target + other : other - target
                 if !inLeft { operation = operation.mirrored }
             case .multiply, .divide:
                 if other.numerator == 0 { return .max }
-                target = at.pointee.kind == .multiply ? target / other : target * other
+                target = node.pointee.kind == .multiply ? target / other : target * other
                 if other.numerator < 0 { operation = operation.mirrored }
             default: preconditionFailure("expected an arithmetic node")
             }
-            at = pointer(Int(inLeft ? at.pointee.left : at.pointee.right))
+            node = pointer(Int(inLeft ? node.pointee.left : node.pointee.right))
         }
         if target.isAbsent { return .max }
-        let whole = target.floorAndCeiling
+        let bounds = target.floorAndCeiling
         // `<` and `>=` change at the first integer that reaches the target, `<=` and `>` at the first integer above it,
         // and `==` at both.
         return crossing(
-            at.pointee.feature, reaches: Int64(clamping: whole.ceiling), passes: Int64(clamping: whole.floor + 1),
+            node.pointee.feature, reaches: Int64(clamping: bounds.ceiling), passes: Int64(clamping: bounds.floor + 1),
             operation, features, constants)
     }
 
@@ -212,21 +216,21 @@ extension Code {
         switch feature {
         case .recency:
             if features.ordersTotal == 0 { return .max }
-            let days = Code.nextStep(after: features.recency, reaches: reaches, passes: passes, operation)
+            let days = RuleCode.nextStep(after: features.recency, reaches: reaches, passes: passes, operation)
             var next = Int64.max
             if days < horizon / 86_400_000 {
                 next =
-                    constants.zone.nextChange(reaching: features.lastOrderDay + days, after: features.instant) ?? .max
+                    constants.zone.nextChange(reaching: features.lastOrderDay + days, after: features.time) ?? .max
             }
-            return features.dayGoesBack ? min(next, features.dayEnds) : next
+            return features.dayGoesBack ? min(next, features.dayEndsAt) : next
         case .idle:
-            let elapsed = max(0, features.instant - features.lastEvent)
-            let step = Code.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
+            let elapsed = max(0, features.time - features.lastEvent)
+            let step = RuleCode.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
             return step < horizon ? features.lastEvent + step : .max
         case .sinceOrder:
             if features.ordersTotal == 0 { return .max }
-            let elapsed = max(0, features.instant - features.lastOrder)
-            let step = Code.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
+            let elapsed = max(0, features.time - features.lastOrder)
+            let step = RuleCode.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
             return step < horizon ? features.lastOrder + step : .max
         case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .typicalGap, .activity, .activityTrend:
             preconditionFailure("the feature does not grow with time")
@@ -269,8 +273,8 @@ extension Code {
         case .activityTrend:
             if features.activity0 < 0 { return nil }
             return DecayCurve(
-                start: features.activityAt, value: Code.trendAtReference(features, constants),
-                halvingsPerMillisecond: Code.trendRate(constants))
+                start: features.activityAt, value: RuleCode.trendAtReference(features, constants),
+                halvingsPerMillisecond: RuleCode.trendRate(constants))
         case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
             preconditionFailure("the feature does not decay")
         }
@@ -281,30 +285,30 @@ extension Code {
     private func decayCrossing(
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
-        let featureNode = pointer(Int(comparison.pointee.mover))
+        let featureNode = pointer(Int(comparison.pointee.timeVaryingNode))
         guard let curve = decayCurve(of: featureNode, features, constants) else { return .max }
-        var target = inexact(Int(comparison.pointee.right), features, constants, at: features.instant)
-        var at = pointer(Int(comparison.pointee.left))
-        while at.pointee.kind != .feature {
-            if at.pointee.kind == .negate {
+        var target = inexact(Int(comparison.pointee.right), features, constants, at: features.time)
+        var node = pointer(Int(comparison.pointee.left))
+        while node.pointee.kind != .feature {
+            if node.pointee.kind == .negate {
                 target = -target
-                at = pointer(Int(at.pointee.left))
+                node = pointer(Int(node.pointee.left))
                 continue
             }
-            let inLeft = pointer(Int(at.pointee.left)).pointee.mover >= 0
-            let other = double(ofExact: Int(inLeft ? at.pointee.right : at.pointee.left), features)
-            switch at.pointee.kind {
+            let inLeft = pointer(Int(node.pointee.left)).pointee.timeVaryingNode >= 0
+            let other = double(ofExact: Int(inLeft ? node.pointee.right : node.pointee.left), features)
+            switch node.pointee.kind {
             case .add: target -= other
             case .subtract: target = inLeft ? target + other : other - target
             case .multiply: target /= other
             case .divide: target *= other
             default: preconditionFailure("expected an arithmetic node")
             }
-            at = pointer(Int(inLeft ? at.pointee.left : at.pointee.right))
+            node = pointer(Int(inLeft ? node.pointee.left : node.pointee.right))
         }
         let estimate: Double =
             target > 0 && curve.value > 0 ? Exponential.log2(curve.value / target) / curve.halvingsPerMillisecond : 0
-        return flip(of: comparison, near: estimate, since: curve.start, features, constants)
+        return findFlipTime(of: comparison, near: estimate, since: curve.start, features, constants)
     }
 
     /// Returns the first millisecond at which the result of a decaying comparison differs from its current result.
@@ -312,14 +316,14 @@ extension Code {
     ///
     /// The search evaluates the comparison itself, so it agrees with the comparison's rounding. For example, when a
     /// decaying value is added to a large number, the sum stays the same for many ms.
-    private func flip(
+    private func findFlipTime(
         of comparison: UnsafePointer<Node>, near estimate: Double, since start: Int64, _ features: Features,
         _ constants: RuleConstants
     ) -> Int64 {
-        let now = features.instant
+        let now = features.time
         let holdsNow = inexactHolds(comparison, features, constants, at: now)
-        func hasFlipped(_ instant: Int64) -> Bool {
-            inexactHolds(comparison, features, constants, at: instant) != holdsNow
+        func hasFlipped(_ time: Int64) -> Bool {
+            inexactHolds(comparison, features, constants, at: time) != holdsNow
         }
         // A decaying value only falls, so the result flips at most once. If it is unchanged in the far future, it never
         // flips.

@@ -2,7 +2,7 @@
 //
 // The checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
 
-extension Code {
+extension RuleCode {
     /// Evaluates a wide comparison at `features.time`. It is never inlined, because every other comparison would then
     /// reserve its large stack buffer too.
     @inline(never)
@@ -16,15 +16,15 @@ extension Code {
     }
 
     /// Returns the value of an exact subexpression of a decaying comparison as a Double.
-    func double(ofExact number: Int, _ features: Features) -> Double {
-        let node = pointer(number)
-        if node.pointee.wideLimbs == 0 { return exact(number, features).double }
-        return withArena(node) { wideExact(number, features, &$0).double }
+    func double(ofExact nodeIndex: Int, _ features: Features) -> Double {
+        let node = pointer(nodeIndex)
+        if node.pointee.wideLimbs == 0 { return exact(nodeIndex, features).double }
+        return withArena(node) { wideExact(nodeIndex, features, &$0).double }
     }
 
     /// Returns the value of a wide expression times `scale`, rounded as in Rounding.swift.
-    func wideRounded(_ number: Int, scale: Int64, _ features: Features) -> Int64? {
-        withArena(pointer(number)) { wideExact(number, features, &$0).rounded(scale: scale, &$0) }
+    func wideRounded(_ nodeIndex: Int, scale: Int64, _ features: Features) -> Int64? {
+        withArena(pointer(nodeIndex)) { wideExact(nodeIndex, features, &$0).rounded(scale: scale, &$0) }
     }
 
     /// The size of an arena on the stack, in limbs. It is enough for about ten values. Only longer rules allocate on
@@ -32,8 +32,8 @@ extension Code {
     private static let stackLimbs = 512
 
     private func withArena<Result>(_ node: UnsafePointer<Node>, _ body: (inout WideArena) -> Result) -> Result {
-        if Int(node.pointee.wideLimbs) <= Code.stackLimbs {
-            return withUnsafeTemporaryAllocation(of: UInt64.self, capacity: Code.stackLimbs) { limbs in
+        if Int(node.pointee.wideLimbs) <= RuleCode.stackLimbs {
+            return withUnsafeTemporaryAllocation(of: UInt64.self, capacity: RuleCode.stackLimbs) { limbs in
                 var arena = WideArena(limbs)
                 return body(&arena)
             }
@@ -44,9 +44,9 @@ extension Code {
         return body(&arena)
     }
 
-    private func wideExact(_ number: Int, _ features: Features, _ arena: inout WideArena) -> WideExact {
-        let node = pointer(number)
-        if node.pointee.wideLimbs == 0 { return WideExact(exact(number, features), &arena) }
+    private func wideExact(_ nodeIndex: Int, _ features: Features, _ arena: inout WideArena) -> WideExact {
+        let node = pointer(nodeIndex)
+        if node.pointee.wideLimbs == 0 { return WideExact(exact(nodeIndex, features), &arena) }
         let left = wideExact(Int(node.pointee.left), features, &arena)
         if node.pointee.kind == .negate { return -left }
         let right = wideExact(Int(node.pointee.right), features, &arena)
@@ -67,36 +67,37 @@ extension Code {
         withArena(comparison) { arena in
             var target = wideExact(Int(comparison.pointee.right), features, &arena)
             var operation = comparison.pointee.comparison
-            var at = nodes[Int(comparison.pointee.left)]
-            while at.kind != .feature {
-                if at.kind == .negate {
+            var node = nodes[Int(comparison.pointee.left)]
+            while node.kind != .feature {
+                if node.kind == .negate {
                     target = -target
                     operation = operation.mirrored
-                    at = nodes[Int(at.left)]
+                    node = nodes[Int(node.left)]
                     continue
                 }
-                let inLeft = nodes[Int(at.left)].mover >= 0
-                let other = wideExact(Int(inLeft ? at.right : at.left), features, &arena)
+                let inLeft = nodes[Int(node.left)].timeVaryingNode >= 0
+                let other = wideExact(Int(inLeft ? node.right : node.left), features, &arena)
                 // There is no crossing if an operand is absent, because the comparison is then always false, or if a
                 // factor is 0, because time then has no effect.
                 if other.isAbsent { return .max }
-                switch at.kind {
+                switch node.kind {
                 case .add: target = .sum(target, -other, &arena)
                 case .subtract:
                     target = .sum(inLeft ? target : -target, other, &arena)
                     if !inLeft { operation = operation.mirrored }
                 case .multiply, .divide:
                     if other.numerator.isZero { return .max }
-                    target = at.kind == .multiply ? .quotient(target, other, &arena) : .product(target, other, &arena)
+                    target = node.kind == .multiply ? .quotient(target, other, &arena) : .product(target, other, &arena)
                     if other.numerator.isNegative { operation = operation.mirrored }
                 default: preconditionFailure("expected an arithmetic node")
                 }
-                at = nodes[Int(inLeft ? at.left : at.right)]
+                node = nodes[Int(inLeft ? node.left : node.right)]
             }
             if target.isAbsent { return .max }
             let (floor, ceiling) = target.floorAndCeiling(arena)
             return crossing(
-                at.feature, reaches: Int64(clamping: ceiling), passes: Int64(clamping: floor + 1), operation, features,
+                node.feature, reaches: Int64(clamping: ceiling), passes: Int64(clamping: floor + 1), operation,
+                features,
                 constants)
         }
     }

@@ -6,15 +6,15 @@ extension Exact {
     func rounded(scale: Int64) -> Int64? {
         if isAbsent { return nil }
         let divisor = denominator.magnitude
-        let (whole, rest) = numerator.magnitude.quotientAndRemainder(dividingBy: divisor)
+        let (whole, remainder) = numerator.magnitude.quotientAndRemainder(dividingBy: divisor)
         // The result would not fit in Int64, and the product below might overflow.
         if whole > UInt128(Int64.max) { return nil }
         var magnitude = whole * UInt128(scale)
-        if rest != 0 {
-            let (part, left) = divisor.dividingFullWidth(rest.multipliedFullWidth(by: UInt128(scale)))
+        if remainder != 0 {
+            let (part, scaledRemainder) = divisor.dividingFullWidth(remainder.multipliedFullWidth(by: UInt128(scale)))
             magnitude += part
-            let toNext = divisor - left
-            if left > toNext || (left == toNext && magnitude % 2 != 0) { magnitude += 1 }
+            let toNext = divisor - scaledRemainder
+            if scaledRemainder > toNext || (scaledRemainder == toNext && magnitude % 2 != 0) { magnitude += 1 }
         }
         guard let short = Int64(exactly: magnitude) else { return nil }
         return numerator < 0 ? -short : short

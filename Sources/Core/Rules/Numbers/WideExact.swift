@@ -53,9 +53,9 @@ struct WideExact {
     var double: Double {
         if isAbsent { return .nan }
         if numerator.isZero { return 0 }
-        let (above, below) = (numerator.highest, denominator.highest)
-        let ratio = Double(above.significand) / Double(below.significand)
-        let exponent = min(max(above.exponent - below.exponent, -1_100), 1_100)
+        let (top, bottom) = (numerator.leadingBits, denominator.leadingBits)
+        let ratio = Double(top.significand) / Double(bottom.significand)
+        let exponent = min(max(top.exponent - bottom.exponent, -1_100), 1_100)
         let value = min(Double(sign: .plus, exponent: exponent, significand: ratio), .greatestFiniteMagnitude)
         return numerator.isNegative ? -value : value
     }
@@ -68,8 +68,8 @@ struct WideExact {
     func floorAndCeiling(_ arena: WideArena) -> (floor: Int128, ceiling: Int128) {
         let magnitude = numerator.isNegative ? -numerator : numerator
         let quotient = quotient(of: magnitude, bits: WideExact.quotientBits, arena)
-        let beyond: Int128 = compare(quotient, magnitude, arena) == 0 ? 0 : 1
-        return numerator.isNegative ? (-quotient - beyond, -quotient) : (quotient, quotient + beyond)
+        let roundUp: Int128 = compare(quotient, magnitude, arena) == 0 ? 0 : 1
+        return numerator.isNegative ? (-quotient - roundUp, -quotient) : (quotient, quotient + roundUp)
     }
 
     /// Returns the sign of denominator × `quotient` - `magnitude`.

@@ -9,7 +9,7 @@ struct WideArena {
 
     init(_ limbs: UnsafeMutableBufferPointer<UInt64>) { self.limbs = limbs }
 
-    mutating func take(_ count: Int) -> UnsafeMutableBufferPointer<UInt64> {
+    mutating func allocate(_ count: Int) -> UnsafeMutableBufferPointer<UInt64> {
         precondition(used + count <= limbs.count, "the rule needs more arena memory than the checker computed")
         defer { used += count }
         return UnsafeMutableBufferPointer(rebasing: limbs[used..<used + count])
@@ -33,7 +33,7 @@ struct WideInteger {
     }
 
     init(_ value: Int128, _ arena: inout WideArena) {
-        let limbs = arena.take(2)
+        let limbs = arena.allocate(2)
         limbs[0] = UInt64(truncatingIfNeeded: value.magnitude)
         limbs[1] = UInt64(truncatingIfNeeded: value.magnitude >> 64)
         self.init(limbs, isNegative: value < 0)
@@ -46,7 +46,7 @@ struct WideInteger {
     }
 
     static func product(_ a: WideInteger, _ b: WideInteger, _ arena: inout WideArena) -> WideInteger {
-        let result = arena.take(a.limbs.count + b.limbs.count)
+        let result = arena.allocate(a.limbs.count + b.limbs.count)
         result.initialize(repeating: 0)
         for i in 0..<a.limbs.count {
             var carry: UInt64 = 0
@@ -71,7 +71,7 @@ struct WideInteger {
     /// Returns |a| + |b| with the sign of `a`.
     private static func addMagnitudes(_ a: WideInteger, _ b: WideInteger, _ arena: inout WideArena) -> WideInteger {
         let count = max(a.limbs.count, b.limbs.count)
-        let result = arena.take(count + 1)
+        let result = arena.allocate(count + 1)
         var carry: UInt64 = 0
         for i in 0..<count {
             let (first, carry1) = a.limb(i).addingReportingOverflow(b.limb(i))
@@ -86,7 +86,7 @@ struct WideInteger {
     /// Returns |a| - |b| with the sign of `a`. It requires |a| >= |b|.
     private static func subtractMagnitudes(_ a: WideInteger, _ b: WideInteger, _ arena: inout WideArena) -> WideInteger
     {
-        let result = arena.take(a.limbs.count)
+        let result = arena.allocate(a.limbs.count)
         var borrow: UInt64 = 0
         for i in 0..<a.limbs.count {
             let (first, borrow1) = a.limbs[i].subtractingReportingOverflow(b.limb(i))
@@ -114,7 +114,7 @@ struct WideInteger {
     }
 
     /// The magnitude as `significand` × 2^`exponent`, truncated to its 64 most significant bits.
-    var highest: (significand: UInt64, exponent: Int) {
+    var leadingBits: (significand: UInt64, exponent: Int) {
         guard let top = limbs.last else { return (0, 0) }
         let shift = top.leadingZeroBitCount
         let below = limbs.count > 1 && shift > 0 ? limbs[limbs.count - 2] >> UInt64(64 - shift) : 0

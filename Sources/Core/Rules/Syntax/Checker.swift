@@ -4,7 +4,7 @@ import Model
 
 /// Values of up to this many bits are computed in Int128, which leaves one bit for the sign and one for the carry of a
 /// sum. A node that may need more is marked as wide.
-private let mostNarrowBits = 126
+private let maxNarrowBits = 126
 
 extension Parser {
     mutating func constant(_ value: Int64, _ type: ValueType, offset: Int) -> Int32 {
@@ -15,15 +15,17 @@ extension Parser {
     }
 
     mutating func literal(_ digits: String, offset: Int) throws(RuleProblem) -> Int32 {
-        let most = Limits.literalDigits
-        guard let decimal = try? Decimal(digits), decimal.scale <= most, decimal.scale >= -most else {
-            throw RuleProblem(offset: offset, message: "the number has too many digits: at most \(most) are allowed")
+        let maxDigits = Limits.literalDigits
+        guard let decimal = try? Decimal(digits), decimal.scale <= maxDigits, decimal.scale >= -maxDigits else {
+            throw RuleProblem(
+                offset: offset, message: "the number has too many digits: at most \(maxDigits) are allowed")
         }
         var numerator = Int128(decimal.coefficient)
         var denominator: Int128 = 1
         for _ in 0..<abs(decimal.scale) { if decimal.scale > 0 { denominator *= 10 } else { numerator *= 10 } }
         guard numerator < 1 << 62 else {
-            throw RuleProblem(offset: offset, message: "the number is too large: at most \(most) digits are allowed")
+            throw RuleProblem(
+                offset: offset, message: "the number is too large: at most \(maxDigits) digits are allowed")
         }
         var node = Node(.constant, .number, offset: offset)
         node.constant = Exact(numerator: numerator, denominator: denominator)
@@ -47,7 +49,7 @@ extension Parser {
         }
         switch descriptor.argument {
         case .absent: break
-        case .window: node.index = try windowNumber(window ?? 0, offset: offset)
+        case .window: node.index = try windowIndex(window ?? 0, offset: offset)
         case .halfLife: node.index = try halfLifeIndex(window ?? 0, name: descriptor.name, offset: offset)
         }
         switch descriptor.timeBehaviour {
@@ -55,22 +57,23 @@ extension Parser {
         case .windowed: node.windows = 1 << UInt32(node.index)
         case .growing, .decaying:
             // A query is evaluated once and needs no timer. `nodes.count` is the index that this node is about to get.
-            if scope.question == nil { node.mover = Int32(nodes.count) }
+            if scope.query == nil { node.timeVaryingNode = Int32(nodes.count) }
         }
         return append(node)
     }
 
     private func halfLifeIndex(_ milliseconds: Int64, name: String, offset: Int) throws(RuleProblem) -> Int32 {
         guard let index = scope.halfLives.firstIndex(of: milliseconds) else {
-            let kept = scope.halfLives.map { "\(name)(\($0 / 86_400_000)d)" }.joined(separator: " and ")
+            let available = scope.halfLives.map { "\(name)(\($0 / 86_400_000)d)" }.joined(separator: " and ")
             throw RuleProblem(
-                offset: offset, message: "activity is only available for the half-lives in activity.half_lives: \(kept)"
+                offset: offset,
+                message: "activity is only available for the half-lives in activity.half_lives: \(available)"
             )
         }
         return Int32(index)
     }
 
-    private mutating func windowNumber(_ milliseconds: Int64, offset: Int) throws(RuleProblem) -> Int32 {
+    private mutating func windowIndex(_ milliseconds: Int64, offset: Int) throws(RuleProblem) -> Int32 {
         let day = CivilTime.millisecondsPerDay
         guard milliseconds > 0, milliseconds % day == 0, milliseconds / day <= Int64(Limits.windowDays) else {
             throw RuleProblem(
@@ -78,13 +81,14 @@ extension Parser {
         }
         let days = Int(milliseconds / day)
         if let known = scope.windows.firstIndex(of: days) { return Int32(known) }
-        if let history = scope.question?.history, days > history {
+        if let retentionDays = scope.query?.retentionDays, days > retentionDays {
             throw RuleProblem(
-                offset: offset, message: "orders are kept for \(history) days: use a window of at most \(history)d")
+                offset: offset,
+                message: "orders are kept for \(retentionDays) days: use a window of at most \(retentionDays)d")
         }
-        let most = scope.question == nil ? Limits.windows : Limits.questionWindows
-        guard scope.windows.count < most else {
-            throw RuleProblem(offset: offset, message: "there are more than \(most) different windows")
+        let maxWindows = scope.query == nil ? Limits.windows : Limits.queryWindows
+        guard scope.windows.count < maxWindows else {
+            throw RuleProblem(offset: offset, message: "there are more than \(maxWindows) different windows")
         }
         scope.windows.append(days)
         return Int32(scope.windows.count - 1)
@@ -107,11 +111,12 @@ extension Parser {
         return append(node)
     }
 
-    private func expect(_ type: ValueType, _ operand: Int32, of user: String) throws(RuleProblem) {
+    private func expect(_ type: ValueType, _ operand: Int32, of operatorName: String) throws(RuleProblem) {
         let node = nodes[Int(operand)]
         if node.type != type {
             throw RuleProblem(
-                offset: Int(node.offset), message: "\(user) needs \(type.article), but this is \(node.type.article)")
+                offset: Int(node.offset),
+                message: "\(operatorName) needs \(type.nounPhrase), but this is \(node.type.nounPhrase)")
         }
     }
 
@@ -119,7 +124,7 @@ extension Parser {
         let inner = nodes[Int(operand)]
         guard inner.type != .boolean && inner.type != .text else {
             throw RuleProblem(
-                offset: Int(inner.offset), message: "'-' needs a number, but this is \(inner.type.article)")
+                offset: Int(inner.offset), message: "'-' needs a number, but this is \(inner.type.nounPhrase)")
         }
         if inner.kind == .constant {
             nodes[Int(operand)].constant = -inner.constant
@@ -133,7 +138,7 @@ extension Parser {
     }
 
     /// Converts a number literal that is used as money to minor units of the base currency.
-    private mutating func asMoney(_ operand: Int32) {
+    private mutating func convertLiteralToMoney(_ operand: Int32) {
         guard nodes[Int(operand)].isLiteral, nodes[Int(operand)].type == .number else { return }
         var scale: Int128 = 1
         for _ in 0..<scope.currencyExponent { scale *= 10 }
@@ -142,18 +147,18 @@ extension Parser {
         nodes[Int(operand)].type = .money
     }
 
-    private mutating func alike(_ left: Int32, _ right: Int32) {
-        if nodes[Int(left)].type == .money { asMoney(right) }
-        if nodes[Int(right)].type == .money { asMoney(left) }
+    private mutating func unifyMoneyTypes(_ left: Int32, _ right: Int32) {
+        if nodes[Int(left)].type == .money { convertLiteralToMoney(right) }
+        if nodes[Int(right)].type == .money { convertLiteralToMoney(left) }
     }
 
-    private func operands(_ left: Int32, _ right: Int32) -> String {
-        "\(nodes[Int(left)].type.article) and \(nodes[Int(right)].type.article)"
+    private func describeOperands(_ left: Int32, _ right: Int32) -> String {
+        "\(nodes[Int(left)].type.nounPhrase) and \(nodes[Int(right)].type.nounPhrase)"
     }
 
     mutating func arithmetic(_ kind: Node.Kind, _ left: Int32, _ right: Int32, offset: Int) throws(RuleProblem) -> Int32
     {
-        if kind != .multiply && !(kind == .divide && nodes[Int(right)].isLiteral) { alike(left, right) }
+        if kind != .multiply && !(kind == .divide && nodes[Int(right)].isLiteral) { unifyMoneyTypes(left, right) }
         let (a, b) = (nodes[Int(left)], nodes[Int(right)])
         let type: ValueType
         switch kind {
@@ -162,7 +167,7 @@ extension Parser {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "'\(kind == .add ? "+" : "-")' needs two values of the same type, but these are \(operands(left, right))"
+                        "'\(kind == .add ? "+" : "-")' needs two values of the same type, but these are \(describeOperands(left, right))"
                 )
             }
             type = a.type
@@ -173,27 +178,31 @@ extension Parser {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "'*' multiplies a number, an amount or a duration by a number, but these are \(operands(left, right))"
+                        "'*' multiplies a number, an amount or a duration by a number, but these are \(describeOperands(left, right))"
                 )
             }
             type = a.type == .number ? b.type : a.type
         default:
-            let countable = a.type != .boolean && a.type != .text
-            guard countable, b.type == .number || a.type == b.type else {
+            let isNumeric = a.type != .boolean && a.type != .text
+            guard isNumeric, b.type == .number || a.type == b.type else {
                 throw RuleProblem(
                     offset: offset,
                     message:
-                        "'/' divides a number, an amount or a duration by a number or by a value of the same type, but these are \(operands(left, right))"
+                        "'/' divides a number, an amount or a duration by a number or by a value of the same type, but these are \(describeOperands(left, right))"
                 )
             }
             type = b.type == .number ? a.type : .number
-            if b.mover >= 0 { throw unpredictable(b.mover, "is used as a divisor", offset: offset) }
+            if b.timeVaryingNode >= 0 {
+                throw unpredictableChangeProblem(b.timeVaryingNode, "is used as a divisor", offset: offset)
+            }
         }
-        if a.mover >= 0 && b.mover >= 0 { throw twoMovers(a.mover, b.mover) }
+        if a.timeVaryingNode >= 0 && b.timeVaryingNode >= 0 {
+            throw twoTimeVaryingFeaturesProblem(a.timeVaryingNode, b.timeVaryingNode)
+        }
         var node = Node(kind, type, offset: offset)
         (node.left, node.right) = (left, right)
         node.isInexact = a.isInexact || b.isInexact
-        node.mover = max(a.mover, b.mover)
+        node.timeVaryingNode = max(a.timeVaryingNode, b.timeVaryingNode)
         node.windows = a.windows | b.windows
         if !node.isInexact {
             (node.numeratorBits, node.denominatorBits) = Parser.bits(kind, a, b)
@@ -218,7 +227,7 @@ extension Parser {
     }
 
     private static func isNarrow(_ node: Node) -> Bool {
-        max(node.numeratorBits, node.denominatorBits) <= mostNarrowBits
+        max(node.numeratorBits, node.denominatorBits) <= maxNarrowBits
     }
 
     /// Returns the number of limbs that is enough to evaluate `top` or to solve it for its time-varying feature.
@@ -227,29 +236,29 @@ extension Parser {
     /// total of those lengths plus one bit for each sum, and no operation allocates more than four such integers.
     private func wideLimbs(for top: Node) -> Int32 {
         var (parts, bits) = (0, 0)
-        var open = [top]
-        while let node = open.popLast() {
+        var pending = [top]
+        while let node = pending.popLast() {
             parts += 1
             bits += 1
             switch node.kind {
             case .constant, .feature: bits += max(node.numeratorBits, node.denominatorBits)
-            default: open += [node.left, node.right].filter { $0 >= 0 }.map { nodes[Int($0)] }
+            default: pending += [node.left, node.right].filter { $0 >= 0 }.map { nodes[Int($0)] }
             }
         }
         return Int32((parts + 1) * 4 * (bits / 64 + 3))
     }
 
-    private func name(of mover: Int32) -> String { nodes[Int(mover)].feature.descriptor.name }
+    private func name(of timeVaryingNode: Int32) -> String { nodes[Int(timeVaryingNode)].feature.descriptor.name }
 
-    private func unpredictable(_ mover: Int32, _ reason: String, offset: Int) -> RuleProblem {
+    private func unpredictableChangeProblem(_ timeVaryingNode: Int32, _ reason: String, offset: Int) -> RuleProblem {
         RuleProblem(
             offset: offset,
             message:
-                "cannot compute when this condition changes: '\(name(of: mover))' changes with time and \(reason)"
+                "cannot compute when this condition changes: '\(name(of: timeVaryingNode))' changes with time and \(reason)"
         )
     }
 
-    private func twoMovers(_ a: Int32, _ b: Int32) -> RuleProblem {
+    private func twoTimeVaryingFeaturesProblem(_ a: Int32, _ b: Int32) -> RuleProblem {
         RuleProblem(
             offset: Int(nodes[Int(max(a, b))].offset),
             message:
@@ -260,34 +269,38 @@ extension Parser {
     mutating func compare(_ comparison: Comparison, _ left: Int32, _ right: Int32, symbol: String, offset: Int)
         throws(RuleProblem) -> Int32
     {
-        alike(left, right)
+        unifyMoneyTypes(left, right)
         let (a, b) = (nodes[Int(left)], nodes[Int(right)])
         guard a.type == b.type else {
             throw RuleProblem(
                 offset: offset,
-                message: "'\(symbol)' needs two values of the same type, but these are \(operands(left, right))")
+                message: "'\(symbol)' needs two values of the same type, but these are \(describeOperands(left, right))"
+            )
         }
         guard a.type != .boolean else {
             throw RuleProblem(
                 offset: offset, message: "conditions cannot be compared with '\(symbol)': join them with '&&' or '||'")
         }
         if a.type == .text { return try compareText(comparison, left, right, symbol: symbol, offset: offset) }
-        if a.mover >= 0 && b.mover >= 0 { throw twoMovers(a.mover, b.mover) }
+        if a.timeVaryingNode >= 0 && b.timeVaryingNode >= 0 {
+            throw twoTimeVaryingFeaturesProblem(a.timeVaryingNode, b.timeVaryingNode)
+        }
         var node = Node(a.isInexact || b.isInexact ? .compareInexact : .compareExact, .boolean, offset: offset)
-        let exchange = b.mover >= 0
-        (node.left, node.right) = exchange ? (right, left) : (left, right)
-        node.comparison = exchange ? comparison.mirrored : comparison
-        node.mover = max(a.mover, b.mover)
+        let swapsSides = b.timeVaryingNode >= 0
+        (node.left, node.right) = swapsSides ? (right, left) : (left, right)
+        node.comparison = swapsSides ? comparison.mirrored : comparison
+        node.timeVaryingNode = max(a.timeVaryingNode, b.timeVaryingNode)
         node.windows = a.windows | b.windows
         if node.kind == .compareInexact {
             if comparison == .equal || comparison == .notEqual {
-                if node.mover < 0 {
+                if node.timeVaryingNode < 0 {
                     throw RuleProblem(
                         offset: offset, message: "a decaying value cannot be tested for equality: use '<' or '>='")
                 }
-                throw unpredictable(node.mover, "cannot be tested for equality: use '<' or '>='", offset: offset)
+                throw unpredictableChangeProblem(
+                    node.timeVaryingNode, "cannot be tested for equality: use '<' or '>='", offset: offset)
             }
-        } else if a.wideLimbs > 0 || b.wideLimbs > 0 || !solvesNarrow(node) {
+        } else if a.wideLimbs > 0 || b.wideLimbs > 0 || !canSolveInInt128(node) {
             node.wideLimbs = wideLimbs(for: node)
         }
         return append(node)
@@ -319,27 +332,27 @@ extension Parser {
 
     /// Returns true if every intermediate value fits in Int128 when NextChange.swift solves the comparison for its
     /// time-varying feature.
-    private func solvesNarrow(_ comparison: Node) -> Bool {
+    private func canSolveInInt128(_ comparison: Node) -> Bool {
         var target = nodes[Int(comparison.right)]
-        var at = nodes[Int(comparison.left)]
-        let crossed = max(at.numeratorBits + target.denominatorBits, target.numeratorBits + at.denominatorBits)
-        if crossed > mostNarrowBits { return false }
-        while comparison.mover >= 0, at.kind != .feature {
-            if at.kind == .negate {
-                at = nodes[Int(at.left)]
+        var node = nodes[Int(comparison.left)]
+        let crossed = max(node.numeratorBits + target.denominatorBits, target.numeratorBits + node.denominatorBits)
+        if crossed > maxNarrowBits { return false }
+        while comparison.timeVaryingNode >= 0, node.kind != .feature {
+            if node.kind == .negate {
+                node = nodes[Int(node.left)]
                 continue
             }
-            let inLeft = nodes[Int(at.left)].mover >= 0
-            let other = nodes[Int(inLeft ? at.right : at.left)]
+            let inLeft = nodes[Int(node.left)].timeVaryingNode >= 0
+            let other = nodes[Int(inLeft ? node.right : node.left)]
             let inverse: Node.Kind
-            switch at.kind {
+            switch node.kind {
             case .add, .subtract: inverse = .add
             case .multiply: inverse = .divide
             default: inverse = .multiply
             }
             (target.numeratorBits, target.denominatorBits) = Parser.bits(inverse, target, other)
             if !Parser.isNarrow(target) { return false }
-            at = nodes[Int(inLeft ? at.left : at.right)]
+            node = nodes[Int(inLeft ? node.left : node.right)]
         }
         return true
     }

@@ -32,7 +32,7 @@ struct Token {
 struct Lexer {
     private let bytes: [UInt8]
     /// The byte offset just after the last token that was returned.
-    private(set) var at = 0
+    private(set) var position = 0
 
     init(_ text: String) { bytes = Array(text.utf8) }
 
@@ -44,33 +44,34 @@ struct Lexer {
     private static let symbols = ["&&", "||", "==", "!=", "<=", ">=", "<", ">", "!", "+", "-", "*", "/", "(", ")", ","]
 
     mutating func next() throws(RuleProblem) -> Token {
-        skipBlanks()
-        let start = at
-        guard at < bytes.count else { return Token(kind: .end, offset: start) }
-        let byte = bytes[at]
+        skipWhitespace()
+        let start = position
+        guard position < bytes.count else { return Token(kind: .end, offset: start) }
+        let byte = bytes[position]
         if isLetter(byte) { return Token(kind: .name(takeWord()), offset: start) }
         if isDigit(byte) { return Token(kind: try number(from: start), offset: start) }
         if byte == 0x22 || byte == 0x27 { return Token(kind: .text(try quoted(by: byte)), offset: start) }
-        for symbol in Lexer.symbols where bytes[at...].starts(with: symbol.utf8) {
-            at += symbol.utf8.count
+        for symbol in Lexer.symbols where bytes[position...].starts(with: symbol.utf8) {
+            position += symbol.utf8.count
             return Token(kind: .symbol(symbol), offset: start)
         }
-        let shown = String(decoding: bytes[start...].prefix(while: { $0 >= 0x80 }), as: UTF8.self)
-        let what = shown.isEmpty ? String(UnicodeScalar(byte)) : String(shown.prefix(1))
-        if what == "=" { throw RuleProblem(offset: start, message: "'=' is not an operator: write '=='") }
-        if what == "&" || what == "|" {
-            throw RuleProblem(offset: start, message: "'\(what)' is not an operator: write '\(what)\(what)'")
+        let nonASCII = String(decoding: bytes[start...].prefix(while: { $0 >= 0x80 }), as: UTF8.self)
+        let character = nonASCII.isEmpty ? String(UnicodeScalar(byte)) : String(nonASCII.prefix(1))
+        if character == "=" { throw RuleProblem(offset: start, message: "'=' is not an operator: write '=='") }
+        if character == "&" || character == "|" {
+            throw RuleProblem(
+                offset: start, message: "'\(character)' is not an operator: write '\(character)\(character)'")
         }
-        throw RuleProblem(offset: start, message: "unexpected character '\(what)'")
+        throw RuleProblem(offset: start, message: "unexpected character '\(character)'")
     }
 
     /// Skips whitespace, including the non-breaking spaces that appear in rules copied from a web page.
-    private mutating func skipBlanks() {
-        while at < bytes.count {
-            if [0x20, 0x09, 0x0A, 0x0D].contains(bytes[at]) {
-                at += 1
-            } else if bytes[at...].starts(with: "\u{A0}".utf8) {
-                at += 2
+    private mutating func skipWhitespace() {
+        while position < bytes.count {
+            if [0x20, 0x09, 0x0A, 0x0D].contains(bytes[position]) {
+                position += 1
+            } else if bytes[position...].starts(with: "\u{A0}".utf8) {
+                position += 2
             } else {
                 return
             }
@@ -84,28 +85,28 @@ struct Lexer {
     private func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
 
     private mutating func takeWord() -> String {
-        let start = at
-        while at < bytes.count, isLetter(bytes[at]) || isDigit(bytes[at]) { at += 1 }
-        return String(decoding: bytes[start..<at], as: UTF8.self)
+        let start = position
+        while position < bytes.count, isLetter(bytes[position]) || isDigit(bytes[position]) { position += 1 }
+        return String(decoding: bytes[start..<position], as: UTF8.self)
     }
 
     private mutating func number(from start: Int) throws(RuleProblem) -> Token.Kind {
-        while at < bytes.count, isDigit(bytes[at]) { at += 1 }
-        let whole = at
-        if at + 1 < bytes.count, bytes[at] == 0x2E, isDigit(bytes[at + 1]) {
-            at += 1
-            while at < bytes.count, isDigit(bytes[at]) { at += 1 }
+        while position < bytes.count, isDigit(bytes[position]) { position += 1 }
+        let integerEnd = position
+        if position + 1 < bytes.count, bytes[position] == 0x2E, isDigit(bytes[position + 1]) {
+            position += 1
+            while position < bytes.count, isDigit(bytes[position]) { position += 1 }
         }
-        let digits = String(decoding: bytes[start..<at], as: UTF8.self)
-        guard at < bytes.count, isLetter(bytes[at]) else { return .number(digits) }
-        let unitOffset = at
+        let digits = String(decoding: bytes[start..<position], as: UTF8.self)
+        guard position < bytes.count, isLetter(bytes[position]) else { return .number(digits) }
+        let unitOffset = position
         let unit = takeWord()
         guard let scale = Lexer.units.first(where: { $0.0 == unit })?.1 else {
             throw RuleProblem(
                 offset: unitOffset,
                 message: "unknown time unit '\(unit)': write one of ms, s, m, h, d, w after the number")
         }
-        guard whole == unitOffset, let count = Int64(digits) else {
+        guard integerEnd == unitOffset, let count = Int64(digits) else {
             throw RuleProblem(offset: start, message: "a duration must be a whole number and a unit, such as 36h")
         }
         let (value, overflow) = count.multipliedReportingOverflow(by: scale)
@@ -116,18 +117,18 @@ struct Lexer {
     }
 
     private mutating func quoted(by quote: UInt8) throws(RuleProblem) -> String {
-        let start = at
-        at += 1
-        while at < bytes.count, bytes[at] != quote {
-            if bytes[at] == 0x5C {
-                throw RuleProblem(offset: at, message: "a string in a rule cannot contain backslash escapes")
+        let start = position
+        position += 1
+        while position < bytes.count, bytes[position] != quote {
+            if bytes[position] == 0x5C {
+                throw RuleProblem(offset: position, message: "a string in a rule cannot contain backslash escapes")
             }
-            at += 1
+            position += 1
         }
-        guard at < bytes.count else {
+        guard position < bytes.count else {
             throw RuleProblem(offset: start, message: "the string that starts here has no closing quote")
         }
-        defer { at += 1 }
-        return String(decoding: bytes[start + 1..<at], as: UTF8.self)
+        defer { position += 1 }
+        return String(decoding: bytes[start + 1..<position], as: UTF8.self)
     }
 }

@@ -5,7 +5,7 @@
 package enum ValueType: UInt8, BitwiseCopyable, Sendable {
     case boolean, number, money, duration, text
 
-    package var article: String {
+    package var nounPhrase: String {
         switch self {
         case .boolean: "a condition"
         case .number: "a number"
@@ -44,7 +44,7 @@ package enum Comparison: UInt8, Sendable {
     /// Returns true if the result `holds` implies that the left side is not greater than the right. That is the case
     /// when `a < b` is true, or when `a > b` is false.
     @inline(__always)
-    func putsLeftBelow(if holds: Bool) -> Bool {
+    func impliesLeftIsNotGreater(if holds: Bool) -> Bool {
         switch self {
         case .less, .lessOrEqual: holds
         case .greater, .greaterOrEqual: !holds
@@ -95,15 +95,15 @@ package struct Node: Sendable {
     var isInexact = false
     /// The node index of the expression's growing or decaying feature, or -1 if it has none. It can have at most one.
     /// Windowed features do not count.
-    var mover: Int32 = -1
+    var timeVaryingNode: Int32 = -1
     /// Bit n is set if the expression reads window n.
     var windows: UInt32 = 0
     /// True if the node compares an integer feature (`feature`, `index`) with the constant `threshold`. This is the
     /// fast path.
-    var isWhole = false
-    var limit: Int64 = 0
+    var isIntegerComparison = false
+    var threshold: Int64 = 0
     /// True if a click can change a feature in the expression.
-    var heedsClicks = false
+    var dependsOnClicks = false
     /// The relative cost of a condition. Cheaper conditions are evaluated first, and those that depend on clicks last.
     var cost: UInt8 = 0
     /// True for a number literal, which the checker may convert to money.

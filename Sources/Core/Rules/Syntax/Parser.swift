@@ -16,7 +16,7 @@ package struct RuleScope {
     /// The string constants and rung names, each stored once. Nodes refer to them by index.
     package var texts: [String]
     /// Set when a query is compiled, and nil for a rule in the configuration.
-    var question: QueryScope?
+    var query: QueryScope?
 
     package init(
         windows: [Int] = [], halfLives: [Int64], currencyExponent: Int, ladders: [(name: String, rungs: [String])] = [],
@@ -30,7 +30,7 @@ package struct RuleScope {
         self.texts = texts
     }
 
-    mutating func number(ofText text: String) -> Int32 {
+    mutating func index(ofText text: String) -> Int32 {
         if let known = texts.firstIndex(of: text) { return Int32(known) }
         texts.append(text)
         return Int32(texts.count - 1)
@@ -43,11 +43,11 @@ struct QueryScope {
     /// The names of the warnings that `warned` accepts.
     var warnings: [String]
     /// The number of days for which orders are kept.
-    var history: Int
+    var retentionDays: Int
 }
 
 /// The kind of expression that the caller expects.
-package enum Expected: Sendable {
+package enum ExpressionKind: Sendable {
     case condition
     /// A number, an amount or a duration. `orLadder` also allows a ladder, for sorting customers by rung.
     case value(orLadder: Bool)
@@ -58,7 +58,7 @@ struct Parser {
     private var token: Token
     private var depth = 0
     /// The byte offset at which the previous token ends.
-    private var end = 0
+    private var previousTokenEnd = 0
     /// The node and the byte range of every comparison, in source order.
     private(set) var comparisons: [(node: Int32, bytes: Range<Int>)] = []
     var scope: RuleScope
@@ -74,11 +74,11 @@ struct Parser {
     }
 
     /// Parses the whole text. Afterwards the last node is the root.
-    mutating func parse(_ expected: Expected) throws(RuleProblem) {
+    mutating func parse(_ expected: ExpressionKind) throws(RuleProblem) {
         if token.kind == .end {
             throw RuleProblem(offset: 0, message: "the rule is empty: write a condition or 'true'")
         }
-        let root = try either()
+        let root = try parseOr()
         guard token.kind == .end else {
             let symbol = ["and": "&&", "or": "||"].first { token.kind == .name($0.key) }?.value
             let hint = symbol.map { ": write '\($0)'" } ?? ""
@@ -89,27 +89,27 @@ struct Parser {
         try check(nodes[Int(root)], expected)
     }
 
-    private func check(_ root: Node, _ expected: Expected) throws(RuleProblem) {
+    private func check(_ root: Node, _ expected: ExpressionKind) throws(RuleProblem) {
         switch expected {
         case .condition:
             if root.type == .boolean { return }
             throw RuleProblem(
                 offset: Int(root.offset),
-                message: "the rule is \(root.type.article), not a condition: compare it with something")
+                message: "the rule is \(root.type.nounPhrase), not a condition: compare it with something")
         case .value(let orLadder):
             if root.type != .boolean && (root.type != .text || orLadder && root.kind == .ladder) { return }
             throw RuleProblem(
                 offset: Int(root.offset),
-                message: "expected a value such as spend(90d) or recency, found \(root.type.article)")
+                message: "expected a value such as spend(90d) or recency, found \(root.type.nounPhrase)")
         }
     }
 
     private mutating func advance() throws(RuleProblem) {
-        end = lexer.at
+        previousTokenEnd = lexer.position
         token = try lexer.next()
     }
 
-    private mutating func take(_ symbol: String) throws(RuleProblem) -> Bool {
+    private mutating func consume(_ symbol: String) throws(RuleProblem) -> Bool {
         guard token.kind == .symbol(symbol) else { return false }
         try advance()
         return true
@@ -120,38 +120,38 @@ struct Parser {
         return Int32(nodes.count - 1)
     }
 
-    private mutating func either() throws(RuleProblem) -> Int32 {
-        var left = try both()
+    private mutating func parseOr() throws(RuleProblem) -> Int32 {
+        var left = try parseAnd()
         while token.kind == .symbol("||") {
             let offset = token.offset
             try advance()
-            left = try connect(.or, left, try both(), symbol: "||", offset: offset)
+            left = try connect(.or, left, try parseAnd(), symbol: "||", offset: offset)
         }
         return left
     }
 
-    private mutating func both() throws(RuleProblem) -> Int32 {
-        var left = try relation()
+    private mutating func parseAnd() throws(RuleProblem) -> Int32 {
+        var left = try parseComparison()
         while token.kind == .symbol("&&") {
             let offset = token.offset
             try advance()
-            left = try connect(.and, left, try relation(), symbol: "&&", offset: offset)
+            left = try connect(.and, left, try parseComparison(), symbol: "&&", offset: offset)
         }
         return left
     }
 
-    private mutating func relation() throws(RuleProblem) -> Int32 {
+    private mutating func parseComparison() throws(RuleProblem) -> Int32 {
         let start = token.offset
-        let left = try sum()
+        let left = try parseSum()
         guard case .symbol(let symbol) = token.kind, let comparison = Parser.operators[symbol] else { return left }
         let offset = token.offset
         try advance()
-        let right = try sum()
+        let right = try parseSum()
         let result = try compare(comparison, left, right, symbol: symbol, offset: offset)
         if case .symbol(let next) = token.kind, Parser.operators[next] != nil {
             throw RuleProblem(offset: token.offset, message: "comparisons cannot be chained: join them with '&&'")
         }
-        comparisons.append((result, start..<end))
+        comparisons.append((result, start..<previousTokenEnd))
         return result
     }
 
@@ -159,27 +159,27 @@ struct Parser {
         "<": .less, "<=": .lessOrEqual, ">": .greater, ">=": .greaterOrEqual, "==": .equal, "!=": .notEqual,
     ]
 
-    private mutating func sum() throws(RuleProblem) -> Int32 {
-        var left = try product()
+    private mutating func parseSum() throws(RuleProblem) -> Int32 {
+        var left = try parseProduct()
         while case .symbol(let symbol) = token.kind, symbol == "+" || symbol == "-" {
             let offset = token.offset
             try advance()
-            left = try arithmetic(symbol == "+" ? .add : .subtract, left, try product(), offset: offset)
+            left = try arithmetic(symbol == "+" ? .add : .subtract, left, try parseProduct(), offset: offset)
         }
         return left
     }
 
-    private mutating func product() throws(RuleProblem) -> Int32 {
-        var left = try unary()
+    private mutating func parseProduct() throws(RuleProblem) -> Int32 {
+        var left = try parseUnary()
         while case .symbol(let symbol) = token.kind, symbol == "*" || symbol == "/" {
             let offset = token.offset
             try advance()
-            left = try arithmetic(symbol == "*" ? .multiply : .divide, left, try unary(), offset: offset)
+            left = try arithmetic(symbol == "*" ? .multiply : .divide, left, try parseUnary(), offset: offset)
         }
         return left
     }
 
-    private mutating func unary() throws(RuleProblem) -> Int32 {
+    private mutating func parseUnary() throws(RuleProblem) -> Int32 {
         depth += 1
         defer { depth -= 1 }
         guard depth <= Limits.expressionDepth else {
@@ -187,17 +187,17 @@ struct Parser {
                 offset: token.offset, message: "the rule is nested more than \(Limits.expressionDepth) levels deep")
         }
         let offset = token.offset
-        if try take("!") { return try invert(try unary(), offset: offset) }
-        if try take("-") { return try negate(try unary(), offset: offset) }
-        return try primary()
+        if try consume("!") { return try invert(try parseUnary(), offset: offset) }
+        if try consume("-") { return try negate(try parseUnary(), offset: offset) }
+        return try parsePrimary()
     }
 
-    private mutating func primary() throws(RuleProblem) -> Int32 {
+    private mutating func parsePrimary() throws(RuleProblem) -> Int32 {
         let start = token
         switch start.kind {
         case .symbol("("):
             try advance()
-            let inner = try either()
+            let inner = try parseOr()
             try expectClosing(of: start.offset)
             return inner
         case .number(let digits):
@@ -209,11 +209,11 @@ struct Parser {
         case .text(let text):
             try advance()
             var node = Node(.constant, .text, offset: start.offset)
-            node.index = scope.number(ofText: text)
+            node.index = scope.index(ofText: text)
             return append(node)
         case .name(let name):
             try advance()
-            return try named(name, offset: start.offset)
+            return try parseName(name, offset: start.offset)
         default:
             throw RuleProblem(
                 offset: start.offset,
@@ -223,12 +223,12 @@ struct Parser {
     }
 
     private mutating func expectClosing(of opening: Int) throws(RuleProblem) {
-        if try !take(")") {
+        if try !consume(")") {
             throw RuleProblem(offset: token.offset, message: "expected ')', found \(token.description)")
         }
     }
 
-    private mutating func named(_ name: String, offset: Int) throws(RuleProblem) -> Int32 {
+    private mutating func parseName(_ name: String, offset: Int) throws(RuleProblem) -> Int32 {
         if name == "true" || name == "false" {
             return append(Node(name == "true" ? .always : .never, .boolean, offset: offset))
         }
@@ -243,9 +243,9 @@ struct Parser {
                 message:
                     "the ladder '\(name)' cannot be used here: a rule may only use ladders that come before its own")
         }
-        if let question = scope.question, name == "warned" { return try warned(question.warnings, offset: offset) }
+        if let query = scope.query, name == "warned" { return try parseWarned(query.warnings, offset: offset) }
         guard let known = Feature.allCases.first(where: { $0.descriptor.name == name }) else {
-            let names = Feature.names + scope.ladders.map(\.name) + (scope.question == nil ? [] : ["warned"])
+            let names = Feature.names + scope.ladders.map(\.name) + (scope.query == nil ? [] : ["warned"])
             let hint = Parser.suggestion(for: name, among: names) ?? "if you meant a string, put it in quotes."
             throw RuleProblem(
                 offset: offset, message: "unknown feature '\(name)'; \(hint) Known names: \(Parser.list(names))")
@@ -270,13 +270,13 @@ struct Parser {
     }
 
     /// Parses `warned("overdue")`, which is true if the customer has an open episode of that warning.
-    private mutating func warned(_ names: [String], offset: Int) throws(RuleProblem) -> Int32 {
+    private mutating func parseWarned(_ names: [String], offset: Int) throws(RuleProblem) -> Int32 {
         let opening = token.offset
-        guard try take("("), case .text(let name) = token.kind else {
+        guard try consume("("), case .text(let name) = token.kind else {
             throw RuleProblem(
                 offset: opening, message: "'warned' needs the name of a warning, such as warned(\"overdue\")")
         }
-        guard let place = names.firstIndex(of: name) else {
+        guard let index = names.firstIndex(of: name) else {
             let hint = Parser.suggestion(for: name, among: names).map { "; \($0)" } ?? "."
             throw RuleProblem(
                 offset: token.offset, message: "unknown warning '\(name)'\(hint) Known warnings: \(Parser.list(names))")
@@ -284,7 +284,7 @@ struct Parser {
         try advance()
         try expectClosing(of: opening)
         var node = Node(.warned, .boolean, offset: offset)
-        node.index = Int32(place)
+        node.index = Int32(index)
         return append(node)
     }
 

@@ -20,8 +20,10 @@ package struct RuleText: Sendable, Equatable {
     package init(_ text: String) {
         let bytes = Array(text.utf8)
         var (lexer, tokens): (Lexer, [(kind: Token.Kind, range: Range<Int>)]) = (Lexer(text), [])
-        while let token = try? lexer.next(), token.kind != .end { tokens.append((token.kind, token.offset..<lexer.at)) }
-        var (parts, at): ([Part], Int) = ([], 0)
+        while let token = try? lexer.next(), token.kind != .end {
+            tokens.append((token.kind, token.offset..<lexer.position))
+        }
+        var (parts, position): ([Part], Int) = ([], 0)
         func piece(_ range: Range<Int>) -> String { String(decoding: bytes[range], as: UTF8.self) }
         for token in tokens {
             let part: Part
@@ -30,11 +32,11 @@ package struct RuleText: Sendable, Equatable {
             case .duration: part = .duration(piece(token.range))
             default: continue
             }
-            if token.range.lowerBound > at { parts.append(.text(piece(at..<token.range.lowerBound))) }
+            if token.range.lowerBound > position { parts.append(.text(piece(position..<token.range.lowerBound))) }
             parts.append(part)
-            at = token.range.upperBound
+            position = token.range.upperBound
         }
-        if at < bytes.count { parts.append(.text(piece(at..<bytes.count))) }
+        if position < bytes.count { parts.append(.text(piece(position..<bytes.count))) }
         (self.parts, self.tokens, self.bytes) = (parts, tokens, bytes)
     }
 
@@ -52,18 +54,19 @@ package struct RuleText: Sendable, Equatable {
     package var oneOrderShort: String? {
         let kinds = tokens.map(\.kind)
         if kinds.contains(.symbol("||")) || kinds.contains(.symbol("!")) { return nil }
-        for place in kinds.indices {
-            guard case .number(let digits) = kinds[place], let wanted = Int(digits), wanted > 1, place > 1,
-                kinds[place - 1] == .symbol(">=")
+        for index in kinds.indices {
+            guard case .number(let digits) = kinds[index], let minimum = Int(digits), minimum > 1, index > 1,
+                kinds[index - 1] == .symbol(">=")
             else { continue }
-            let isTotal = kinds[place - 2] == .name("orders_total")
-            let isWindow = place > 4 && kinds[place - 2] == .symbol(")") && kinds[place - 5] == .name("orders")
-            let isAlone = place + 1 == kinds.count || kinds[place + 1] == .symbol("&&")
+            let isTotal = kinds[index - 2] == .name("orders_total")
+            let isWindow = index > 4 && kinds[index - 2] == .symbol(")") && kinds[index - 5] == .name("orders")
+            let isAlone = index + 1 == kinds.count || kinds[index + 1] == .symbol("&&")
             guard isTotal || isWindow, isAlone else { continue }
             let (before, after) = (
-                bytes[..<tokens[place - 1].range.lowerBound], bytes[tokens[place].range.upperBound...]
+                bytes[..<tokens[index - 1].range.lowerBound], bytes[tokens[index].range.upperBound...]
             )
-            return String(decoding: before, as: UTF8.self) + "== \(wanted - 1)" + String(decoding: after, as: UTF8.self)
+            return String(decoding: before, as: UTF8.self) + "== \(minimum - 1)"
+                + String(decoding: after, as: UTF8.self)
         }
         return nil
     }

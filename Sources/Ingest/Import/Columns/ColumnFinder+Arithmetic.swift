@@ -5,11 +5,11 @@ extension ColumnFinder {
     func checkAmount(_ columns: inout Columns) throws(Refusal) {
         columns.quantity = quantity
         if chosen(.amount) == nil {
-            if let amount = singleColumn(of: columns) { try checkForPieces(amount, &columns) }
+            if let amount = singleColumn(of: columns) { try checkUnitPriceOrQuantity(amount, &columns) }
             try checkForLargerSum(&columns)
         }
         if case .product = columns.amount { return }
-        if columns.quantity == nil && !isSettled(.quantity) { try questionQuantity(columns) }
+        if columns.quantity == nil && !isSpecified(.quantity) { try checkMissingQuantity(columns) }
         // A stock ledger records sales as negative quantities. In such a table a negative quantity is not a return, so
         // the column is ignored.
         if let quantity = columns.quantity {
@@ -26,21 +26,21 @@ extension ColumnFinder {
         }
     }
 
-    private func checkForPieces(_ amount: Int, _ columns: inout Columns) throws(Refusal) {
+    private func checkUnitPriceOrQuantity(_ amount: Int, _ columns: inout Columns) throws(Refusal) {
         if names[amount].hasAny([.total, .paid]) { return }
         if let quantity = chosen(.quantity) {
             columns.amount = .product(price: amount, quantity: quantity)
         } else if let quantity = columns.quantity {
-            guard isOfOnePiece(amount, quantity) else { return }
+            guard isUnitPrice(amount, quantity) else { return }
             throw Refusal(
                 "\(table.name): '\(names[amount].text)' is the same for a product, however many were bought. If it is the unit price: "
                     + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total: --amount \(quoted(amount))"
             )
-        } else if !choices.lacks(.quantity), let price = price(beside: amount) {
+        } else if !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
             let (grows, stays) = growth(of: price, with: amount) ?? (0, 0)
             guard grows != stays else {
                 throw Refusal(
-                    "\(table.name): '\(names[amount].text)', such as '\(looks[amount].example)', may be a quantity. If so: --amount "
+                    "\(table.name): '\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity. If so: --amount "
                         + "\(quoted(price)) --quantity \(quoted(amount)). If it is money: --amount \(quoted(amount))")
             }
             columns.amount = grows > stays ? .column(price) : .product(price: price, quantity: amount)
@@ -52,27 +52,27 @@ extension ColumnFinder {
     /// Checks whether the real total is in a column whose name is not recognised.
     private func checkForLargerSum(_ columns: inout Columns) throws(Refusal) {
         let amount = columns.amounts[0]
-        let unknown = unknownColumns(beside: columns).filter {
-            looks[$0].isAmount && looks[$0].nonzero > 0 && !looks[$0].isYesOrNo
+        let unknown = unknownColumns(given: columns).filter {
+            profiles[$0].isAmount && profiles[$0].nonzero > 0 && !profiles[$0].isYesOrNo
         }
         let subtotals = names.indices.filter {
-            $0 != amount && looks[$0].isAmount && (names[$0].has(.net) || names[$0].hasAll([.total, .part]))
+            $0 != amount && profiles[$0].isAmount && (names[$0].has(.net) || names[$0].hasAll([.total, .part]))
         }
         let isTotal = names[amount].has(.total) && !names[amount].has(.item)
-        if let (column, way) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
+        if let (column, formula) = sum(of: [amount] + (isTotal ? [] : subtotals.prefix(2)), among: unknown) {
             // A column that merely equals price times quantity adds no information.
-            if case .product = columns.amount, !way.hasParts { return }
+            if case .product = columns.amount, !formula.hasAdjustments { return }
             columns.amount = .column(column)
-            columns.reasons[column] = "it is \(way.words)"
+            columns.reasons[column] = "it is \(formula.summary)"
             return
         }
-        guard singleColumn(of: columns) != nil, !looks[amount].isMoney, looks[amount].values.count < 50,
+        guard singleColumn(of: columns) != nil, !profiles[amount].isMoney, profiles[amount].values.count < 50,
             isCount(amount) || !names[amount].hasAny([.amount, .total]),
-            let money = unknown.first(where: { looks[$0].isMoney && isMostlyLess(amount, than: $0) })
+            let money = unknown.first(where: { profiles[$0].isMoney && isMostlyLess(amount, than: $0) })
         else { return }
         throw Refusal(
             "\(table.name): two columns could be the amount, '\(names[amount].text)' by its name and '\(names[money].text)' by its "
-                + "values, such as '\(looks[money].example)': say which counts with --amount \(quoted(amount)) or --amount \(quoted(money))"
+                + "values, such as '\(profiles[money].example)': say which counts with --amount \(quoted(amount)) or --amount \(quoted(money))"
         )
     }
 
@@ -80,36 +80,39 @@ extension ColumnFinder {
     /// (`stays`). Returns nil if no column identifies the product.
     func growth(of price: Int, with quantity: Int) -> (grows: Int, stays: Int)? {
         let product = names.indices.first {
-            (names[$0].has(.item) || names[$0].plain.contains("categor")) && !looks[$0].isAmount && looks[$0].filled > 0
+            (names[$0].has(.item) || names[$0].normalised.contains("categor")) && !profiles[$0].isAmount
+                && profiles[$0].filled > 0
         }
         if let product { return growth(of: price, with: quantity, by: product) }
         // A text column with an unrecognised name is treated as the product if it predicts the price.
-        return names.indices.lazy.filter { names[$0].concepts.isEmpty && looks[$0].filled > 0 && !looks[$0].isAmount }
-            .prefix(3).map { growth(of: price, with: quantity, by: $0) }.first {
-                $0.grows >= 3 && $0.grows > 4 * $0.stays
-            }
+        return names.indices.lazy.filter {
+            names[$0].concepts.isEmpty && profiles[$0].filled > 0 && !profiles[$0].isAmount
+        }
+        .prefix(3).map { growth(of: price, with: quantity, by: $0) }.first {
+            $0.grows >= 3 && $0.grows > 4 * $0.stays
+        }
     }
 
     private func growth(of price: Int, with quantity: Int, by product: Int) -> (grows: Int, stays: Int) {
-        var seen: [String: (pieces: Double, price: Double)] = [:]
+        var seen: [String: (units: Double, price: Double)] = [:]
         var (grows, stays) = (0, 0)
         let (quantities, prices) = (table.parsed.numbers(quantity), table.parsed.numbers(price))
-        for (place, row) in table.sample.enumerated() {
-            guard let pieces = quantities[place], let price = prices[place], pieces > 0, price > 0 else { continue }
-            if let before = seen.updateValue((pieces, price), forKey: row[product]), before.pieces != pieces {
-                if before.price == price { stays += 1 }
-                if abs(before.price * pieces - price * before.pieces) < 0.02 * pieces { grows += 1 }
+        for (index, row) in table.sample.enumerated() {
+            guard let units = quantities[index], let price = prices[index], units > 0, price > 0 else { continue }
+            if let previous = seen.updateValue((units, price), forKey: row[product]), previous.units != units {
+                if previous.price == price { stays += 1 }
+                if abs(previous.price * units - price * previous.units) < 0.02 * units { grows += 1 }
             }
         }
         return (grows, stays)
     }
 
-    private func isOfOnePiece(_ amount: Int, _ quantity: Int) -> Bool {
-        let hasPrice = names.indices.contains { $0 != amount && names[$0].has(.price) && looks[$0].isAmount }
+    private func isUnitPrice(_ amount: Int, _ quantity: Int) -> Bool {
+        let hasPrice = names.indices.contains { $0 != amount && names[$0].has(.price) && profiles[$0].isAmount }
         guard !hasPrice, let (grows, stays) = growth(of: amount, with: quantity) else { return false }
         // Two orders may have the same amount by chance, so require several matches.
-        let several = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
-        return stays >= 3 && stays > 10 * grows && stays * 4 > several
+        let multiUnitRows = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
+        return stays >= 3 && stays > 10 * grows && stays * 4 > multiUnitRows
     }
 
     /// Returns the price column if `amount` looks like a quantity. In many languages the word for "amount" also means
@@ -117,7 +120,7 @@ extension ColumnFinder {
     private func price(beside amount: Int) -> Int? {
         guard isCount(amount), table.parsed.numbers(amount).contains(1), !names[amount].has(.price) else { return nil }
         return names.indices.first { column in
-            guard looks[column].isAmount, names[column].has(.price),
+            guard profiles[column].isAmount, names[column].has(.price),
                 !names[column].hasAny([.part, .tax, .shipping, .discount, .returned, .original, .number])
             else { return false }
             return isMostlyLess(amount, than: column)
@@ -130,31 +133,34 @@ extension ColumnFinder {
     }
 
     /// Returns true if the column looks like a count: all values are integers, and most are small.
-    private func isCount(_ column: Int, upTo most: Double = 50) -> Bool {
-        guard looks[column].isAmount, looks[column].values.keys.allSatisfy({ Int(CustomerText.number($0)) != nil })
+    private func isCount(_ column: Int, upTo limit: Double = 50) -> Bool {
+        guard profiles[column].isAmount,
+            profiles[column].values.keys.allSatisfy({ Int(CustomerText.number($0)) != nil })
         else {
             return false
         }
         let numbers = table.parsed.numbers(column).compactMap(\.self)
-        return numbers.count { (1...most).contains(abs($0)) } * 4 > numbers.count * 3
+        return numbers.count { (1...limit).contains(abs($0)) } * 4 > numbers.count * 3
     }
 
     /// Returns the column of `sums` that can be calculated from one of `bases` by applying the quantity, taxes,
     /// shipping or discounts, together with the formula that matches.
-    func sum(of bases: [Int], among sums: [Int]) -> (column: Int, way: Way)? {
+    func sum(of bases: [Int], among sums: [Int]) -> (column: Int, formula: Formula)? {
         if sums.isEmpty { return nil }
         for base in bases {
-            let ways = ways(toAddUp: base)
+            let formulas = formulas(startingFrom: base)
             for column in sums {
                 let found = table.parsed.numbers(column)
-                func misses(_ way: Way) -> Int {
-                    zip(found, way.sums).count { found, sum in
+                func misses(_ formula: Formula) -> Int {
+                    zip(found, formula.sums).count { found, sum in
                         sum.map { !ParsedSample.areEqual($0, found ?? 0) } ?? false
                     }
                 }
-                let before = misses(ways[0])
-                if before >= 2, let way = ways.dropFirst().first(where: { misses($0) * 5 <= before }) {
-                    return (column, way)
+                let baselineMisses = misses(formulas[0])
+                if baselineMisses >= 2,
+                    let formula = formulas.dropFirst().first(where: { misses($0) * 5 <= baselineMisses })
+                {
+                    return (column, formula)
                 }
             }
         }
@@ -162,68 +168,73 @@ extension ColumnFinder {
     }
 
     /// One way to calculate a total from the numbers in a row.
-    struct Way {
+    struct Formula {
         /// The result for each row of the sample.
         var sums: [Double?]
-        var words: String
+        var summary: String
         /// True if the formula includes taxes, shipping or a discount.
-        var hasParts = false
+        var hasAdjustments = false
     }
 
     /// Returns the candidate formulas for a total. The first one is the `base` column unchanged.
-    private func ways(toAddUp base: Int) -> [Way] {
+    private func formulas(startingFrom base: Int) -> [Formula] {
         let parsed = table.parsed
-        var ways = [Way(sums: parsed.numbers(base), words: "'\(names[base].text)'")]
+        var formulas = [Formula(sums: parsed.numbers(base), summary: "'\(names[base].text)'")]
         if let quantity {
-            let sums = zip(ways[0].sums, parsed.numbers(quantity)).map { price, count in price.map { $0 * (count ?? 1) }
+            let sums = zip(formulas[0].sums, parsed.numbers(quantity)).map { price, count in
+                price.map { $0 * (count ?? 1) }
             }
-            ways.append(Way(sums: sums, words: "\(ways[0].words) times '\(names[quantity].text)'"))
+            formulas.append(Formula(sums: sums, summary: "\(formulas[0].summary) times '\(names[quantity].text)'"))
         }
         let parts = names.indices.filter {
-            $0 != base && looks[$0].isAmount && looks[$0].nonzero > 0 && names[$0].hasAny([.tax, .shipping, .discount])
-                && !names[$0].hasAny([.number, .returned, .aside, .phone, .unit])
+            $0 != base && profiles[$0].isAmount && profiles[$0].nonzero > 0
+                && names[$0].hasAny([.tax, .shipping, .discount])
+                && !names[$0].hasAny([.number, .returned, .incidental, .phone, .unit])
         }
-        for part in parts.prefix(ColumnFinder.mostParts) {
-            let isLess = names[part].has(.discount)
-            ways += ways.map { way in
-                let sums = zip(way.sums, parsed.numbers(part)).map { sum, part in
-                    sum.map { $0 + (isLess ? -abs(part ?? 0) : part ?? 0) }
+        for part in parts.prefix(ColumnFinder.maxAdjustments) {
+            let isSubtracted = names[part].has(.discount)
+            formulas += formulas.map { formula in
+                let sums = zip(formula.sums, parsed.numbers(part)).map { sum, part in
+                    sum.map { $0 + (isSubtracted ? -abs(part ?? 0) : part ?? 0) }
                 }
-                return Way(
-                    sums: sums, words: "\(way.words) \(isLess ? "less" : "plus") '\(names[part].text)'", hasParts: true)
+                return Formula(
+                    sums: sums, summary: "\(formula.summary) \(isSubtracted ? "less" : "plus") '\(names[part].text)'",
+                    hasAdjustments: true)
             }
         }
-        return ways
+        return formulas
     }
 
     /// The limit on tax, shipping and discount columns to try. Each one doubles the number of formulas.
-    private static let mostParts = 5
+    private static let maxAdjustments = 5
 
     /// Refuses a price without a quantity column if it may be a unit price. Normally such a price counts once per row.
     /// That is doubtful if its name says "per", or if another column looks like a count.
-    private func questionQuantity(_ columns: Columns) throws(Refusal) {
+    private func checkMissingQuantity(_ columns: Columns) throws(Refusal) {
         let price = columns.amounts[0]
         let name = names[price]
         guard name.hasAny([.price, .unit]), !name.hasAny([.total, .paid, .order, .invoice]) else { return }
         // Another column with the same values, such as the amount received, confirms the price.
-        let isConfirmed = unknownColumns(beside: columns).contains {
-            looks[$0].isAmount && table.parsed.numbers($0) == table.parsed.numbers(price)
+        let isConfirmed = unknownColumns(given: columns).contains {
+            profiles[$0].isAmount && table.parsed.numbers($0) == table.parsed.numbers(price)
         }
         if isConfirmed { return }
-        let isOfOne = name.plain.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
-        let count = unknownColumns(beside: columns).first {
-            guard looks[$0].values.count > 1, looks[$0].filled * 10 >= looks[price].filled * 9 else { return false }
+        let isPerUnit = name.normalised.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
+        let count = unknownColumns(given: columns).first {
+            guard profiles[$0].values.count > 1, profiles[$0].filled * 10 >= profiles[price].filled * 9 else {
+                return false
+            }
             // In a short table, row numbers are small integers too.
-            if looks[$0].isOnceEach && abs($0 - price) > 2 { return false }
-            let isBeside = abs($0 - price) <= 2
-            return isCount($0, upTo: isBeside ? 200 : 10) && table.parsed.numbers($0).contains(1)
+            if profiles[$0].isMostlyDistinct && abs($0 - price) > 2 { return false }
+            let isAdjacent = abs($0 - price) <= 2
+            return isCount($0, upTo: isAdjacent ? 200 : 10) && table.parsed.numbers($0).contains(1)
                 && !rises(price, with: $0)
         }
-        guard count != nil && chosen(.amount) == nil || isOfOne else { return }
-        let way = count.map { "If '\(names[$0].text)' is the quantity: --quantity \(quoted($0))" }
+        guard count != nil && chosen(.amount) == nil || isPerUnit else { return }
+        let advice = count.map { "If '\(names[$0].text)' is the quantity: --quantity \(quoted($0))" }
         throw Refusal(
-            "\(table.name): '\(name.text)', such as '\(looks[price].example)', may be a unit price. "
-                + "\(way ?? "If a column holds the quantity: --quantity COLUMN"). If each row is a single item: --quantity none"
+            "\(table.name): '\(name.text)', such as '\(profiles[price].example)', may be a unit price. "
+                + "\(advice ?? "If a column holds the quantity: --quantity COLUMN"). If each row is a single item: --quantity none"
         )
     }
 

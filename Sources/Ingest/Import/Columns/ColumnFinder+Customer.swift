@@ -3,63 +3,74 @@
 extension ColumnFinder {
     func customers() -> [Int] {
         if let chosen = chosen(.buyer) { return [chosen] }
-        let named = names.indices.filter { names[$0].has(.customer) && looks[$0].isWord }.map { looks[$0].filled }.max()
+        let rowsWithName = names.indices.filter { names[$0].has(.customer) && profiles[$0].isWord }.map {
+            profiles[$0].filled
+        }.max()
         func score(_ column: Int) -> Int {
-            let (name, look) = (names[column], looks[column])
-            guard look.filled > 0, !look.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item]) else {
+            let (name, profile) = (names[column], profiles[column])
+            guard profile.filled > 0, !profile.isTime, !name.hasAny([.status, .currency, .time, .lifetime, .item])
+            else {
                 return 0
             }
-            if name.has(.other) && !["bill to", "sold to", "customer vendor"].contains(where: name.plain.hasPrefix) {
+            if name.has(.otherParty)
+                && !["bill to", "sold to", "customer vendor"].contains(where: name.normalised.hasPrefix)
+            {
                 return 0
             }
             if name.has(.shipping) && !name.hasAny([.email, .customer]) { return 0 }
             // An account may be the buyer's, a bookkeeping account, or the shop's own.
-            if ColumnFinder.accounts.contains(name.plain) {
-                let isOfBooks = look.values.keys.contains { value in
-                    ColumnFinder.bookAccounts.contains(where: value.lowercased().contains)
+            if ColumnFinder.accountHeaders.contains(name.normalised) {
+                let isLedgerAccount = profile.values.keys.contains { value in
+                    ColumnFinder.ledgerAccountWords.contains(where: value.lowercased().contains)
                 }
-                let isOne = look.values.count == 1 && look.filled > 1 || isOfBooks
-                if isOne && look.isEmail || (isOne || name.plain.hasSuffix("code")) && isBeside(column) { return 0 }
+                let isOwnAccount = profile.values.count == 1 && profile.filled > 1 || isLedgerAccount
+                if isOwnAccount && profile.isEmail
+                    || (isOwnAccount || name.normalised.hasSuffix("code")) && hasOtherBuyerColumn(column)
+                {
+                    return 0
+                }
             }
             // Flags, masked values and amounts owed do not identify a customer.
-            if look.isYesOrNo || look.isMasked || isOwed(column) || name.plain.hasPrefix("是否") { return 0 }
-            if look.isAmount && ["payable", "receivable", "balance"].contains(where: name.plain.contains) { return 0 }
+            if profile.isYesOrNo || profile.isMasked || isOwed(column) || name.normalised.hasPrefix("是否") { return 0 }
+            if profile.isAmount && ["payable", "receivable", "balance"].contains(where: name.normalised.contains) {
+                return 0
+            }
             // If few rows have an email address or phone number, names distinguish more customers.
-            let isRare = look.filled * 2 < named ?? 0
-            if name.has(.email) { return look.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
-            if name.has(.aside) { return 0 }
+            let isRare = profile.filled * 2 < rowsWithName ?? 0
+            if name.has(.email) { return profile.isEmail ? (isRare ? 20 : name.has(.customer) ? 48 : 45) : 0 }
+            if name.has(.incidental) { return 0 }
             // Shopify normalises `Phone`, but exports `Billing Phone` as it was typed.
-            if name.has(.phone) { return isRare ? 18 : name.plain == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
+            if name.has(.phone) { return isRare ? 18 : name.normalised == "phone" ? 34 : name.has(.customer) ? 32 : 30 }
             if name.has(.login) { return 60 }
             if name.has(.name) {
                 if name.has(.customer) { return 12 }
-                let isPerson = ColumnFinder.people.contains(name.plain) || isHalfOfAName(column)
-                return isPerson && (look.isWord || look.isPhrase) ? 5 : 0
+                let isPerson = ColumnFinder.personNameHeaders.contains(name.normalised) || isFirstOrLastName(column)
+                return isPerson && (profile.isWord || profile.isPhrase) ? 5 : 0
             }
             if name.has(.company) && !name.has(.customer) {
                 // In a shop's own export, every row has the shop's company number.
-                return look.values.count == 1 && look.filled > 1 ? 2 : name.has(.number) ? 28 : 14
+                return profile.values.count == 1 && profile.filled > 1 ? 2 : name.has(.number) ? 28 : 14
             }
             guard name.has(.customer) else { return 0 }
-            let isOrderer = ColumnFinder.orderers.contains { name.plain.contains($0) }
-            if name.hasAny([.amount, .quantity, .tax]) || name.has(.paid) && look.isAmount
+            let isOrderer = ColumnFinder.ordererWords.contains { name.normalised.contains($0) }
+            if name.hasAny([.amount, .quantity, .tax]) || name.has(.paid) && profile.isAmount
                 || name.has(.order) && !isOrderer
             {
                 return 0
             }
             if name.has(.number) { return 70 }
-            if look.isEmail { return 48 }
-            if look.isMoney && name.plain.contains(" ") { return 0 }
-            return isTrait(column) ? 3 : look.isName || look.isWord ? 25 : 50
+            if profile.isEmail { return 48 }
+            if profile.isMoney && name.normalised.contains(" ") { return 0 }
+            return isCustomerAttribute(column) ? 3 : profile.isName || profile.isWord ? 25 : 50
         }
-        guard var first = best(score) else { return [] }
+        guard var first = bestColumn(score) else { return [] }
         // Prefer an unambiguous name, unless both columns group the rows identically.
         if isVague(first), let plain = names.indices.first(where: { score($0) == score(first) && !isVague($0) }),
-            !isOfOneValue(plain, by: first) || !isOfOneValue(first, by: plain)
+            !isDetermined(plain, by: first) || !isDetermined(first, by: plain)
         {
             first = plain
         }
-        let email = best { $0 != first && names[$0].has(.email) ? score($0) : 0 }
+        let email = bestColumn { $0 != first && names[$0].has(.email) ? score($0) : 0 }
         let phones = names.indices.filter { $0 != first && names[$0].has(.phone) && score($0) > 0 }
         let others = [email].compactMap { $0 } + phones.sorted { (score($1), $0) < (score($0), $1) }
         return score(first) < 30 ? [first] : [first] + others
@@ -70,31 +81,33 @@ extension ColumnFinder {
     func isVague(_ column: Int) -> Bool {
         let name = names[column]
         return !name.hasAny([.email, .phone, .login, .name])
-            && (name.hasUnknownWord || name.has(.paid) || isOfAnybody(column))
+            && (name.hasUnknownWord || name.has(.paid) || isGenericParty(column))
     }
 
     /// Returns true if the name has only generic words such as "account" or "user", and none that implies a buyer.
-    func isOfAnybody(_ column: Int) -> Bool {
-        names[column].plain.split(separator: " ").filter { ColumnName(String($0)).has(.customer) }
-            .allSatisfy(ColumnFinder.anybody.contains)
+    func isGenericParty(_ column: Int) -> Bool {
+        names[column].normalised.split(separator: " ").filter { ColumnName(String($0)).has(.customer) }
+            .allSatisfy(ColumnFinder.genericPartyWords.contains)
     }
 
-    private static let anybody: Set<Substring> = ["account", "konto", "user", "userid", "contact", "partner", "from"]
+    private static let genericPartyWords: Set<Substring> = [
+        "account", "konto", "user", "userid", "contact", "partner", "from",
+    ]
 
     /// Returns the first-name and last-name columns if `column` is one of such a pair. Both are needed, or every Ann
     /// would be the same customer.
     func fullName(_ column: Int) -> (given: Int, family: Int)? {
-        let own = " \(names[column].plain) "
+        let paddedName = " \(names[column].normalised) "
         func partner(_ word: String, _ other: String) -> Int? {
-            guard own.contains(" \(word) ") else { return nil }
-            let wanted = own.replacing(" \(word) ", with: " \(other) ").dropFirst().dropLast()
+            guard paddedName.contains(" \(word) ") else { return nil }
+            let wanted = paddedName.replacing(" \(word) ", with: " \(other) ").dropFirst().dropLast()
             return names.indices.first {
-                names[$0].plain == wanted && looks[$0].filled * 10 >= looks[column].filled * 9
+                names[$0].normalised == wanted && profiles[$0].filled * 10 >= profiles[column].filled * 9
                     && !isPart($0, of: column)
                     && !isPart(column, of: $0)
             }
         }
-        for (given, family) in ColumnFinder.halves {
+        for (given, family) in ColumnFinder.namePairs {
             if let other = partner(given, family) { return (column, other) }
             if let other = partner(family, given) { return (other, column) }
         }
@@ -107,12 +120,12 @@ extension ColumnFinder {
     }
 
     /// Returns true for `First name` or `Billing last name`, but not for the first name of an artist, for example.
-    private func isHalfOfAName(_ column: Int) -> Bool {
-        let plain = names[column].plain.replacing("billing ", with: "").replacing(" billing", with: "")
-        return fullName(column) != nil && ColumnFinder.halves.contains { $0 == plain || $1 == plain }
+    private func isFirstOrLastName(_ column: Int) -> Bool {
+        let plain = names[column].normalised.replacing("billing ", with: "").replacing(" billing", with: "")
+        return fullName(column) != nil && ColumnFinder.namePairs.contains { $0 == plain || $1 == plain }
     }
 
-    private static let halves = [
+    private static let namePairs = [
         ("first name", "last name"), ("firstname", "lastname"), ("first name", "surname"), ("name", "surname"),
         ("given name", "family name"), ("vorname", "nachname"), ("vorname", "name"), ("prenom", "nom"),
         ("nombre", "apellido"), ("nombre", "apellidos"), ("nome", "cognome"), ("nome", "sobrenome"),
@@ -121,41 +134,45 @@ extension ColumnFinder {
 
     /// Returns true for an attribute of the customer, such as `Customer age` or `Notas del comprador`. Its name has an
     /// unknown word, its values are not ids, and a column of email addresses or names identifies the customer.
-    private func isTrait(_ column: Int) -> Bool {
-        if looks[column].isNumbered && looks[column].values.keys.contains(where: { $0.count > 3 }) { return false }
+    private func isCustomerAttribute(_ column: Int) -> Bool {
+        if profiles[column].isNumbered && profiles[column].values.keys.contains(where: { $0.count > 3 }) {
+            return false
+        }
         guard names[column].hasUnknownWord else { return false }
         return names.indices.contains { other in
-            let namesPeople =
-                looks[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
-            let tellsMore = !looks[column].isNumbered || looks[other].values.count * 2 >= looks[column].values.count * 3
-            return namesPeople && !names[other].has(.other) && looks[other].filled >= looks[column].filled && tellsMore
+            let identifiesPeople =
+                profiles[other].isEmail || names[other].has(.login) || names[other].hasAll([.customer, .name])
+            let isMoreSelective =
+                !profiles[column].isNumbered || profiles[other].values.count * 2 >= profiles[column].values.count * 3
+            return identifiesPeople && !names[other].has(.otherParty)
+                && profiles[other].filled >= profiles[column].filled && isMoreSelective
         }
     }
 
-    private static let accounts: Set<String> = [
+    private static let accountHeaders: Set<String> = [
         "account", "account code", "account number", "account no", "account id", "konto", "kontonummer", "cuenta",
         "compte", "conto",
     ]
 
-    private static let bookAccounts = [
+    private static let ledgerAccountWords = [
         "receivable", "undeposited", "checking", "forderungen", "debitoren", "clients divers", "cuentas por cobrar",
     ]
 
     /// Returns true if a column other than `account` identifies the buyer.
-    private func isBeside(_ account: Int) -> Bool {
+    private func hasOtherBuyerColumn(_ account: Int) -> Bool {
         names.indices.contains { column in
-            column != account && looks[column].filled * 2 > looks[account].filled
-                && !names[column].hasAny([.other, .aside, .item, .status, .time, .currency])
-                && (names[column].has(.email) && looks[column].isEmail
-                    || ColumnFinder.people.contains(names[column].plain)
-                    || names[column].has(.customer) && !ColumnFinder.accounts.contains(names[column].plain))
+            column != account && profiles[column].filled * 2 > profiles[account].filled
+                && !names[column].hasAny([.otherParty, .incidental, .item, .status, .time, .currency])
+                && (names[column].has(.email) && profiles[column].isEmail
+                    || ColumnFinder.personNameHeaders.contains(names[column].normalised)
+                    || names[column].has(.customer) && !ColumnFinder.accountHeaders.contains(names[column].normalised))
         }
     }
 
     /// Column names that do not say whose name they hold. In a table of orders it is usually the buyer's.
-    static let people: Set<String> = [
+    static let personNameHeaders: Set<String> = [
         "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
     ]
     /// Words for "the person who orders". They contain the word for "order", but refer to the customer.
-    private static let orderers = ["besteller", "注文者", "주문자", "下单人"]
+    private static let ordererWords = ["besteller", "注文者", "주문자", "下单人"]
 }

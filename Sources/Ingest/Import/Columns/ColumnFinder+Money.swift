@@ -7,41 +7,43 @@ extension ColumnFinder {
         if let column = chosen(.amount) {
             if let quantity = chosen(.quantity) { return .product(price: column, quantity: quantity) }
             // Here `--amount` only selects one of several competing price columns.
-            let isPrice = quantity != nil && totalsOfItems.isEmpty && !names[column].has(.total)
+            let isPrice = quantity != nil && itemTotals.isEmpty && !names[column].has(.total)
             if isPrice && rivalPrices.count > 1 && rivalPrices.contains(column) { return sumOfParts(price: column) }
             guard names[column].has(.unit), let quantity, quantity != column else { return .column(column) }
             return .product(price: column, quantity: quantity)
         }
         func score(_ column: Int) -> Int {
-            let (name, look) = (names[column], looks[column])
+            let (name, profile) = (names[column], profiles[column])
             let others: ColumnName.Concepts = [
                 .part, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item, .status,
-                .later, .zone, .future,
+                .laterEvent, .zone, .future,
             ]
-            guard look.isAmount, look.nonzero > 0, !isFlag(column), !name.hasAny(others),
+            guard profile.isAmount, profile.nonzero > 0, !isFlag(column), !name.hasAny(others),
                 name.hasAny([.amount, .total, .paid]),
-                !isOwed(column) || name.plain.contains("total a pa")
+                !isOwed(column) || name.normalised.contains("total a pa")
             else {
                 return 0
             }
-            let isPlain = AmountWords.plain.contains { name.plain.contains($0) }
-            if ColumnFinder.documents.contains(where: name.plain.contains) && !name.has(.total) && !isPlain { return 0 }
+            let isPlain = AmountWords.plain.contains { name.normalised.contains($0) }
+            if ColumnFinder.documentWords.contains(where: name.normalised.contains) && !name.has(.total) && !isPlain {
+                return 0
+            }
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
             // A name such as `Sales order no` is an id, although "sales" can mean an amount.
-            if name.has(.number) && name.has(.deal) && !name.has(.total) && !isPlain && !look.isMoney { return 0 }
+            if name.has(.number) && name.has(.deal) && !name.has(.total) && !isPlain && !profile.isMoney { return 0 }
             var score = name.has(.total) ? 50 : isPlain ? 40 : 30
             if name.has(.paid) { score = name.has(.total) || name.has(.amount) ? 65 : 40 }
             if name.has(.price) && !name.has(.total) { score = quantity == nil ? 30 : 0 }
             if name.has(.order) { score += 5 }
             // If a total is given in two currencies, prefer the shop's base currency to the buyer's.
-            if name.plain.hasSuffix("base") { score += 1 }
+            if name.normalised.hasSuffix("base") { score += 1 }
             // A column such as `Payment charge` that is never positive is the last choice.
             if name.has(.paid), !name.has(.total), table.parsed.numbers(column).allSatisfy({ $0 ?? 0 <= 0 }) {
                 return 1
             }
             return name.hasAny([.net, .remaining]) ? max(1, score - 30) : score
         }
-        if let first = best(score) {
+        if let first = bestColumn(score) {
             let rivals = names.indices.filter { score($0) == score(first) }
             if rivals.count == 2,
                 let whole = sum(of: [rivals[0]], among: [rivals[1]]) ?? sum(of: [rivals[1]], among: [rivals[0]])
@@ -52,33 +54,33 @@ extension ColumnFinder {
             if let total = total(of: first, among: { score($0) > 0 }) { return .column(total) }
             return withoutDiscounts(first) ?? .column(beforeFees(first) ?? first)
         }
-        if totalsOfItems.isEmpty { try refuseIfTheyDiffer(rivalPrices) }
-        return sumOfParts(price: rivalPrices.first) ?? lastSum.map(Columns.Amount.column)
+        if itemTotals.isEmpty { try refuseIfTheyDiffer(rivalPrices) }
+        return sumOfParts(price: rivalPrices.first) ?? fallbackTotal.map(Columns.Amount.column)
     }
 
     /// Returns true for a flag such as `is_gross`, which holds 0 or 1.
     private func isFlag(_ column: Int) -> Bool {
-        looks[column].isYesOrNo && (looks[column].values.count > 1 || names[column].plain.hasPrefix("is "))
+        profiles[column].isYesOrNo && (profiles[column].values.count > 1 || names[column].normalised.hasPrefix("is "))
     }
 
     /// The column to use as a last resort: a subtotal or a total of costs, provided that it is the only money column.
-    private var lastSum: Int? {
+    private var fallbackTotal: Int? {
         let money = names.indices.filter {
-            looks[$0].isAmount && looks[$0].nonzero > 0 && !names[$0].hasAny([.number, .quantity])
+            profiles[$0].isAmount && profiles[$0].nonzero > 0 && !names[$0].hasAny([.number, .quantity])
                 && names[$0].hasAny([.amount, .total, .price, .part, .tax, .shipping, .discount])
         }
         guard money.count == 1, names[money[0]].hasAll([.total, .part]) else { return nil }
-        return ["sub", "cost"].contains(where: names[money[0]].plain.contains) ? money[0] : nil
+        return ["sub", "cost"].contains(where: names[money[0]].normalised.contains) ? money[0] : nil
     }
 
     /// A hint for the error message when no amount column was found.
-    var possibleAmounts: String {
+    var amountHint: String {
         let numbers = names.indices.filter {
-            looks[$0].isAmount && looks[$0].nonzero * 2 > looks[$0].rows
-                && !names[$0].hasAny([.number, .quantity, .phone, .time, .aside, .tax, .discount, .name, .status])
+            profiles[$0].isAmount && profiles[$0].nonzero * 2 > profiles[$0].rows
+                && !names[$0].hasAny([.number, .quantity, .phone, .time, .incidental, .tax, .discount, .name, .status])
         }
-        let isLikely = { (column: Int) in looks[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
-        return perhaps(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
+        let isLikely = { (column: Int) in profiles[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
+        return suggestions(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
     }
 
     /// Refuses the table if the `rivals` have different values. Judging by name, each of them is equally likely to be
@@ -115,13 +117,13 @@ extension ColumnFinder {
     }
 
     /// Words for an accounting document. Such a column holds a document number, not an amount.
-    static let documents = ["document", "beleg", "dokument"]
+    static let documentWords = ["document", "beleg", "dokument"]
 
     /// Returns the total column if the table has credit notes, which are rows with a negative total and nothing paid.
-    func credit(beside paid: Int) -> Int? {
+    func creditNoteTotal(beside paid: Int) -> Int? {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
-            names[column].has(.total) && looks[column].isAmount
+            names[column].has(.total) && profiles[column].isAmount
                 && !names[column].hasAny([.part, .tax, .shipping, .returned])
                 && table.sample.contains { row in
                     (value(row[column])?.coefficient ?? 0) < 0 && value(row[paid])?.coefficient ?? 0 == 0
@@ -132,14 +134,14 @@ extension ColumnFinder {
     /// Returns the column with the amount that the buyer paid if `total` is a marketplace's payout. The fees are listed
     /// as negative amounts, so the buyer paid the payout plus those fees.
     private func beforeFees(_ total: Int) -> Int? {
-        func isFee(_ column: Int) -> Bool { ColumnFinder.fees.contains(where: names[column].plain.contains) }
+        func isFee(_ column: Int) -> Bool { ColumnFinder.feeWords.contains(where: names[column].normalised.contains) }
         // Shipping may be deducted from the payout too.
         let costs = names.indices.filter { column in
-            (isFee(column) || names[column].has(.shipping)) && looks[column].isAmount && looks[column].nonzero > 0
-                && looks[column].values.keys.allSatisfy { (value($0)?.coefficient ?? 0) <= 0 }
+            (isFee(column) || names[column].has(.shipping)) && profiles[column].isAmount && profiles[column].nonzero > 0
+                && profiles[column].values.keys.allSatisfy { (value($0)?.coefficient ?? 0) <= 0 }
         }
         guard costs.contains(where: isFee) else { return nil }
-        let taken = table.sample.compactMap { row -> (Decimal, [String])? in
+        let grossAmounts = table.sample.compactMap { row -> (Decimal, [String])? in
             guard var sum = value(row[total]), costs.contains(where: { !row[$0].isEmpty }) else { return nil }
             for cost in costs.compactMap({ value(row[$0]) }) {
                 guard let more = sum.adding(Decimal(coefficient: -cost.coefficient, scale: cost.scale)) else {
@@ -150,29 +152,31 @@ extension ColumnFinder {
             return (sum, row)
         }
         return names.indices.first { column in
-            column != total && looks[column].isAmount && names[column].hasAny([.amount, .total, .item, .price])
-                && taken.count { value($1[column]) == $0 } * 2 > taken.count
+            column != total && profiles[column].isAmount && names[column].hasAny([.amount, .total, .item, .price])
+                && grossAmounts.count { value($1[column]) == $0 } * 2 > grossAmounts.count
         }
     }
 
-    private static let fees = [
+    private static let feeWords = [
         "fee", "commission", "comision", "comissao", "cargo", "gebuhr", "provision", "手续费", "佣金",
     ]
 
     /// Returns net amount plus taxes if the net column equals the gross column minus the discount. In that case the
     /// gross amount is more than the customer paid.
     private func withoutDiscounts(_ gross: Int) -> Columns.Amount? {
-        let amounts = names.indices.filter { $0 != gross && looks[$0].isAmount }
-        guard ["gross", "brutto"].contains(where: names[gross].plain.contains),
+        let amounts = names.indices.filter { $0 != gross && profiles[$0].isAmount }
+        guard ["gross", "brutto"].contains(where: names[gross].normalised.contains),
             let discount = amounts.first(where: { names[$0].has(.discount) }),
             let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) })
         else { return nil }
-        let (sums, less, rest) = (
+        let (sums, deductions, netAmounts) = (
             table.parsed.numbers(gross), table.parsed.numbers(discount), table.parsed.numbers(net)
         )
         let fits = sums.indices.compactMap { row -> Bool? in
-            guard let sum = sums[row], let less = less[row], let rest = rest[row], less != 0 else { return nil }
-            return ParsedSample.areEqual(abs(sum) - abs(less), abs(rest))
+            guard let sum = sums[row], let deductions = deductions[row], let netAmounts = netAmounts[row],
+                deductions != 0
+            else { return nil }
+            return ParsedSample.areEqual(abs(sum) - abs(deductions), abs(netAmounts))
         }
         guard fits.count(where: \.self) * 10 > fits.count * 9 else { return nil }
         let taxes = amounts.filter { names[$0].has(.tax) && !names[$0].hasAny([.part, .shipping, .returned]) }
@@ -181,30 +185,32 @@ extension ColumnFinder {
 
     func value(_ cell: String) -> Decimal? {
         var cell = cell
-        let amount = cell.withUTF8 { try? AmountText(UnsafeRawBufferPointer($0), decimalSign: nil) }
+        let amount = cell.withUTF8 { try? AmountText(UnsafeRawBufferPointer($0), decimalSeparator: nil) }
         return amount?.number
     }
 
     func isSame(_ one: String, _ other: String) -> Bool {
-        value(one).map { $0.withoutNoise == value(other)?.withoutNoise } ?? false
+        value(one).map { $0.withoutFloatNoise == value(other)?.withoutFloatNoise } ?? false
     }
 
     /// True if prices already include tax, which is the convention outside North America.
-    private var havePricesTheirTaxes: Bool {
-        let currencies = names.indices.first { names[$0].has(.currency) && looks[$0].isCurrency }
-        return currencies.map { !looks[$0].values.keys.contains { ["USD", "CAD"].contains($0.uppercased()) } } ?? false
+    private var pricesIncludeTax: Bool {
+        let currencies = names.indices.first { names[$0].has(.currency) && profiles[$0].isCurrency }
+        return currencies.map { !profiles[$0].values.keys.contains { ["USD", "CAD"].contains($0.uppercased()) } }
+            ?? false
     }
 
     var quantity: Int? {
-        if isSettled(.quantity) { return chosen(.quantity) }
+        if isSpecified(.quantity) { return chosen(.quantity) }
         return names.indices.first {
-            names[$0].has(.quantity) && looks[$0].isAmount && !names[$0].hasAny([.amount, .price, .returned])
+            names[$0].has(.quantity) && profiles[$0].isAmount && !names[$0].hasAny([.amount, .price, .returned])
         }
     }
 
-    private var totalsOfItems: [Int] {
+    private var itemTotals: [Int] {
         names.indices.filter { column in
-            looks[column].isAmount && looks[column].nonzero > 0 && names[column].has(.item) && names[column].has(.total)
+            profiles[column].isAmount && profiles[column].nonzero > 0 && names[column].has(.item)
+                && names[column].has(.total)
                 && !names[column].hasAny([.tax, .discount, .shipping, .quantity, .returned, .lifetime])
         }
     }
@@ -212,76 +218,79 @@ extension ColumnFinder {
     /// The columns that are most likely to hold the unit price.
     private var rivalPrices: [Int] {
         func score(_ column: Int) -> Int {
-            guard looks[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
+            guard profiles[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
                 return 0
             }
             if names[column].hasAny([.discount, .tax, .shipping, .part, .returned]) { return 0 }
             if names[column].hasAny([.net, .original, .total]) { return 1 }
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
         }
-        guard let first = best(score) else { return [] }
-        return names.indices.filter { $0 == first || score($0) == score(first) && looks[$0].nonzero > 0 }
+        guard let first = bestColumn(score) else { return [] }
+        return names.indices.filter { $0 == first || score($0) == score(first) && profiles[$0].nonzero > 0 }
     }
 
     /// Calculates the amount when no column holds the total, either as price times quantity or from the components that
     /// a marketplace lists for each item.
     private func sumOfParts(price: Int?) -> Columns.Amount? {
-        let ofItems = totalsOfItems
-        let ofItem = ofItems.first { !names[$0].has(.part) } ?? ofItems.first
+        let totals = itemTotals
+        let itemTotal = totals.first { !names[$0].has(.part) } ?? totals.first
         // If there is also an item subtotal, the item total already includes tax.
-        if let ofItem, !names[ofItem].has(.part), ofItems.contains(where: { names[$0].has(.part) }) {
-            return .column(ofItem)
+        if let itemTotal, !names[itemTotal].has(.part), totals.contains(where: { names[$0].has(.part) }) {
+            return .column(itemTotal)
         }
-        guard let price = ofItem ?? price else { return nil }
+        guard let price = itemTotal ?? price else { return nil }
         func amounts(_ concept: ColumnName.Concepts) -> [Int] {
             names.indices.filter {
                 // Exclude columns such as `Shipping zip`, which are numeric too.
-                looks[$0].isAmount && $0 != price && names[$0].has(concept)
-                    && !names[$0].hasAny([.part, .aside, .phone, .number, .status])
+                profiles[$0].isAmount && $0 != price && names[$0].has(concept)
+                    && !names[$0].hasAny([.part, .incidental, .phone, .number, .status])
             }
         }
         let discounts = amounts(.discount)
-        let wrapping = names.indices.filter { looks[$0].isAmount && names[$0].plain.hasPrefix("gift wrap") }
+        let wrapping = names.indices.filter { profiles[$0].isAmount && names[$0].normalised.hasPrefix("gift wrap") }
         let costs = Set(amounts(.shipping) + amounts(.tax) + wrapping).subtracting(discounts)
-        let further = costs.filter { !havePricesTheirTaxes || !names[$0].has(.tax) }.sorted()
+        let extras = costs.filter { !pricesIncludeTax || !names[$0].has(.tax) }.sorted()
         // An invoice lists unit prices, even if it also has tax and shipping columns.
-        let isOfInvoices = names.contains { $0.has(.invoice) } && !names.contains { $0.has(.order) }
-        if let quantity, ofItem == nil, !isPriceOfAll(price, quantity, hasParts: !further.isEmpty && !isOfInvoices) {
+        let isInvoiceTable = names.contains { $0.has(.invoice) } && !names.contains { $0.has(.order) }
+        if let quantity, itemTotal == nil, !isLineTotal(price, quantity, hasExtras: !extras.isEmpty && !isInvoiceTable)
+        {
             return .product(price: price, quantity: quantity)
         }
-        if further.isEmpty && discounts.isEmpty && ofItem != nil { return .column(price) }
-        return .parts(plus: [price] + further, minus: discounts)
+        if extras.isEmpty && discounts.isEmpty && itemTotal != nil { return .column(price) }
+        return .parts(plus: [price] + extras, minus: discounts)
     }
 
     /// Returns true if the price already covers the whole quantity. If the data does not show this, it is assumed only
     /// for a marketplace's list of components.
-    private func isPriceOfAll(_ price: Int, _ quantity: Int, hasParts: Bool) -> Bool {
+    private func isLineTotal(_ price: Int, _ quantity: Int, hasExtras: Bool) -> Bool {
         if chosen(.quantity) != nil { return false }
-        guard let (grows, stays) = growth(of: price, with: quantity) else { return hasParts && names[price].has(.item) }
-        return grows == stays ? hasParts && !names[price].has(.unit) : grows > stays
+        guard let (grows, stays) = growth(of: price, with: quantity) else {
+            return hasExtras && names[price].has(.item)
+        }
+        return grows == stays ? hasExtras && !names[price].has(.unit) : grows > stays
     }
 
     func findMoney(_ columns: inout Columns) {
-        if case .column(let amount) = columns.amount { columns.credit = credit(beside: amount) }
+        if case .column(let amount) = columns.amount { columns.credit = creditNoteTotal(beside: amount) }
         if case .product = columns.amount {
             columns.shipping = names.indices.first {
-                names[$0].has(.shipping) && looks[$0].isAmount && looks[$0].nonzero > 0
-                    && !names[$0].hasAny([.discount, .tax, .part, .returned, .status, .aside, .phone, .number])
+                names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzero > 0
+                    && !names[$0].hasAny([.discount, .tax, .part, .returned, .status, .incidental, .phone, .number])
             }
         }
         findRefunds(&columns)
         let amounts = columns.amounts
-        columns.currency = best { column in
+        columns.currency = bestColumn { column in
             if names[column].has(.currency) {
-                if names[column].has(.converted) || looks[column].currencyWords == 0 { return 0 }
+                if names[column].has(.converted) || profiles[column].currencyWords == 0 { return 0 }
                 // A home or payout currency is preferred only if the amount column's name has the same word.
-                let own = ["home", "payout"].first(where: names[column].plain.contains)
-                return own.map { word in amounts.contains { names[$0].plain.contains(word) } ? 4 : 2 } ?? 3
+                let qualifier = ["home", "payout"].first(where: names[column].normalised.contains)
+                return qualifier.map { word in amounts.contains { names[$0].normalised.contains(word) } ? 4 : 2 } ?? 3
             }
-            guard looks[column].isCurrency else { return 0 }
+            guard profiles[column].isCurrency else { return 0 }
             // Words such as "cup" and "top" are currency codes too.
-            let isOther = names[column].hasAny([.item, .name, .customer, .aside, .status, .company, .other])
-            return isOther || looks[column].currencies < looks[column].filled ? 0 : 1
+            let isOther = names[column].hasAny([.item, .name, .customer, .incidental, .status, .company, .otherParty])
+            return isOther || profiles[column].currencies < profiles[column].filled ? 0 : 1
         }
     }
 }

@@ -2,22 +2,22 @@
 
 extension ColumnFinder {
     /// The candidates for `Columns.key` and `Columns.id`, chosen by name alone.
-    typealias Numbers = (key: Int?, id: Int?)
+    typealias OrderNumberColumns = (key: Int?, id: Int?)
 
     /// Chooses the order number columns by name. `isAllowed` reports whether a column's values permit the choice.
-    func orderNumbers(time: Int?, holds: (Int) -> Bool = { _ in true }) -> Numbers {
-        if choices.lacks(.order) { return (nil, nil) }
+    func orderNumbers(time: Int?, isAllowed: (Int) -> Bool = { _ in true }) -> OrderNumberColumns {
+        if choices.isDeclaredAbsent(.order) { return (nil, nil) }
         if let chosen = chosen(.order) { return (chosen, nil) }
-        let scored = names.indices.map { ($0, score(ofNumber: $0, time)) }.filter { $0.1 > 0 && holds($0.0) }
-        guard let fullest = scored.map({ looks[$0.0].filled }).max() else { return (nil, nil) }
-        var keys = scored.filter { looks[$0.0].filled * 10 >= fullest * 9 }
+        let scored = names.indices.map { ($0, score(ofNumber: $0, time)) }.filter { $0.1 > 0 && isAllowed($0.0) }
+        guard let fullest = scored.map({ profiles[$0.0].filled }).max() else { return (nil, nil) }
+        var keys = scored.filter { profiles[$0.0].filled * 10 >= fullest * 9 }
         // If one candidate repeats over several rows, a candidate that changes on every row numbers the lines, not the
         // orders.
-        if keys.contains(where: { looks[$0.0].repeated > 0 && $0.1 >= 30 }) {
-            keys.removeAll { looks[$0.0].isUnique && !names[$0.0].has(.order) }
+        if keys.contains(where: { profiles[$0.0].repeated > 0 && $0.1 >= 30 }) {
+            keys.removeAll { profiles[$0.0].hasNoConsecutiveRepeats && !names[$0.0].has(.order) }
         }
         guard let key = keys.max(by: { ($0.1, $1.0) < ($1.1, $0.0) }) else { return (nil, nil) }
-        let id = scored.filter { $0.1 > key.1 && stands($0.0, onFirstRowsOf: key.0) }.max { $0.1 < $1.1 }
+        let id = scored.filter { $0.1 > key.1 && isFilled($0.0, onFirstRowsOf: key.0) }.max { $0.1 < $1.1 }
         return (key.0, id?.0)
     }
 
@@ -26,115 +26,124 @@ extension ColumnFinder {
         let (visits, time) = (Visits(table, columns), columns.times[0])
         let proposed = names.indices.filter { score(ofNumber: $0, time) > 0 }
         let groupings = Dictionary(uniqueKeysWithValues: proposed.map { ($0, visits.grouped(by: $0)) })
-        (columns.key, columns.id) = orderNumbers(time: time) { isBorneOut($0, groupings) }
-        if columns.key == nil, !choices.lacks(.order), let found = try numberByValues(visits, beside: columns) {
+        (columns.key, columns.id) = orderNumbers(time: time) { isConfirmedByValues($0, groupings) }
+        if columns.key == nil, !choices.isDeclaredAbsent(.order),
+            let found = try numberByValues(visits, beside: columns)
+        {
             columns.key = found
             columns.reasons[found] = "rows with the same value have the same customer and day"
         }
         guard let key = columns.key else { return }
         let rows = visits.grouped(by: key)
-        columns.areNumbersReused = rows.ofOthers >= 2 && rows.ofOthers > rows.apart - rows.ofOthers
+        columns.areNumbersReused =
+            rows.otherCustomers >= 2 && rows.otherCustomers > rows.conflicting - rows.otherCustomers
         let orders = Dictionary(grouping: table.sample) { $0[key] }.values
         columns.hasOneRowEach = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
         let areRowsPayments = names.indices.contains {
-            $0 != key && names[$0].hasAll([.paid, .number]) && looks[$0].isOnceEach
-                && looks[$0].filled == looks[$0].rows
+            $0 != key && names[$0].hasAll([.paid, .number]) && profiles[$0].isMostlyDistinct
+                && profiles[$0].filled == profiles[$0].rows
         }
         // An occasional row without a number is more likely an opening balance than an order.
         columns.isNumberOptional =
             !names[key].has(.order)
-            && (areRowsPayments || !names[key].has(.invoice) && looks[key].filled * 5 < looks[key].rows * 4)
+            && (areRowsPayments || !names[key].has(.invoice) && profiles[key].filled * 5 < profiles[key].rows * 4)
         columns.areInstalments =
-            areRowsPayments && names[time].has(.paid) && rows.apart > rows.together
+            areRowsPayments && names[time].has(.paid) && rows.conflicting > rows.matching
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
     }
 
     /// Returns true if the column's values are consistent with order numbers. `groupings` covers all candidates that
     /// were chosen by name.
-    private func isBorneOut(_ column: Int, _ groupings: [Int: Visits.Grouping]) -> Bool {
+    private func isConfirmedByValues(_ column: Int, _ groupings: [Int: Visits.Grouping]) -> Bool {
         guard let rows = groupings[column] else { return false }
-        let (name, look) = (names[column], looks[column])
+        let (name, profile) = (names[column], profiles[column])
         // Reject a constant, such as the number of one invoice for a whole month. Numbers that a spreadsheet truncated
         // pass here and are refused later.
-        let isCut = look.example.count > 15 || look.example.uppercased().contains("E+")
-        if look.values.count == 1 && rows.apart >= 2 && !isCut { return false }
+        let isTruncated = profile.example.count > 15 || profile.example.uppercased().contains("E+")
+        if profile.values.count == 1 && rows.conflicting >= 2 && !isTruncated { return false }
         // A clearly named column may repeat its values, because a till reuses receipt numbers and a refund has the
         // number of its sale.
-        if rows.apart == 0 || isPlainlyNumber(column) && name.hasAny([.order, .invoice]) { return true }
-        let others = groupings.filter { $0.key != column && looks[$0.key].filled >= look.filled }
+        if rows.conflicting == 0 || isClearlyOrderNumber(column) && name.hasAny([.order, .invoice]) { return true }
+        let others = groupings.filter { $0.key != column && profiles[$0.key].filled >= profile.filled }
         // A value that is scattered over many customers and days may be the id of a branch or of a payment method.
         if rows.isScattered,
-            others.contains(where: { $1.isSound && isPlainlyNumber($0) || $1.apart == 0 && names[$0].plain == "id" })
+            others.contains(where: {
+                $1.isConsistent && isClearlyOrderNumber($0) || $1.conflicting == 0 && names[$0].normalised == "id"
+            })
         {
             return false
         }
-        if isPlainlyNumber(column) { return true }
-        if others.values.contains(where: { $0.apart == 0 && $0.together >= max(1, rows.together) }) { return false }
-        return name.plain == "id" || !rows.isOfCustomers && (rows.isSound || rows.apart <= rows.together)
+        if isClearlyOrderNumber(column) { return true }
+        if others.values.contains(where: { $0.conflicting == 0 && $0.matching >= max(1, rows.matching) }) {
+            return false
+        }
+        return name.normalised == "id"
+            || !rows.isPerCustomer && (rows.isConsistent || rows.conflicting <= rows.matching)
     }
 
     /// Returns a column with an unrecognised name whose values group the rows by visit, and so look like order numbers.
     private func numberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
-        let found = unknownColumns(beside: columns).filter { column in
-            let look = looks[column]
-            guard look.isFull, look.values.count > 1, look.isNumbered || look.isCode, !look.isTime, !look.isClock,
-                !look.isYesOrNo,
-                !look.values.keys.contains(where: { look.isAmount && $0.contains { ".,-".contains($0) } })
+        let found = unknownColumns(given: columns).filter { column in
+            let profile = profiles[column]
+            guard profile.isFull, profile.values.count > 1, profile.isNumbered || profile.isCode, !profile.isTime,
+                !profile.isTimeOfDay,
+                !profile.isYesOrNo,
+                !profile.values.keys.contains(where: { profile.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
             let rows = visits.grouped(by: column)
             // If no customer orders twice, a postcode groups the rows equally well.
-            return rows.holdsVisits && (rows.changed + rows.split > 0 || column == 0)
+            return rows.identifiesVisits && (rows.changed + rows.split > 0 || column == 0)
         }
         guard let first = found.first else { return nil }
         let rows = visits.grouped(by: first)
-        if found.count == 1 && rows.together >= 2 && rows.changed > 0 && rows.split <= rows.together { return first }
+        if found.count == 1 && rows.matching >= 2 && rows.changed > 0 && rows.split <= rows.matching { return first }
         throw Refusal(
-            "\(table.name): several rows have the same customer, day and '\(names[first].text)', such as '\(looks[first].example)'. "
+            "\(table.name): several rows have the same customer, day and '\(names[first].text)', such as '\(profiles[first].example)'. "
                 + "If that is the number of their order: --order \(quoted(first)). If each row is an order: --order none"
         )
     }
 
     /// Returns true for `Order no`, `Invoice` and Shopify's `Name`, but not for `Purchase month` or a bare `Number`.
-    private func isPlainlyNumber(_ column: Int) -> Bool {
+    private func isClearlyOrderNumber(_ column: Int) -> Bool {
         let name = names[column]
-        if name.plain == "name" { return true }
+        if name.normalised == "name" { return true }
         return name.hasAny([.order, .invoice, .deal]) && (name.has(.number) || !name.hasUnknownWord)
     }
 
     private func score(ofNumber column: Int, _ time: Int?) -> Int {
-        let (name, look) = (names[column], looks[column])
-        guard look.filled > 0, !look.isTime, !look.isEmail else { return 0 }
+        let (name, profile) = (names[column], profiles[column])
+        guard profile.filled > 0, !profile.isTime, !profile.isEmail else { return 0 }
         let others: ColumnName.Concepts = [
-            .item, .customer, .status, .currency, .other, .aside, .quantity, .total, .original, .part, .phone,
-            .email, .lifetime, .zone, .shipping, .tax, .discount, .later, .future, .returned,
+            .item, .customer, .status, .currency, .otherParty, .incidental, .quantity, .total, .original, .part, .phone,
+            .email, .lifetime, .zone, .shipping, .tax, .discount, .laterEvent, .future, .returned,
         ]
-        if ColumnFinder.counts.contains(name.plain) && look.isAmount { return 0 }
-        if name.hasAny(others) || !name.has(.number) && (name.has(.time) || look.isMoney) { return 0 }
+        if ColumnFinder.orderCountHeaders.contains(name.normalised) && profile.isAmount { return 0 }
+        if name.hasAny(others) || !name.has(.number) && (name.has(.time) || profile.isMoney) { return 0 }
         // For example, `Invoice approved by`.
-        if name.plain.hasSuffix(" by") { return 0 }
-        let isDocument = ColumnFinder.documents.contains(where: name.plain.contains)
+        if name.normalised.hasSuffix(" by") { return 0 }
+        let isDocument = ColumnFinder.documentWords.contains(where: name.normalised.contains)
         if name.has(.amount) && !name.has(.number) && !isDocument { return 0 }
-        if look.isAmount && ["bruta", "bruto", "neta", "neto", "net"].contains(where: name.plain.hasSuffix) {
+        if profile.isAmount && ["bruta", "bruto", "neta", "neto", "net"].contains(where: name.normalised.hasSuffix) {
             return 0
         }
         // A fee can be negative, but an order number cannot.
-        if look.isAmount && look.values.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
+        if profile.isAmount && profile.values.keys.contains(where: { $0.hasPrefix("-") }) { return 0 }
         var score = name.has(.order) ? 50 : name.has(.deal) ? 35 : name.has(.invoice) ? 30 : 0
         if score > 0 && name.has(.paid) { score -= 10 }
         if score > 0 && name.has(.number) { score += 20 }
-        if name.plain == "id" { score = 60 }
-        if score == 0, name.plain == "name", look.isNumbered { score = 40 }
-        if score == 0, name.has(.number), !name.has(.name), !isOfSeveralDays(column, time) { score = 10 }
+        if name.normalised == "id" { score = 60 }
+        if score == 0, name.normalised == "name", profile.isNumbered { score = 40 }
+        if score == 0, name.has(.number), !name.has(.name), !spansSeveralDays(column, time) { score = 10 }
         // "Orden" may mean a rank or the buyer's own reference, but is still a better candidate than a house number.
-        if score == 10 && name.plain.hasSuffix("orden") { score = 15 }
+        if score == 10 && name.normalised.hasSuffix("orden") { score = 15 }
         // Words instead of numbers are the title of a deal or the name of the other party.
-        let isWords = look.isName || look.isPhrase || look.isWord && !look.isCode
-        return isWords || name.has(.company) && !name.has(.number) || name.has(.name) && name.plain != "name"
+        let isWords = profile.isName || profile.isPhrase || profile.isWord && !profile.isCode
+        return isWords || name.has(.company) && !name.has(.number) || name.has(.name) && name.normalised != "name"
             ? 0 : score
     }
 
     /// Returns true if the same number occurs on different days, as the id of a shop or a campaign does.
-    private func isOfSeveralDays(_ column: Int, _ time: Int?) -> Bool {
+    private func spansSeveralDays(_ column: Int, _ time: Int?) -> Bool {
         guard let time else { return false }
         var last: [String: Int64?] = [:]
         var (same, other, days) = (0, 0, Set<Int64?>())
@@ -148,11 +157,11 @@ extension ColumnFinder {
     }
 
     /// Returns true if the column is filled on the first row of each order and empty on all the others.
-    private func stands(_ column: Int, onFirstRowsOf key: Int) -> Bool {
-        var before = ""
+    private func isFilled(_ column: Int, onFirstRowsOf key: Int) -> Bool {
+        var previous = ""
         for row in table.sample where !row[key].isEmpty {
-            if row[column].isEmpty != (row[key] == before) { return false }
-            before = row[key]
+            if row[column].isEmpty != (row[key] == previous) { return false }
+            previous = row[key]
         }
         return true
     }

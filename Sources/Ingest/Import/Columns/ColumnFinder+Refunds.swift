@@ -4,106 +4,110 @@ import Model
 extension ColumnFinder {
     func findRefunds(_ columns: inout Columns) {
         let returned = names.indices.filter {
-            names[$0].has(.returned) && !names[$0].isOption
+            names[$0].has(.returned) && !names[$0].isHypothetical
                 && !names[$0].hasAny([.number, .converted, .quantity, .time, .part, .shipping, .tax, .remaining])
-                && looks[$0].filled > 0
+                && profiles[$0].filled > 0
         }
         // In a table with an outbound journey, "retour" means the return journey.
-        let isOfTravel = names.contains {
-            ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.plain)
+        let isTravelTable = names.contains {
+            ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.normalised)
         }
         // Ignore the column if the amount is already net of refunds, or they would be deducted twice.
-        columns.returned =
-            isSettled(.refunded)
+        columns.refunded =
+            isSpecified(.refunded)
             ? chosen(.refunded)
             : returned.first {
-                looks[$0].isAmount && !looks[$0].isYesOrNo && !isOfTravel && !isOff($0, columns.amount)
+                profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isTravelTable
+                    && !isAlreadyDeducted($0, columns.amount)
             }
-        if columns.returned == nil { findRemaining(&columns) }
+        if columns.refunded == nil { findRemainingAmount(&columns) }
         // Rented items such as glasses are returned too. Returned quantities therefore count as refunds only if there
         // is also a refund status column.
-        if columns.returned == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
-            columns.returnedPieces = names.indices.first {
-                names[$0].has(.returned) && names[$0].has(.quantity) && looks[$0].isAmount && looks[$0].nonzero > 0
+        if columns.refunded == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
+            columns.returnedQuantity = names.indices.first {
+                names[$0].has(.returned) && names[$0].has(.quantity) && profiles[$0].isAmount
+                    && profiles[$0].nonzero > 0
             }
         }
-        columns.returnedAt = names.indices.first { names[$0].has(.returned) && looks[$0].isTime }
+        columns.refundedAt = names.indices.first { names[$0].has(.returned) && profiles[$0].isTime }
         let flags = returned.filter {
-            (looks[$0].isYesOrNo || isTicked($0) { StatusWords.meaning($0) == .returned })
-                && !names[$0].plain.hasPrefix("partial") && names[$0].plain != "retour"
+            (profiles[$0].isYesOrNo || isCheckbox($0) { StatusWords.meaning($0) == .returned })
+                && !names[$0].normalised.hasPrefix("partial") && names[$0].normalised != "retour"
         }
-        columns.isReturned = flags.first { names[$0].plain.contains("full") } ?? flags.first
-        columns.returnedList = returned.first { looks[$0].example.contains("amount:") }
+        columns.isReturned = flags.first { names[$0].normalised.contains("full") } ?? flags.first
+        columns.refundList = returned.first { profiles[$0].example.contains("amount:") }
     }
 
     /// Looks for refunds in a column with an unrecognised name. Such a column has amounts for only a few orders, and
     /// they never exceed the order total.
     func findUnnamedRefunds(_ columns: inout Columns) throws(Refusal) {
-        guard case .column(let amount) = columns.amount, !isSettled(.refunded),
-            columns.returned ?? columns.remaining ?? columns.returnedList == nil
+        guard case .column(let amount) = columns.amount, !isSpecified(.refunded),
+            columns.refunded ?? columns.remaining ?? columns.refundList == nil
         else { return }
         let sums = table.parsed.numbers(amount)
-        let isToldBack = table.sample.map { row in
+        let hasRefundStatus = table.sample.map { row in
             columns.statuses.contains { [.returned, .partlyReturned].contains(StatusWords.meaning(row[$0])) }
         }
-        for column in unknownColumns(beside: columns)
-        where looks[column].isAmount && !looks[column].isYesOrNo && looks[column].nonzero * 2 < looks[column].rows {
+        for column in unknownColumns(given: columns)
+        where profiles[column].isAmount && !profiles[column].isYesOrNo
+            && profiles[column].nonzero * 2 < profiles[column].rows
+        {
             let parts = table.parsed.numbers(column).map { abs($0 ?? 0) }
             let rows = parts.indices.filter { parts[$0] > 0 }
             guard !rows.isEmpty, rows.allSatisfy({ parts[$0] <= sums[$0] ?? 0 }) else { continue }
-            if rows.count >= 2, rows == isToldBack.indices.filter({ isToldBack[$0] }),
+            if rows.count >= 2, rows == hasRefundStatus.indices.filter({ hasRefundStatus[$0] }),
                 rows.allSatisfy({ row in
                     parts[row] == sums[row]
                         || !columns.statuses.contains { StatusWords.meaning(table.sample[row][$0]) == .returned }
                 })
             {
-                columns.returned = column
+                columns.refunded = column
                 columns.reasons[column] = "it has an amount exactly where the status reports a refund"
                 return
             }
             guard let row = rows.first(where: { parts[$0] == sums[$0] }) else { continue }
             throw Refusal(
                 "\(table.name): '\(names[column].text)' has an amount for some orders, and it equals the order total in row "
-                    + "\(table.sampleNumbers[row]). If it is the refunded amount: --refunded \(quoted(column)). If not: --refunded none"
+                    + "\(table.sampleRowNumbers[row]). If it is the refunded amount: --refunded \(quoted(column)). If not: --refunded none"
             )
         }
     }
 
     /// Returns true if the amount is already net of refunds. That is the case in sales reports, where gross minus
     /// discounts and refunds equals net.
-    private func isOff(_ returned: Int, _ amount: Columns.Amount) -> Bool {
+    private func isAlreadyDeducted(_ returned: Int, _ amount: Columns.Amount) -> Bool {
         func column(_ words: [String]) -> Int? {
-            names.indices.first { looks[$0].isAmount && words.contains(where: names[$0].plain.contains) }
+            names.indices.first { profiles[$0].isAmount && words.contains(where: names[$0].normalised.contains) }
         }
         guard let gross = column(["gross", "brutto"]), let net = column(["net "]), amount != .column(gross) else {
             return false
         }
-        let discount = names.indices.first { names[$0].has(.discount) && looks[$0].isAmount }
+        let discount = names.indices.first { names[$0].has(.discount) && profiles[$0].isAmount }
         let rows = table.sample.filter { value($0[returned])?.coefficient ?? 0 != 0 }
-        func less(_ cell: String) -> Decimal? {
+        func negated(_ cell: String) -> Decimal? {
             value(cell).map { Decimal(coefficient: -abs($0.coefficient), scale: $0.scale) }
         }
         return !rows.isEmpty
             && rows.allSatisfy { row in
                 var rest = value(row[gross])
                 for column in [discount, returned].compactMap(\.self) where !row[column].isEmpty {
-                    rest = rest.flatMap { rest in less(row[column]).flatMap(rest.adding) }
+                    rest = rest.flatMap { rest in negated(row[column]).flatMap(rest.adding) }
                 }
                 return rest != nil && rest == value(row[net])
             }
     }
 
-    private func findRemaining(_ columns: inout Columns) {
+    private func findRemainingAmount(_ columns: inout Columns) {
         guard case .column(let amount) = columns.amount else { return }
         columns.remaining = names.indices.first {
             $0 != amount && names[$0].has(.remaining) && !names[$0].hasAny([.net, .discount, .tax, .shipping])
-                && looks[$0].isAmount
-                && looks[$0].nonzero > 0
+                && profiles[$0].isAmount
+                && profiles[$0].nonzero > 0
         }
         guard let remaining = columns.remaining else { return }
-        let whole = table.sample.contains {
+        let hasUnrefundedTotal = table.sample.contains {
             $0[remaining] == $0[amount] && $0[amount].contains { $0 >= "1" && $0 <= "9" }
         }
-        columns.remainsOnlyIfReturned = !whole
+        columns.zeroMeansNoRefund = !hasUnrefundedTotal
     }
 }

@@ -3,30 +3,30 @@ import Model
 
 extension ColumnFinder {
     func findStatus(_ columns: inout Columns) throws(Refusal) {
-        if !choices.sales.isEmpty {
+        if !choices.saleStatuses.isEmpty {
             // The user listed the statuses with `--sales`, so use the column that contains them.
-            let wanted = Set(choices.sales.map(ColumnName.plain))
-            let telling = names.indices.filter { column in
-                looks[column].values.keys.contains { wanted.contains(ColumnName.plain($0)) }
+            let wanted = Set(choices.saleStatuses.map(ColumnName.normalised))
+            let matching = names.indices.filter { column in
+                profiles[column].values.keys.contains { wanted.contains(ColumnName.normalised($0)) }
             }
-            guard let chosen = telling.first(where: { names[$0].has(.status) }) ?? telling.first else {
-                throw Refusal("\(table.name): --sales: no column has the value '\(choices.sales[0])'")
+            guard let chosen = matching.first(where: { names[$0].has(.status) }) ?? matching.first else {
+                throw Refusal("\(table.name): --sales: no column has the value '\(choices.saleStatuses[0])'")
             }
             (columns.statuses, columns.chosenStatus) = ([chosen], chosen)
-            if isOfPayment(chosen) { columns.payments.insert(chosen) }
+            if isPaymentStatus(chosen) { columns.paymentStatuses.insert(chosen) }
         }
-        let others = Set(choices.otherStatuses.map(ColumnName.plain))
-        let canceled = names.indices.filter { names[$0].has(.cancelled) && !names[$0].isOption }
-        columns.isCancelled = canceled.first { looks[$0].isYesOrNo }
-        columns.cancelledAt = canceled.first { looks[$0].isTime || isTicked($0, StatusWords.isCanceled) }
+        let nonSales = Set(choices.nonSaleStatuses.map(ColumnName.normalised))
+        let canceled = names.indices.filter { names[$0].has(.cancelled) && !names[$0].isHypothetical }
+        columns.isCancelled = canceled.first { profiles[$0].isYesOrNo }
+        columns.cancelledAt = canceled.first { profiles[$0].isTime || isCheckbox($0, StatusWords.isCanceled) }
         // The `--no-sales` values may be in a column of any name.
-        let tellingOthers = names.indices.filter { column in
-            looks[column].values.keys.contains { others.contains(ColumnName.plain($0)) }
+        let matchingNonSales = names.indices.filter { column in
+            profiles[column].values.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
         }
-        let named = tellingOthers.contains { names[$0].has(.status) } ? nil : tellingOthers.first
-        for column in names.indices where column != columns.chosenStatus && !looks[column].isTime {
-            if isOfParcels(column) {
-                addParcels(column, &columns)
+        let named = matchingNonSales.contains { names[$0].has(.status) } ? nil : matchingNonSales.first
+        for column in names.indices where column != columns.chosenStatus && !profiles[column].isTime {
+            if isDeliveryStatus(column) {
+                addDeliveryStatus(column, &columns)
                 continue
             }
             if column == named, columns.chosenStatus == nil {
@@ -34,192 +34,199 @@ extension ColumnFinder {
                 columns.reasons[column] = "it has the statuses in --no-sales"
                 continue
             }
-            if names[column].hasAny([.shipping, .other, .aside, .customer, .tax]) { continue }
-            if names[column].has(.item) && !isOfItems(column) || names[column].plain.contains("fulfil") { continue }
-            if isOfPlace(column) || isOfCustomer(column) || isWayToPay(column) { continue }
-            let values = looks[column].values.filter { !StatusWords.saysNothing($0.key) }
-            let isNumbered = looks[column].isAmount
-            if isNumbered {
-                // Some systems use numeric statuses, whose meaning cannot be guessed.
-                let isStatus = ColumnFinder.numberedStatuses.contains { names[column].plain.hasSuffix($0) }
-                if !isStatus || looks[column].isYesOrNo || !(2...20).contains(values.count) { continue }
-            }
-            let tellsCanceled = tellsCanceled(column)
-            if !names[column].has(.status) && !tellsCanceled { continue }
-            // With `--sales`, other status columns apply only if they describe the payment or report a cancellation or
-            // return.
-            if columns.chosenStatus != nil && !isOfPayment(column) {
-                if tellsEnds(column) { addParcels(column, &columns) }
+            if names[column].hasAny([.shipping, .otherParty, .incidental, .customer, .tax]) { continue }
+            if names[column].has(.item) && !isItemStatus(column) || names[column].normalised.contains("fulfil") {
                 continue
             }
-            let isSettled = values.keys.contains { others.contains(ColumnName.plain($0)) }
-            let known = isSettled ? values : values.filter { StatusWords.meaning($0.key) != nil }
+            if isRegion(column) || isCustomerType(column) || isPaymentMethod(column) { continue }
+            let values = profiles[column].values.filter { !StatusWords.isPlaceholder($0.key) }
+            let isNumbered = profiles[column].isAmount
+            if isNumbered {
+                // Some systems use numeric statuses, whose meaning cannot be guessed.
+                let isStatus = ColumnFinder.numberedStatuses.contains { names[column].normalised.hasSuffix($0) }
+                if !isStatus || profiles[column].isYesOrNo || !(2...20).contains(values.count) { continue }
+            }
+            let hasCancellations = hasCancellations(column)
+            if !names[column].has(.status) && !hasCancellations { continue }
+            // With `--sales`, other status columns apply only if they describe the payment or report a cancellation or
+            // return.
+            if columns.chosenStatus != nil && !isPaymentStatus(column) {
+                if hasCancellationsOrReturns(column) { addDeliveryStatus(column, &columns) }
+                continue
+            }
+            let isListedByUser = values.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
+            let known = isListedByUser ? values : values.filter { StatusWords.meaning($0.key) != nil }
             if !known.isEmpty, known.reduce(0, { $0 + $1.value }) * 2 >= values.reduce(0, { $0 + $1.value }) {
                 columns.statuses.append(column)
                 if names[column].has(.item) { columns.itemStatuses.insert(column) }
-                if isOfPayment(column) { columns.payments.insert(column) }
+                if isPaymentStatus(column) { columns.paymentStatuses.insert(column) }
             } else if columns.chosenStatus != nil {
                 continue
-            } else if leavesSomeOut(column) {
+            } else if hasNonSales(column) {
                 throw unknownStatus(column)
             } else if values.count <= 20, !names[column].has(.item),
-                tellsCanceled || isNumbered
-                    || values.count > 1 && isCalledStatus(column, hasKnownWords: !known.isEmpty)
+                hasCancellations || isNumbered
+                    || values.count > 1 && isNamedLikeStatus(column, hasKnownWords: !known.isEmpty)
             {
                 throw unknownStatus(column)
             }
         }
         // A deal that is won keeps its last pipeline stage, so the stage must not exclude it.
-        if columns.statuses.contains(where: { looks[$0].values.keys.contains { ColumnName.plain($0) == "won" } }) {
+        if columns.statuses.contains(where: { profiles[$0].values.keys.contains { ColumnName.normalised($0) == "won" } }
+        ) {
             columns.statuses.removeAll { column in
-                ["stage", "phase", "pipeline"].contains(where: names[column].plain.contains)
-                    && !looks[column].values.keys.contains { ColumnName.plain($0).contains("won") }
+                ["stage", "phase", "pipeline"].contains(where: names[column].normalised.contains)
+                    && !profiles[column].values.keys.contains { ColumnName.normalised($0).contains("won") }
             }
         }
         columns.isPaid = names.indices.first { column in
-            let answers = looks[column].values.keys.compactMap(ColumnLook.answer)
-            let isOther = ["prepaid", " by ", " via ", " per "].contains(where: names[column].plain.contains)
+            let flags = profiles[column].values.keys.compactMap(ColumnProfile.yesOrNo)
+            let isOther = ["prepaid", " by ", " via ", " per "].contains(where: names[column].normalised.contains)
             return names[column].has(.paid)
-                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned, .aside, .number])
+                && !names[column].hasAny([.future, .time, .part, .tax, .shipping, .returned, .incidental, .number])
                 && !isOther && !isOwed(column)
-                && Set(answers).count == 2
-                && looks[column].values.count <= 4
+                && Set(flags).count == 2
+                && profiles[column].values.count <= 4
         }
         if !columns.hasStatus, columns.isPaid == nil,
-            let column = names.indices.first(where: tellsPayments)
+            let column = names.indices.first(where: looksLikePaymentStatus)
         {
             columns.statuses.append(column)
             columns.reasons[column] = "it marks some orders as paid"
         }
-        columns.impact = names.firstIndex { $0.plain == "balance impact" }
+        columns.balanceImpact = names.firstIndex { $0.normalised == "balance impact" }
         findOwed(&columns)
         if !columns.hasStatus && columns.isPaid == nil { findPayment(&columns) }
         // On an invoice, the status "sent" does not mean that it was paid.
-        if isOfInvoices(columns), columns.chosenStatus == nil {
+        if isInvoiceTable(columns), columns.chosenStatus == nil {
             columns.areInvoices = true
             columns.paidAt =
                 columns.paidAt
                 ?? names.indices.first {
-                    names[$0].has(.paid) && !names[$0].has(.future) && looks[$0].isTime
-                        && looks[$0].filled < looks[$0].rows
+                    names[$0].has(.paid) && !names[$0].has(.future) && profiles[$0].isTime
+                        && profiles[$0].filled < profiles[$0].rows
                 }
         }
     }
 
     /// Returns true if the name indicates a status. `State` may be a region and `Type` may be anything, so such names
     /// also need a known status among their values.
-    private func isCalledStatus(_ column: Int, hasKnownWords: Bool) -> Bool {
+    private func isNamedLikeStatus(_ column: Int, hasKnownWords: Bool) -> Bool {
         let name = names[column]
-        if name.plain.contains("status") || name.hasAll([.status, .paid]) { return true }
+        if name.normalised.contains("status") || name.hasAll([.status, .paid]) { return true }
         // The column is used for free-text notes.
-        if looks[column].isPhrase && looks[column].isOnceEach && looks[column].values.count > 5 { return false }
-        if name.plain.split(separator: " ").contains(where: ColumnFinder.plainStatuses.contains) { return true }
-        return hasKnownWords && !namesKinds(column) && looks[column].values.count <= 8
+        if profiles[column].isPhrase && profiles[column].isMostlyDistinct && profiles[column].values.count > 5 {
+            return false
+        }
+        if name.normalised.split(separator: " ").contains(where: ColumnFinder.plainStatuses.contains) { return true }
+        return hasKnownWords && !isTypeColumn(column) && profiles[column].values.count <= 8
     }
 
     private static let plainStatuses: Set<Substring> = [
         "statut", "estatus", "stav", "durum", "статус", "状态", "ステータス", "상태",
     ]
 
-    private func isOfPayment(_ column: Int) -> Bool {
-        let plain = names[column].plain
+    private func isPaymentStatus(_ column: Int) -> Bool {
+        let plain = names[column].normalised
         return names[column].has(.paid)
             || ["financial", "transaction"].contains(where: plain.contains)
                 && !["type", "kind"].contains(where: plain.contains)
     }
 
-    private func addParcels(_ column: Int, _ columns: inout Columns) {
+    private func addDeliveryStatus(_ column: Int, _ columns: inout Columns) {
         columns.statuses.append(column)
-        columns.parcels.insert(column)
+        columns.deliveryStatuses.insert(column)
     }
 
     /// Returns true for a delivery status column that marks some orders as cancelled or returned.
-    private func isOfParcels(_ column: Int) -> Bool {
+    private func isDeliveryStatus(_ column: Int) -> Bool {
         let name = names[column]
-        return name.has(.status) && name.isOfDelivery
-            && !name.hasAny([.aside, .item]) && tellsEnds(column)
+        return name.has(.status) && name.refersToDelivery
+            && !name.hasAny([.incidental, .item]) && hasCancellationsOrReturns(column)
     }
 
     /// Returns true if some of the column's values mean that an order was cancelled or returned.
-    private func tellsEnds(_ column: Int) -> Bool {
-        guard names[column].has(.status) || tellsCanceled(column) else { return false }
-        let others = choices.otherStatuses.map(ColumnName.plain)
-        return looks[column].values.keys.contains {
+    private func hasCancellationsOrReturns(_ column: Int) -> Bool {
+        guard names[column].has(.status) || hasCancellations(column) else { return false }
+        let nonSales = choices.nonSaleStatuses.map(ColumnName.normalised)
+        return profiles[column].values.keys.contains {
             StatusWords.isUnpaid($0) || [.gone, .returned].contains(StatusWords.meaning($0))
-                || others.contains(ColumnName.plain($0))
+                || nonSales.contains(ColumnName.normalised($0))
         }
     }
 
     /// Returns true for a payment status under an unrecognised name. All of its values must be known statuses, some
     /// that mean "paid" and some that do not count.
-    private func tellsPayments(_ column: Int) -> Bool {
-        let look = looks[column]
-        guard names[column].concepts.isSubset(of: [.order, .invoice]), look.values.count <= 10,
-            look.filled * 2 > look.rows, !look.isYesOrNo
+    private func looksLikePaymentStatus(_ column: Int) -> Bool {
+        let profile = profiles[column]
+        guard names[column].concepts.isSubset(of: [.order, .invoice]), profile.values.count <= 10,
+            profile.filled * 2 > profile.rows, !profile.isYesOrNo
         else { return false }
-        let meanings = look.values.keys.map(StatusWords.meaning)
-        return !meanings.contains(nil) && look.values.keys.contains { StatusWords.isPaid($0) && !$0.contains(" ") }
+        let meanings = profile.values.keys.map(StatusWords.meaning)
+        return !meanings.contains(nil) && profile.values.keys.contains { StatusWords.isPaid($0) && !$0.contains(" ") }
             && meanings.contains { [.open, .gone, .returned, .refund].contains($0) }
     }
 
     /// Returns true if the known values of a mostly unknown column show that not every row is a sale.
-    private func leavesSomeOut(_ column: Int) -> Bool {
+    private func hasNonSales(_ column: Int) -> Bool {
         // Ignore values that start with "new". A new order may be paid, and the word also starts place names.
-        let (name, words) = (names[column], looks[column].values.keys.filter { !ColumnName.plain($0).hasPrefix("new") })
-        guard words.count <= ColumnFinder.mostStatuses, !name.has(.item) else { return false }
+        let (name, words) = (
+            names[column], profiles[column].values.keys.filter { !ColumnName.normalised($0).hasPrefix("new") }
+        )
+        guard words.count <= ColumnFinder.maxStatuses, !name.has(.item) else { return false }
         // `Transfer` can also be a payment method.
-        if namesKinds(column) {
-            return !name.has(.paid) && words.contains(where: StatusWords.isKind)
+        if isTypeColumn(column) {
+            return !name.has(.paid) && words.contains(where: StatusWords.isDocumentType)
                 && words.contains { [.gone, .refund].contains(StatusWords.meaning($0)) }
         }
         return name.has(.order) && words.contains { [.open, .gone, .returned].contains(StatusWords.meaning($0)) }
     }
 
-    private static let mostStatuses = 50
+    private static let maxStatuses = 50
 
     /// Returns true if the column is used as a checkbox: marked in some rows and empty in the others.
-    func isTicked(_ column: Int, _ isWord: (String) -> Bool) -> Bool {
-        let look = looks[column]
-        return look.filled > 0 && look.filled < look.rows && !look.isYesOrNo
-            && (look.isMark || look.values.keys.allSatisfy(isWord))
+    func isCheckbox(_ column: Int, _ isWord: (String) -> Bool) -> Bool {
+        let profile = profiles[column]
+        return profile.filled > 0 && profile.filled < profile.rows && !profile.isYesOrNo
+            && (profile.isMark || profile.values.keys.allSatisfy(isWord))
     }
 
     /// Returns true for a status per item, which marketplaces report.
-    private func isOfItems(_ column: Int) -> Bool {
-        ["status", "状态", "状態"].contains(where: names[column].plain.contains)
-            && looks[column].values.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
+    private func isItemStatus(_ column: Int) -> Bool {
+        ["status", "状态", "状態"].contains(where: names[column].normalised.contains)
+            && profiles[column].values.keys.contains { [.gone, .returned].contains(StatusWords.meaning($0)) }
     }
 
     /// Returns true for a column of payment methods. There, `Transfer` is how the customer paid, not a payout to the
     /// shop's bank.
-    private func isWayToPay(_ column: Int) -> Bool {
-        let (words, others) = (looks[column].values.keys, choices.otherStatuses.map(ColumnName.plain))
-        return names[column].has(.paid) && namesKinds(column)
-            && !words.contains { others.contains(ColumnName.plain($0)) }
+    private func isPaymentMethod(_ column: Int) -> Bool {
+        let (words, nonSales) = (profiles[column].values.keys, choices.nonSaleStatuses.map(ColumnName.normalised))
+        return names[column].has(.paid) && isTypeColumn(column)
+            && !words.contains { nonSales.contains(ColumnName.normalised($0)) }
             && !words.contains {
                 StatusWords.isCanceled($0) || [.refund, .returned, .open].contains(StatusWords.meaning($0))
             }
     }
 
-    private func namesKinds(_ column: Int) -> Bool {
-        ["typ", "tipo", "soort", "类型"].contains(where: names[column].plain.contains)
+    private func isTypeColumn(_ column: Int) -> Bool {
+        ["typ", "tipo", "soort", "类型"].contains(where: names[column].normalised.contains)
     }
 
     /// Returns true if `State` holds region codes such as TX or OK.
-    private func isOfPlace(_ column: Int) -> Bool {
-        names[column].plain == "state"
-            && looks[column].values.keys.allSatisfy { $0.count <= 3 && $0 == $0.uppercased() }
+    private func isRegion(_ column: Int) -> Bool {
+        names[column].normalised == "state"
+            && profiles[column].values.keys.allSatisfy { $0.count <= 3 && $0 == $0.uppercased() }
     }
 
     /// Returns true if the column describes the customer as new or returning, rather than the order.
-    private func isOfCustomer(_ column: Int) -> Bool {
+    private func isCustomerType(_ column: Int) -> Bool {
         let words: Set<String> = [
             "new", "returning", "repeat", "existing", "renewal", "neu", "neukunde", "bestandskunde", "stammkunde",
         ]
-        return looks[column].values.keys.contains {
-            ["returning", "repeat", "existing", "renewal"].contains(ColumnName.plain($0))
+        return profiles[column].values.keys.contains {
+            ["returning", "repeat", "existing", "renewal"].contains(ColumnName.normalised($0))
         }
-            && looks[column].values.keys.allSatisfy { words.contains(ColumnName.plain($0)) }
+            && profiles[column].values.keys.allSatisfy { words.contains(ColumnName.normalised($0)) }
     }
 
     static func isBogus(_ gateway: String) -> Bool { gateway.lowercased().contains("bogus") }
@@ -230,16 +237,16 @@ extension ColumnFinder {
     private func findPayment(_ columns: inout Columns) {
         let paid = names.indices.filter {
             names[$0].has(.paid) && !names[$0].hasAny([.future, .returned, .part]) && !isOwed($0)
-                && looks[$0].filled > 0
+                && profiles[$0].filled > 0
         }
-        let hasGaps = { (column: Int) in looks[column].filled < looks[column].rows }
+        let hasGaps = { (column: Int) in profiles[column].filled < profiles[column].rows }
         columns.paidAt = paid.first {
-            looks[$0].isTime && looks[$0].filled * 10 > looks[$0].rows || looks[$0].isMark && hasGaps($0)
+            profiles[$0].isTime && profiles[$0].filled * 10 > profiles[$0].rows || profiles[$0].isMark && hasGaps($0)
         }
-        if columns.paidAt != nil || paid.contains(where: { looks[$0].isMark && !looks[$0].isAmount }) { return }
+        if columns.paidAt != nil || paid.contains(where: { profiles[$0].isMark && !profiles[$0].isAmount }) { return }
         guard case .column(let amount) = columns.amount else { return }
         columns.paid = paid.first { column in
-            guard column != amount, looks[column].isAmount, !names[column].hasAny([.tax, .shipping]) else {
+            guard column != amount, profiles[column].isAmount, !names[column].hasAny([.tax, .shipping]) else {
                 return false
             }
             // Deposits and payment fees are "paid" too, so the column must usually equal the order amount.
@@ -251,19 +258,19 @@ extension ColumnFinder {
     /// Finds the amount still owed. An invoice with an open balance is unpaid, whatever its status.
     private func findOwed(_ columns: inout Columns) {
         guard case .column(let amount) = columns.amount else { return }
-        let isOfInvoices = names.contains { $0.has(.invoice) }
+        let isInvoiceTable = names.contains { $0.has(.invoice) }
         columns.owed = names.indices.first { [columns] column in
-            let name = names[column].plain
-            return column != amount && looks[column].isAmount && looks[column].nonzero > 0
-                && !isOfPaidOrders(column, columns)
+            let name = names[column].normalised
+            return column != amount && profiles[column].isAmount && profiles[column].nonzero > 0
+                && !staysDueAfterPayment(column, columns)
                 && (isOwed(column)
-                    || isOfInvoices && ["balance", "open balance", "due"].contains(name)
-                        && !isOfAccount(column, beside: amount))
+                    || isInvoiceTable && ["balance", "open balance", "due"].contains(name)
+                        && !isAccountBalance(column, beside: amount))
         }
     }
 
     /// Returns true if paid orders still show their full amount as due, as they do in Stripe's exports.
-    private func isOfPaidOrders(_ due: Int, _ columns: Columns) -> Bool {
+    private func staysDueAfterPayment(_ due: Int, _ columns: Columns) -> Bool {
         guard isOwed(due) else { return false }
         let paid = table.sample.filter { row in columns.statuses.contains { StatusWords.isPaid(row[$0]) } }
         return paid.count { value($0[due])?.coefficient ?? 0 != 0 && isSame($0[due], $0[columns.amounts[0]]) } * 2
@@ -272,7 +279,7 @@ extension ColumnFinder {
 
     /// Returns true if the balance belongs to the account rather than to the invoice. An account's balance usually
     /// exceeds the row's amount, whereas an invoice's is lower.
-    private func isOfAccount(_ balance: Int, beside amount: Int) -> Bool {
+    private func isAccountBalance(_ balance: Int, beside amount: Int) -> Bool {
         let differences = table.sample.compactMap { row -> Decimal? in
             guard let amount = value(row[amount]), amount.coefficient > 0 else { return nil }
             return value(row[balance])?.adding(Decimal(coefficient: -amount.coefficient, scale: amount.scale))
@@ -280,12 +287,12 @@ extension ColumnFinder {
         return differences.count { $0.coefficient > 0 } > differences.count { $0.coefficient < 0 }
     }
 
-    private func isOfInvoices(_ columns: Columns) -> Bool {
+    private func isInvoiceTable(_ columns: Columns) -> Bool {
         columns.key.map { names[$0].has(.invoice) && !names[$0].has(.order) } == true
-            && columns.statuses.contains { looks[$0].values.keys.contains(where: StatusWords.isPaid) }
+            && columns.statuses.contains { profiles[$0].values.keys.contains(where: StatusWords.isPaid) }
     }
 
-    private static let owed = [
+    private static let owedWords = [
         "balance due", "amount due", "outstanding", "open amount", "offener betrag", "offen", "restbetrag", "solde",
         "saldo pendiente", "openstaand", "未払", "未付金额", "unpaid", "unbezahlt", "reste a payer", "a payer", "impaye",
         "onbetaald", "obetal", "ubetalt", "non pagat", "da pagare", "no pagad", "por pagar", "nao pago", "a pagar",
@@ -293,36 +300,37 @@ extension ColumnFinder {
     ]
 
     /// Returns true if the column holds an unpaid amount, even though its name may contain a word for paying.
-    func isOwed(_ column: Int) -> Bool { ColumnFinder.owed.contains(where: names[column].plain.contains) }
+    func isOwed(_ column: Int) -> Bool { ColumnFinder.owedWords.contains(where: names[column].normalised.contains) }
 
     /// Finds the column that marks test payments, which many exports mix with real ones.
-    func test() -> (column: Int, answer: Bool)? {
+    func testMarker() -> (column: Int, answer: Bool)? {
         let modes = names.indices.first { column in
-            ["mode", "environment"].contains(names[column].plain)
-                && looks[column].values.keys.contains { ColumnName.plain($0) == "test" }
+            ["mode", "environment"].contains(names[column].normalised)
+                && profiles[column].values.keys.contains { ColumnName.normalised($0) == "test" }
         }
         if let modes { return (modes, true) }
         // Shopify's test gateway is called "bogus".
         let gateways = names.indices.first { column in
-            names[column].plain == "payment method" && looks[column].values.keys.contains(where: ColumnFinder.isBogus)
+            names[column].normalised == "payment method"
+                && profiles[column].values.keys.contains(where: ColumnFinder.isBogus)
         }
         if let gateways { return (gateways, true) }
-        let answers = names.indices.filter { looks[$0].isYesOrNo }
-        if let column = answers.first(where: { names[$0].has(.test) }) { return (column, true) }
-        let live = answers.first { ["livemode", "live mode", "is live"].contains(names[$0].plain) }
+        let flags = names.indices.filter { profiles[$0].isYesOrNo }
+        if let column = flags.first(where: { names[$0].has(.test) }) { return (column, true) }
+        let live = flags.first { ["livemode", "live mode", "is live"].contains(names[$0].normalised) }
         return live.map { ($0, false) }
     }
 
     /// Returns true if the column has a value that means "cancelled". Cancelled orders must not count, whatever the
     /// column's name or language.
-    private func tellsCanceled(_ column: Int) -> Bool {
-        let look = looks[column]
-        return look.values.count <= 20 && look.filled * 2 > look.rows && !look.isYesOrNo
-            && look.values.keys.contains(where: StatusWords.isCanceled)
+    private func hasCancellations(_ column: Int) -> Bool {
+        let profile = profiles[column]
+        return profile.values.count <= 20 && profile.filled * 2 > profile.rows && !profile.isYesOrNo
+            && profile.values.keys.contains(where: StatusWords.isCanceled)
     }
 
     private func unknownStatus(_ column: Int) -> Refusal {
-        ColumnFinder.unknownStatus(table, column, looks[column].values.keys.sorted())
+        ColumnFinder.unknownStatus(table, column, profiles[column].values.keys.sorted())
     }
 
     /// Returns the refusal for unknown statuses. `values` are taken from the column, and at least one of them is
@@ -330,15 +338,15 @@ extension ColumnFinder {
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
         // List all statuses at once, because a user who copies the suggested option also decides the statuses that it
         // omits.
-        let all = Set(values + table.looks[column].values.keys.sorted().prefix(mostStatuses))
-        let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.saysNothing($0) }.sorted()
+        let all = Set(values + table.profiles[column].values.keys.sorted().prefix(maxStatuses))
+        let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
-        let others = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
+        let nonSales = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' says \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
                 + "List those that are not sales, separated by commas: --no-sales \(list(unknown)). If they count, list them with the "
                 + "others: --sales \(list(sales + unknown))"
-                + (others.isEmpty ? "" : ". \(list(others)) count only if they are listed there too"))
+                + (nonSales.isEmpty ? "" : ". \(list(nonSales)) count only if they are listed there too"))
     }
 }

@@ -4,43 +4,43 @@ extension ColumnFinder {
     /// Returns the time columns in order of preference. For each row, the first one that holds a time is used.
     func orderTimes() throws(Refusal) -> [Int] {
         if let chosen = chosen(.time) {
-            guard looks[chosen].times + looks[chosen].serials > 0 else {
+            guard profiles[chosen].times + profiles[chosen].serials > 0 else {
                 throw Refusal(
-                    "\(table.name): --time: '\(names[chosen].text)' has no dates that can be read, such as '\(looks[chosen].example)'"
+                    "\(table.name): --time: '\(names[chosen].text)' has no dates that can be read, such as '\(profiles[chosen].example)'"
                 )
             }
             return [chosen]
         }
         let scores = timeScores
-        guard let first = best({ scores[$0] }) else { return [] }
-        let paid = best { $0 != first && names[$0].has(.paid) ? scores[$0] : 0 }
+        guard let first = bestColumn({ scores[$0] }) else { return [] }
+        let paid = bestColumn { $0 != first && names[$0].has(.paid) ? scores[$0] : 0 }
         return [first] + [paid].compactMap { $0 }
     }
 
     /// Refuses the table if no name identifies the order date and the values suggest a different column from the chosen
     /// one.
-    func questionTime(_ columns: Columns) throws(Refusal) {
+    func checkTime(_ columns: Columns) throws(Refusal) {
         guard chosen(.time) == nil else { return }
         let (time, scores) = (columns.times[0], timeScores)
         if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
-                "\(table.name): '\(names[time].text)' has dates, such as '\(looks[time].example)': do the headers in row \(table.headerRow) line up with "
+                "\(table.name): '\(names[time].text)' has dates, such as '\(profiles[time].example)': do the headers in row \(table.headerRow) line up with "
                     + "their columns? If it says when an order was placed: --time \(quoted(time))")
         }
         let isPlain =
-            scores[time] == ColumnFinder.anyTime
-            && ColumnFinder.days.contains(names[time].plain.replacing(" utc", with: ""))
-        guard scores[time] <= ColumnFinder.anyTime, !isPlain else { return }
+            scores[time] == ColumnFinder.genericTimeScore
+            && ColumnFinder.genericDateHeaders.contains(names[time].normalised.replacing(" utc", with: ""))
+        guard scores[time] <= ColumnFinder.genericTimeScore, !isPlain else { return }
         let visits = Visits(table, columns)
-        for other in names.indices where other != time && scores[other] > 0 && looks[other].filled >= looks[time].filled
-        {
-            guard !names[other].hasAny([.later, .paid, .joined, .customer, .item]) else { continue }
+        for other in names.indices
+        where other != time && scores[other] > 0 && profiles[other].filled >= profiles[time].filled {
+            guard !names[other].hasAny([.laterEvent, .paid, .signUp, .customer, .item]) else { continue }
             var alternative = columns
             alternative.times = [other]
             // A sign-up date is the same on all of a customer's rows.
-            let isOfCustomers =
-                Visits(table, alternative).grouped(by: time).isOfCustomers && visits.grouped(by: other).changed == 0
-            guard isOfCustomers || isBefore(other, time) else { continue }
+            let isPerCustomer =
+                Visits(table, alternative).grouped(by: time).isPerCustomer && visits.grouped(by: other).changed == 0
+            guard isPerCustomer || isShortlyBefore(other, time) else { continue }
             throw Refusal(
                 "\(table.name): two columns could say when an order was placed, '\(names[time].text)' and '\(names[other].text)': "
                     + "say which with --time \(quoted(time)) or --time \(quoted(other))")
@@ -49,7 +49,7 @@ extension ColumnFinder {
 
     /// Returns true if `one` is consistently a little earlier than `other`. An order is placed before anything else
     /// happens to it. The gap must be short, because a date of birth is earlier too.
-    private func isBefore(_ one: Int, _ other: Int) -> Bool {
+    private func isShortlyBefore(_ one: Int, _ other: Int) -> Bool {
         let gaps = zip(table.parsed.days(one), table.parsed.days(other)).compactMap { one, other in
             one.flatMap { one in other.map { $0 - one } }
         }
@@ -57,39 +57,45 @@ extension ColumnFinder {
     }
 
     /// Names that mean only "date". They are taken to be the date of whatever the row represents.
-    private static let days: Set<String> = [
+    private static let genericDateHeaders: Set<String> = [
         "date", "day", "time", "date time", "datetime", "timestamp", "datum", "fecha", "data", "dato", "tarih",
         "tanggal", "дата",
         "日期", "日付", "时间", "날짜",
     ]
 
     /// The score of a name that indicates a time but not which one.
-    private static let anyTime = 40
+    private static let genericTimeScore = 40
 
     private var timeScores: [Int] {
-        let isDeals = names.contains { name in
-            ["stage", "deal", "opportunity", "phase"].contains { name.plain.contains($0) }
+        let isDealTable = names.contains { name in
+            ["stage", "deal", "opportunity", "phase"].contains { name.normalised.contains($0) }
         }
         let hasOrders = names.contains { $0.has(.order) }
-        return zip(names, looks).map { name, look in
+        return zip(names, profiles).map { name, profile in
             // Prices, such as `Compare at price`, may fall in the range of a spreadsheet's serial dates.
-            let isSerial = look.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
-            guard look.isTime || isSerial, !name.has(.future) else { return 0 }
-            if name.has(.later) { return name.has(.created) ? 30 : 5 }
+            let isSerial = profile.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
+            guard profile.isTime || isSerial, !name.has(.future) else { return 0 }
+            if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }
             // A deal becomes a sale when it is closed.
-            if isDeals && ["close", "closing", "won", "gewonnen"].contains(where: name.plain.contains) { return 65 }
+            if isDealTable && ["close", "closing", "won", "gewonnen"].contains(where: name.normalised.contains) {
+                return 65
+            }
             if name.has(.created) { return name.has(.order) ? 62 : 60 }
             // The date of the sale ranks above the creation date, because a record may be created long after the sale.
-            let isOfInvoice = name.plain == "invoice date" && !hasOrders
-            if (isOfInvoice || ColumnFinder.daysOfSale.contains(name.plain)) && look.filled == look.rows { return 61 }
+            let isInvoiceDate = name.normalised == "invoice date" && !hasOrders
+            if (isInvoiceDate || ColumnFinder.saleDateHeaders.contains(name.normalised))
+                && profile.filled == profile.rows
+            {
+                return 61
+            }
             if name.has(.paid) { return 30 }
             if name.hasAny([.order, .invoice, .deal]) { return 55 }
-            if name.has(.joined) { return 15 }
-            return name.has(.time) ? ColumnFinder.anyTime : 20
+            if name.has(.signUp) { return 15 }
+            return name.has(.time) ? ColumnFinder.genericTimeScore : 20
         }
     }
 
-    private static let daysOfSale: Set<String> = [
+    private static let saleDateHeaders: Set<String> = [
         "order date", "date ordered", "ordered at", "transaction date", "txn date", "sale date", "purchase date",
         "bestelldatum", "订单日期",
     ]

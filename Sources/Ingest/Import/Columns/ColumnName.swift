@@ -21,7 +21,7 @@ struct ColumnName {
         static let created = Concepts(rawValue: 1 << 11)
         static let paid = Concepts(rawValue: 1 << 12)
         /// Something that happens to an order, or to its record, after it was placed.
-        static let later = Concepts(rawValue: 1 << 13)
+        static let laterEvent = Concepts(rawValue: 1 << 13)
         static let total = Concepts(rawValue: 1 << 14)
         static let amount = Concepts(rawValue: 1 << 15)
         static let price = Concepts(rawValue: 1 << 16)
@@ -40,13 +40,13 @@ struct ColumnName {
         /// An aggregate over a customer's lifetime.
         static let lifetime = Concepts(rawValue: 1 << 28)
         /// A person other than the buyer, such as the seller or the recipient.
-        static let other = Concepts(rawValue: 1 << 29)
+        static let otherParty = Concepts(rawValue: 1 << 29)
         /// Incidental information, such as addresses, notes and channels.
-        static let aside = Concepts(rawValue: 1 << 34)
+        static let incidental = Concepts(rawValue: 1 << 34)
         /// A company, which is the customer in business sales if no person is named.
         static let company = Concepts(rawValue: 1 << 35)
         /// The date on which the customer signed up.
-        static let joined = Concepts(rawValue: 1 << 36)
+        static let signUp = Concepts(rawValue: 1 << 36)
         /// The order total after refunds.
         static let remaining = Concepts(rawValue: 1 << 37)
         static let test = Concepts(rawValue: 1 << 38)
@@ -59,37 +59,38 @@ struct ColumnName {
 
     let text: String
     /// The name in lower case, without accents, and with spaces between words.
-    let plain: String
+    let normalised: String
     let concepts: Concepts
 
     init(_ text: String) {
         self.text = text
-        plain = ColumnName.plain(text)
+        normalised = ColumnName.normalised(text)
         // A name such as `Total incl tax` refers to a total, not to a tax.
-        let (plain, isNet) = ColumnName.withoutTaxes(ColumnName.withoutDiscounts(ColumnName.tidied(plain)))
-        let bytes = Array(plain.utf8)
+        let (normalised, isNet) = ColumnName.withoutTaxes(
+            ColumnName.withoutDiscounts(ColumnName.withStandardTaxWords(normalised)))
+        let bytes = Array(normalised.utf8)
         var found: Concepts = isNet ? .net : []
         for (concept, stems) in Vocabulary.concepts {
-            if stems.contains(where: { $0.stands(in: bytes) }) { found.insert(concept) }
+            if stems.contains(where: { $0.occurs(in: bytes) }) { found.insert(concept) }
         }
         concepts = found
     }
 
     /// True if the name describes a possibility rather than something that happened, as in `Refundable`, `Cancellation
     /// insurance` or `Free cancellation until`.
-    var isOption: Bool { ColumnName.options.contains(where: plain.contains) }
+    var isHypothetical: Bool { ColumnName.hypotheticalWords.contains(where: normalised.contains) }
 
-    private static let options = [
+    private static let hypotheticalWords = [
         "refundable", "cancelable", "cancellable", "returnable", "insurance", "until", "policy", "erstattbar",
         "stornierbar",
         "versicherung", "remboursable", "reembolsable", "rimborsabile",
     ]
 
-    var isOfDelivery: Bool { has(.shipping) || plain.contains("fulfil") }
+    var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }
 
     /// True if the name has a word that is not in the vocabulary, as in `Purchase month` or `Customer age`.
     var hasUnknownWord: Bool {
-        let bytes = Array(plain.utf8)
+        let bytes = Array(normalised.utf8)
         let known = Vocabulary.allStems.compactMap { $0.range(in: bytes) }
         return bytes.split(separator: 0x20).contains { word in
             word.count > 2 && !Vocabulary.fillers.contains(String(decoding: word, as: UTF8.self))
@@ -103,14 +104,16 @@ struct ColumnName {
 
     /// Rewrites tax qualifiers that are part of a compound word, or that follow the word for tax, as `incl tax` or `ex
     /// tax`.
-    private static func tidied(_ plain: String) -> String {
-        if plain.utf8.allSatisfy({ $0 < 0x80 }) && !plain.contains("mw st") && !plain.contains("inclu") { return plain }
-        var plain = plain.replacing("mw st", with: "mwst")
-        for (written, meant) in together { plain = plain.replacing(written, with: meant) }
-        return plain
+    private static func withStandardTaxWords(_ normalised: String) -> String {
+        if normalised.utf8.allSatisfy({ $0 < 0x80 }) && !normalised.contains("mw st") && !normalised.contains("inclu") {
+            return normalised
+        }
+        var normalised = normalised.replacing("mw st", with: "mwst")
+        for (written, replacement) in taxQualifiers { normalised = normalised.replacing(written, with: replacement) }
+        return normalised
     }
 
-    private static let together = [
+    private static let taxQualifiers = [
         ("不含税", " ex tax"), ("未税", " ex tax"), ("含税", " incl tax"), ("税抜", " ex tax"), ("税別", " ex tax"),
         ("税込", " incl tax"),
         ("부가세포함", " incl tax"), ("부가세별도", " ex tax"), ("с ндс", "incl tax"), ("без ндс", "ex tax"),
@@ -120,53 +123,53 @@ struct ColumnName {
     ]
 
     /// Removes "before discount" and "after discount", because such a column holds a total and not a discount.
-    private static func withoutDiscounts(_ plain: String) -> String {
-        guard plain.contains("discount") else { return plain }
-        let one = plain.replacing("discounts", with: "discount")
+    private static func withoutDiscounts(_ normalised: String) -> String {
+        guard normalised.contains("discount") else { return normalised }
+        let one = normalised.replacing("discounts", with: "discount")
         if one.contains("before discount") { return one.replacing("before discount", with: "subtotal") }
-        return one == "after discount" ? "total" : plain
+        return one == "after discount" ? "total" : normalised
     }
 
-    private static func withoutTaxes(_ plain: String) -> (plain: String, isNet: Bool) {
-        var words = plain.split(separator: " ").map(String.init)
-        guard let tax = words.lastIndex(where: taxes.contains), tax > 0 else { return (plain, false) }
-        let isNet = without.contains(words[tax - 1])
-        guard isNet || with.contains(words[tax - 1]) else { return (plain, false) }
+    private static func withoutTaxes(_ normalised: String) -> (normalised: String, isNet: Bool) {
+        var words = normalised.split(separator: " ").map(String.init)
+        guard let tax = words.lastIndex(where: taxes.contains), tax > 0 else { return (normalised, false) }
+        let isNet = excludingWords.contains(words[tax - 1])
+        guard isNet || includingWords.contains(words[tax - 1]) else { return (normalised, false) }
         words.removeSubrange((tax - 1)...tax)
         return (words.joined(separator: " "), isNet)
     }
 
     private static let taxes: Set<String> = ["tax", "taxes", "vat", "mwst", "ust", "tva", "iva", "gst", "btw", "moms"]
-    private static let with: Set<String> = [
+    private static let includingWords: Set<String> = [
         "inc", "incl", "including", "inkl", "with", "mit", "avec", "con", "plus", "z", "s",
     ]
-    private static let without: Set<String> = [
+    private static let excludingWords: Set<String> = [
         "ex", "exc", "excl", "excluding", "exkl", "without", "ohne", "hors", "sin", "before", "zzgl", "bez",
     ]
 
     /// Normalises a name. For example, `OrderID (EUR)` becomes `order id eur`.
-    static func plain(_ text: String) -> String {
-        var plain = ""
-        var before: Character = " "
-        for character in text.lazy.map(narrow) {
+    static func normalised(_ text: String) -> String {
+        var normalised = ""
+        var previous: Character = " "
+        for character in text.lazy.map(halfWidth) {
             if character.isLetter || character.isNumber || character == "#" {
                 let isNewWord =
-                    character.isUppercase && before.isLowercase
+                    character.isUppercase && previous.isLowercase
                     // A Latin letter after an uncased script starts a new word, as in 구매자ID.
-                    || character.isASCII && character.isLetter && before.isLetter && !before.isCased
-                if isNewWord { plain.append(" ") }
-                plain += ColumnName.accents[Character(character.lowercased())] ?? character.lowercased()
-            } else if before.isLetter || before.isNumber || before == "#" {
-                plain.append(" ")
+                    || character.isASCII && character.isLetter && previous.isLetter && !previous.isCased
+                if isNewWord { normalised.append(" ") }
+                normalised += ColumnName.accents[Character(character.lowercased())] ?? character.lowercased()
+            } else if previous.isLetter || previous.isNumber || previous == "#" {
+                normalised.append(" ")
             }
-            before = character
+            previous = character
         }
-        while plain.last == " " { plain.removeLast() }
-        return plain
+        while normalised.last == " " { normalised.removeLast() }
+        return normalised
     }
 
     /// Converts a full-width character to ASCII. In China and Japan, ID is often typed as ＩＤ.
-    private static func narrow(_ character: Character) -> Character {
+    private static func halfWidth(_ character: Character) -> Character {
         guard let wide = character.unicodeScalars.first?.value, (0xFF01...0xFF5E).contains(wide) else {
             return character
         }
@@ -183,6 +186,7 @@ struct ColumnName {
             "y": "ýÿỳỷỹỵ", "z": "źżž",
             "ae": "æ", "oe": "œ",
         ]
-        return Dictionary(uniqueKeysWithValues: groups.flatMap { plain, letters in letters.map { ($0, plain) } })
+        return Dictionary(
+            uniqueKeysWithValues: groups.flatMap { normalised, letters in letters.map { ($0, normalised) } })
     }()
 }

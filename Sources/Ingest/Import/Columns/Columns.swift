@@ -29,7 +29,7 @@ struct Columns {
     /// The order time columns in order of preference. The first one that holds a time is used.
     var times: [Int] = []
     /// The time of day, if it has a separate column.
-    var clock: Int?
+    var timeOfDay: Int?
     var zone: Int?
     /// Other time columns whose values precede the export.
     var pastTimes: [Int] = []
@@ -37,17 +37,17 @@ struct Columns {
     /// The total, if the amount column holds what was paid. It is negative on credit notes.
     var credit: Int?
     /// The amount refunded so far.
-    var returned: Int?
+    var refunded: Int?
     /// The order total after refunds.
     var remaining: Int?
     /// True if 0 in `remaining` means that nothing was refunded, rather than that nothing is left.
-    var remainsOnlyIfReturned = false
+    var zeroMeansNoRefund = false
     /// The time of the refund, or of the last one if there were several.
-    var returnedAt: Int?
+    var refundedAt: Int?
     /// A list of refunds in one cell, such as `amount:10.00|date:…;amount:5.00|…`.
-    var returnedList: Int?
+    var refundList: Int?
     /// The number of the row's items that were returned.
-    var returnedPieces: Int?
+    var returnedQuantity: Int?
     /// A yes/no column. Yes means a full refund, unless another column gives the refunded amount.
     var isReturned: Int?
     var currency: Int?
@@ -55,12 +55,12 @@ struct Columns {
     /// The status column that contains the values of `--sales`.
     var chosenStatus: Int?
     /// The status columns that describe the payment.
-    var payments: Set<Int> = []
+    var paymentStatuses: Set<Int> = []
     /// The status columns that describe only the row's item.
     var itemStatuses: Set<Int> = []
     /// The status columns that matter only if they report a cancellation or return. An order that awaits shipment still
     /// counts.
-    var parcels: Set<Int> = []
+    var deliveryStatuses: Set<Int> = []
     /// True if the rows are invoices, so that the status "sent" refers to the invoice and not to a shipment.
     var areInvoices = false
     /// A time or a mark that is present if the order was paid. It is used when no status says so.
@@ -71,7 +71,7 @@ struct Columns {
     var paid: Int?
     var owed: Int?
     /// PayPal's `Balance Impact` column, which says `Memo` if no money moved.
-    var impact: Int?
+    var balanceImpact: Int?
     var cancelledAt: Int?
     /// A yes/no column for whether the order was cancelled.
     var isCancelled: Int?
@@ -90,7 +90,7 @@ struct Columns {
     var reasons: [Int: String] = [:]
 
     /// True if some column says whether an order counts, and not merely whether it was cancelled or returned.
-    var hasStatus: Bool { statuses.count > parcels.count }
+    var hasStatus: Bool { statuses.count > deliveryStatuses.count }
 
     /// All columns that hold amounts.
     var amounts: [Int] {
@@ -100,13 +100,14 @@ struct Columns {
             case .product(let price, _): [price]
             case .parts(let plus, let minus): plus + minus
             }
-        return own + [returned, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
+        return own + [refunded, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
     }
 
     /// The columns that are used to describe an order, in file order.
-    var told: [Int] {
+    var used: [Int] {
         let some = [
-            key, id, clock, zone, returned, returnedList, currency, paidAt, isPaid, isCancelled, cancelledAt, quantity,
+            key, id, timeOfDay, zone, refunded, refundList, currency, paidAt, isPaid, isCancelled, cancelledAt,
+            quantity,
             fullName?.given, fullName?.family,
         ].compactMap { $0 }
         return Set(some + customers + times + amounts + statuses).sorted()

@@ -12,12 +12,12 @@ final class ParsedSample {
 
     /// Returns the number in each row, or nil for a cell that is not a number.
     func numbers(_ column: Int) -> [Double?] {
-        if let known = numbers[column] { return known }
+        if let cached = numbers[column] { return cached }
         let found = sample.map { row -> Double? in
             var cell = row[column]
             let amount = cell.withUTF8 { bytes in
                 let text = UnsafeRawBufferPointer(bytes)
-                return (try? AmountText(text, decimalSign: nil)) ?? (try? AmountText(text, decimalSign: 0x2E))
+                return (try? AmountText(text, decimalSeparator: nil)) ?? (try? AmountText(text, decimalSeparator: 0x2E))
             }
             return amount.flatMap { Double("\($0.number.coefficient)e\(-$0.number.scale)") }
         }
@@ -28,7 +28,7 @@ final class ParsedSample {
     /// Returns the date in each row as days since 1970, or nil for a cell that is not a date. Dates are read day first
     /// unless the column shows otherwise.
     func days(_ column: Int) -> [Int64?] {
-        if let known = days[column] { return known }
+        if let cached = days[column] { return cached }
         let times = sample.map { row -> WrittenTime? in
             var cell = row[column]
             return cell.withUTF8 {

@@ -15,29 +15,29 @@ struct TableProof {
         for column in columns.amounts { decimals[column] = DecimalProof() }
         // Other amount columns use the same format as the order amount, so they are evidence too.
         let others = table.columns.indices.filter {
-            decimals[$0] == nil && table.looks[$0].isAmount
+            decimals[$0] == nil && table.profiles[$0].isAmount
                 && table.columns[$0].hasAny([.amount, .shipping, .tax, .price])
         }.prefix(6)
         for column in others { decimals[column] = DecimalProof() }
         let numbers = [columns.key, columns.id].compactMap { $0 } + columns.customers.prefix(1)
-        var cut = numbers.map { CutNumbers($0) }
-        let measures = Array(decimals.keys)
+        var detectors = numbers.map { TruncatedNumbers($0) }
+        let amountColumns = Array(decimals.keys)
         let signed = columns.amounts.prefix(1) + [columns.quantity].compactMap { $0 }
         try table.rewind()
         var count = 0
         while let row = try table.rows.next() {
             count += 1
             if count % 10_000 == 0 { progress(table.name, count) }
-            for (place, column) in columns.times.enumerated() {
-                dates.add(row, column, key: place == 0 ? columns.key : nil, isFirst: place == 0)
+            for (index, column) in columns.times.enumerated() {
+                dates.add(row, column, key: index == 0 ? columns.key : nil, isFirst: index == 0)
             }
             for column in columns.pastTimes { dates.learn(row, column) }
-            for column in measures { decimals[column]?.add(row, column) }
-            for place in cut.indices { cut[place].add(row) }
+            for column in amountColumns { decimals[column]?.add(row, column) }
+            for index in detectors.indices { detectors[index].add(row) }
             if !hasReturns { hasReturns = signed.contains(where: row.hasMinus) }
         }
-        for numbers in cut {
-            if let example = numbers.proof { throw cutRefusal(numbers.column, example) }
+        for numbers in detectors {
+            if let example = numbers.example { throw truncationRefusal(numbers.column, example) }
         }
     }
 
@@ -49,7 +49,7 @@ struct TableProof {
         }
     }
 
-    private func cutRefusal(_ column: Int, _ example: (text: String, row: Int)) -> Refusal {
+    private func truncationRefusal(_ column: Int, _ example: (text: String, row: Int)) -> Refusal {
         Refusal(
             "\(table.name): a spreadsheet truncated the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
                 + "\(example.row): different numbers now look the same, and the lost digits cannot be recovered. In the original, save the column "
@@ -59,25 +59,25 @@ struct TableProof {
 
     /// Returns the order of day and month, or nil if the table has no ambiguous date.
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
-        if table.form == "XLSX", choices.dates == nil, let (text, row, column) = dates.leftOver {
+        if table.format == "XLSX", choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
             throw Refusal(
                 "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': the values that it could read that way became "
                     + "dates, and '\(text)' in row \(row) remained text. Export again and import that file without opening it in a spreadsheet. If "
                     + "the dates are correct after all, confirm it with --dates dmy or --dates mdy")
         }
-        guard let unclear = dates.unclear else { return nil }
-        if let order = choices.dates ?? dates.order ?? learned { return order }
-        if WrittenTime.isDotted(unclear.text) { return .dayFirst }
-        let name = table.columns[unclear.column].text
+        guard let ambiguous = dates.ambiguous else { return nil }
+        if let order = choices.dateOrder ?? dates.order ?? learned { return order }
+        if WrittenTime.isDotted(ambiguous.text) { return .dayFirst }
+        let name = table.columns[ambiguous.column].text
         throw Refusal(
-            "\(table.name): days and months cannot be told apart in '\(name)': '\(unclear.text)' in row \(unclear.row) may be read both "
+            "\(table.name): days and months cannot be told apart in '\(name)': '\(ambiguous.text)' in row \(ambiguous.row) may be read both "
                 + "ways, and no other date settles it. Say which comes first: --dates dmy (the day) or --dates mdy (the month)"
         )
     }
 
     /// Returns the decimal separator of each amount column.
-    func decimalSigns(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
-        if let sign = choices.decimal { return decimals.mapValues { _ in sign } }
+    func decimalSeparators(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
+        if let sign = choices.decimalSeparator { return decimals.mapValues { _ in sign } }
         var all = DecimalProof()
         for proof in decimals.values { all.add(proof) }
         var signs: [Int: UInt8] = [:]
@@ -85,11 +85,11 @@ struct TableProof {
             guard let proof = decimals[column] else { continue }
             if let sign = proof.sign ?? (proof.points + proof.commas == 0 ? all.sign : nil) {
                 signs[column] = sign
-            } else if let unclear = proof.unclear, !hasCents || areThousands(column) {
-                signs[column] = unclear.text.contains(",") ? 0x2E : 0x2C
-            } else if let unclear = proof.unclear {
+            } else if let ambiguous = proof.ambiguous, !hasCents || areThousands(column) {
+                signs[column] = ambiguous.text.contains(",") ? 0x2E : 0x2C
+            } else if let ambiguous = proof.ambiguous {
                 throw Refusal(
-                    "\(table.name): '\(unclear.text)' in '\(table.columns[column].text)', row \(unclear.row), may have a thousands separator or "
+                    "\(table.name): '\(ambiguous.text)' in '\(table.columns[column].text)', row \(ambiguous.row), may have a thousands separator or "
                         + "a decimal separator, and no other amount settles it. Specify the decimal separator: --decimal , or --decimal ."
                 )
             }
@@ -115,40 +115,40 @@ struct TableProof {
 
 /// Determines from all dates in a table whether the day or the month comes first.
 struct DateProof {
-    private(set) var unclear: (text: String, row: Int, column: Int)?
+    private(set) var ambiguous: (text: String, row: Int, column: Int)?
     private var onlyDayFirst = 0
     private var onlyMonthFirst = 0
     /// For some rows, the date under both interpretations and the order number.
     private var days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)] = []
 
-    private static let mostDays = 20_000
+    private static let maxDays = 20_000
     /// The number of native spreadsheet dates, and how many of them have a day above 12.
-    private var (cells, clearCells) = (0, 0)
+    private var (nativeDates, unambiguousNativeDates) = (0, 0)
     /// An unambiguous date that is stored as text.
     private var text: (text: String, row: Int, column: Int)?
     /// An example of a date that a spreadsheet left as text after it swapped day and month in the others. It is nil
     /// unless all ambiguous dates are native dates and only the rest are text.
-    fileprivate var leftOver: (text: String, row: Int, column: Int)? {
-        cells > 0 && clearCells == 0 && unclear == nil ? text : nil
+    fileprivate var unconvertedDate: (text: String, row: Int, column: Int)? {
+        nativeDates > 0 && unambiguousNativeDates == 0 && ambiguous == nil ? text : nil
     }
 
     fileprivate mutating func add(_ row: Row, _ column: Int, key: Int?, isFirst: Bool) {
         guard let time = WrittenTime(row[column]) else { return }
         // The workbook reader formats native dates with the year first.
         if row[column].count > 9, row[column][4] == 0x2D {
-            cells += 1
-            if row.text(column).dropFirst(8).prefix(2) > "12" { clearCells += 1 }
-        } else if row[column].contains(0x2F), !time.isUnclear, text == nil {
+            nativeDates += 1
+            if row.text(column).dropFirst(8).prefix(2) > "12" { unambiguousNativeDates += 1 }
+        } else if row[column].contains(0x2F), !time.isAmbiguous, text == nil {
             text = (row.text(column), row.number, column)
         }
-        if time.isUnclear {
-            if unclear == nil { unclear = (row.text(column), row.number, column) }
+        if time.isAmbiguous {
+            if ambiguous == nil { ambiguous = (row.text(column), row.number, column) }
         } else if time.monthFirst == nil {
             onlyDayFirst += 1
         } else if time.dayFirst == nil {
             onlyMonthFirst += 1
         }
-        guard isFirst, days.count < DateProof.mostDays, onlyDayFirst + onlyMonthFirst == 0,
+        guard isFirst, days.count < DateProof.maxDays, onlyDayFirst + onlyMonthFirst == 0,
             let one = time.dayFirst, let other = time.monthFirst
         else { return }
         let digits = key.map { row[$0].filter { $0 &- 0x30 < 10 } } ?? []
@@ -157,7 +157,7 @@ struct DateProof {
 
     /// Adds the evidence from a secondary time column, whose date order also applies to the order time.
     fileprivate mutating func learn(_ row: Row, _ column: Int) {
-        guard let time = WrittenTime(row[column]), !time.isUnclear else { return }
+        guard let time = WrittenTime(row[column]), !time.isAmbiguous else { return }
         if time.monthFirst == nil { onlyDayFirst += 1 } else if time.dayFirst == nil { onlyMonthFirst += 1 }
     }
 
@@ -187,12 +187,12 @@ struct DateProof {
 }
 
 /// Detects numbers that have lost their last digits, such as 2.31085E+18 or 2310845517064390000.
-private struct CutNumbers {
+private struct TruncatedNumbers {
     let column: Int
-    private var short: (text: String, row: Int)?
+    private var scientific: (text: String, row: Int)?
     private var zeros: (text: String, row: Int)?
     private var zeroCount = 0
-    private var isWhole = false
+    private var isIntact = false
 
     init(_ column: Int) { self.column = column }
 
@@ -200,7 +200,7 @@ private struct CutNumbers {
         let bytes = row[column]
         guard bytes.count >= 5, bytes[0] &- 0x30 < 10 else { return }
         if bytes.contains(where: { $0 | 0x20 == 0x65 }) {
-            if short == nil, CutNumbers.isShort(bytes) { short = (row.text(column), row.number) }
+            if scientific == nil, TruncatedNumbers.isScientific(bytes) { scientific = (row.text(column), row.number) }
             return
         }
         guard bytes.count > 15, bytes.allSatisfy({ $0 &- 0x30 < 10 }) else { return }
@@ -209,20 +209,20 @@ private struct CutNumbers {
             zeroCount += bytes.count - 15
             if zeros == nil { zeros = (row.text(column), row.number) }
         } else {
-            isWhole = true
+            isIntact = true
         }
     }
 
     /// Returns true for scientific notation, such as `2.3E+15`.
-    private static func isShort(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    private static func isScientific(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var hasPoint = false
         var exponent: Int?
-        for (at, byte) in bytes.enumerated() {
+        for (index, byte) in bytes.enumerated() {
             switch byte {
             case 0x30...0x39: break
             case 0x2E, 0x2C: if hasPoint || exponent != nil { return false } else { hasPoint = true }
-            case 0x65, 0x45: if exponent != nil { return false } else { exponent = at }
-            case 0x2B: if at - 1 != exponent { return false }
+            case 0x65, 0x45: if exponent != nil { return false } else { exponent = index }
+            case 0x2B: if index - 1 != exponent { return false }
             default: return false
             }
         }
@@ -230,5 +230,5 @@ private struct CutNumbers {
         return hasPoint || bytes[exponent + 1] == 0x2B
     }
 
-    var proof: (text: String, row: Int)? { short ?? (!isWhole && zeroCount >= 3 ? zeros : nil) }
+    var example: (text: String, row: Int)? { scientific ?? (!isIntact && zeroCount >= 3 ? zeros : nil) }
 }

@@ -7,24 +7,24 @@ struct Visits {
         /// The number of rows that have a value.
         var rows = 0
         /// Rows that repeat an earlier row's value, customer and day.
-        var together = 0
+        var matching = 0
         /// Rows that repeat an earlier row's value with a different customer or day.
-        var apart = 0
+        var conflicting = 0
         /// The `conflicting` rows that have a different customer.
-        var ofOthers = 0
+        var otherCustomers = 0
         /// Rows that have a new value although the customer and day are the same.
         var split = 0
         /// How often a customer who returns on another day keeps the same value or gets a new one.
         var (kept, changed) = (0, 0)
 
         /// True if few rows conflict. Some may, because an item can be added to an order on a later day.
-        var isSound: Bool { apart * 6 <= rows }
+        var isConsistent: Bool { conflicting * 6 <= rows }
         /// True if most rows conflict.
-        var isScattered: Bool { apart * 2 > rows }
+        var isScattered: Bool { conflicting * 2 > rows }
         /// True if the value repeats within a visit more often than by chance, and hardly ever across visits.
-        var holdsVisits: Bool { together > min(split, 1) && apart * 20 <= together && kept * 20 <= changed }
+        var identifiesVisits: Bool { matching > min(split, 1) && conflicting * 20 <= matching && kept * 20 <= changed }
         /// True if the value belongs to the customer, as a phone number does.
-        var isOfCustomers: Bool { kept >= 2 && kept * 4 > changed }
+        var isPerCustomer: Bool { kept >= 2 && kept * 4 > changed }
     }
 
     private struct Visit {
@@ -51,19 +51,21 @@ struct Visits {
         var (byValue, byCustomer): ([String: Visit], [String: Visit]) = ([:], [:])
         for visit in visits where !visit.cells[column].isEmpty {
             grouping.rows += 1
-            if let before = byValue.updateValue(visit, forKey: visit.cells[column]) {
-                if !visit.customer.isEmpty && !before.customer.isEmpty && visit.customer != before.customer {
-                    (grouping.apart, grouping.ofOthers) = (grouping.apart + 1, grouping.ofOthers + 1)
-                } else if visit.day != nil && before.day != nil && visit.day != before.day {
-                    grouping.apart += 1
+            if let previous = byValue.updateValue(visit, forKey: visit.cells[column]) {
+                if !visit.customer.isEmpty && !previous.customer.isEmpty && visit.customer != previous.customer {
+                    (grouping.conflicting, grouping.otherCustomers) = (
+                        grouping.conflicting + 1, grouping.otherCustomers + 1
+                    )
+                } else if visit.day != nil && previous.day != nil && visit.day != previous.day {
+                    grouping.conflicting += 1
                 } else {
-                    grouping.together += 1
+                    grouping.matching += 1
                 }
             }
             guard !visit.customer.isEmpty, visit.day != nil,
-                let before = byCustomer.updateValue(visit, forKey: visit.customer)
+                let previous = byCustomer.updateValue(visit, forKey: visit.customer)
             else { continue }
-            switch (before.day == visit.day, before.cells[column] == visit.cells[column]) {
+            switch (previous.day == visit.day, previous.cells[column] == visit.cells[column]) {
             case (true, true): break
             case (true, false): grouping.split += 1
             case (false, true): grouping.kept += 1

@@ -9,17 +9,20 @@ enum Vocabulary {
         var isWhole: Bool { isWord }
 
         /// Returns true if the stem occurs in `normalised`, which is a name or status that `ColumnName` has normalised.
-        func stands(in plain: [UInt8]) -> Bool { place(in: plain) != nil }
+        func occurs(in normalised: [UInt8]) -> Bool { firstIndex(in: normalised) != nil }
 
-        func range(in plain: [UInt8]) -> Range<Int>? { place(in: plain).map { $0..<$0 + text.count } }
+        func range(in normalised: [UInt8]) -> Range<Int>? { firstIndex(in: normalised).map { $0..<$0 + text.count } }
 
         /// Returns the index at which the first match starts.
-        func place(in plain: [UInt8]) -> Int? {
-            guard let first = text.first, plain.count >= text.count else { return nil }
-            for start in 0...(plain.count - text.count) where plain[start] == first {
+        func firstIndex(in normalised: [UInt8]) -> Int? {
+            guard let first = text.first, normalised.count >= text.count else { return nil }
+            for start in 0...(normalised.count - text.count) where normalised[start] == first {
                 let end = start + text.count
-                guard plain[start..<end].elementsEqual(text) else { continue }
-                if !isWord || (start == 0 || plain[start - 1] == 0x20) && (end == plain.count || plain[end] == 0x20) {
+                guard normalised[start..<end].elementsEqual(text) else { continue }
+                if !isWord
+                    || (start == 0 || normalised[start - 1] == 0x20)
+                        && (end == normalised.count || normalised[end] == 0x20)
+                {
                     return start
                 }
             }
@@ -35,25 +38,25 @@ enum Vocabulary {
         }
     }
 
-    static func speaksOfTotal(_ text: String) -> Bool {
-        let plain = Array(ColumnName.plain(text).utf8)
-        return totals.contains { $0.stands(in: plain) }
+    static func mentionsTotal(_ text: String) -> Bool {
+        let normalised = Array(ColumnName.normalised(text).utf8)
+        return totals.contains { $0.occurs(in: normalised) }
     }
 
     /// Returns true if the text in a customer cell labels a total row, as `Summe`, `Total September` and `Übertrag` do.
     /// `Total Energies` is a customer.
     static func isTotal(_ text: String) -> Bool {
         guard text.utf8.count <= 40, let first = text.utf8.first, first > 0x40 else { return false }
-        let words = ColumnName.plain(text).split(separator: " ").map(String.init)
-        return words.first.map(sums.contains) == true
-            && (words.count > 1 || !people.contains(words[0]))
+        let words = ColumnName.normalised(text).split(separator: " ").map(String.init)
+        return words.first.map(totalLabels.contains) == true
+            && (words.count > 1 || !totalLabelsAlsoNames.contains(words[0]))
             && words.allSatisfy {
-                sums.contains($0) || besideSums.contains($0) || $0.allSatisfy(\.isNumber)
+                totalLabels.contains($0) || totalQualifiers.contains($0) || $0.allSatisfy(\.isNumber)
                     || $0.count != 4 && TimeWords.month(named: $0) != nil
             }
     }
 
-    private static let sums: Set<String> = [
+    private static let totalLabels: Set<String> = [
         "total", "totals", "grand", "subtotal", "sum", "carried", "summe", "gesamt", "gesamtsumme", "zwischensumme",
         "monatssumme",
         "ubertrag", "endsumme", "somme", "report", "suma", "totale", "subtotale", "riporto", "somma", "totaal",
@@ -63,8 +66,10 @@ enum Vocabulary {
         "総計", "합계", "소계", "총계", "συνολο", "المجموع", "الإجمالي", "סהכ", "รวม",
     ]
     /// Words for a total that can also be a person's name.
-    private static let people: Set<String> = ["grand", "report", "sum", "suma", "summa", "somma", "somme", "carried"]
-    private static let besideSums: Set<String> = [
+    private static let totalLabelsAlsoNames: Set<String> = [
+        "grand", "report", "sum", "suma", "summa", "somma", "somme", "carried",
+    ]
+    private static let totalQualifiers: Set<String> = [
         "for", "of", "im", "fur", "forward", "over", "du", "de", "del", "di", "month", "monat", "mois", "mes", "mese",
         "q", "year", "jahr",
         "general", "generale", "all", "orders", "monthly",
@@ -77,7 +82,7 @@ enum Vocabulary {
     ]
 
     /// Words for numeric columns that are known to be neither an order number nor an amount.
-    static let bystanders = stems(
+    static let irrelevantNumbers = stems(
         """
         =room, =table, =week, weekday, =month, =year, duration, latitude, longitude, =lat, =lng, =lon, postcode, tracking, barcode, transfer, \
         =visa, mastercard, =amex, paypal, pay pal, klarna
@@ -192,7 +197,7 @@ enum Vocabulary {
                 """)
         ),
         (
-            .later,
+            .laterEvent,
             stems(
                 """
                 ship, deliver, fulfil, update, modif, changed, geandert, refund, cancel, export, deposit, versand, versend, liefer, livraison, \
@@ -330,7 +335,7 @@ enum Vocabulary {
                 """)
         ),
         (
-            .other,
+            .otherParty,
             stems(
                 """
                 courier, kurier, spediteur, transporteur, transportista, corriere, 快递, 物流, 택배, seller, vendor, staff, employee, =owner, \
@@ -339,7 +344,7 @@ enum Vocabulary {
                 """)
         ),
         (
-            .aside,
+            .incidental,
             stems(
                 """
                 city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
@@ -355,7 +360,7 @@ enum Vocabulary {
             )
         ),
         (
-            .joined,
+            .signUp,
             stems(
                 """
                 registr, =joined, signup, sign up, signed up, customer since, member since, kunde seit, =seit, angemeldet, inscri, 注册, 註冊, \

@@ -5,7 +5,7 @@ import Model
 struct Dialect: Equatable {
     var separator: UInt8
     /// Whether a cell may be enclosed in quotes, which lets it contain separators and line breaks.
-    var quotes = true
+    var allowsQuotes = true
 
     var name: String {
         switch separator {
@@ -21,38 +21,38 @@ final class DelimitedRows: RowSource {
     private let text: TextStream
     private let dialect: Dialect
     private let row = Row()
-    private var piece = UnsafeRawBufferPointer(start: nil, count: 0)
-    private var at = 0
+    private var chunk = UnsafeRawBufferPointer(start: nil, count: 0)
+    private var cursor = 0
     private var line = 1
     private var isAtEnd = false
     /// A lookup table of the bytes that end an unquoted cell.
-    private let ends: [Bool]
+    private let isTerminator: [Bool]
 
     init(_ text: TextStream, _ dialect: Dialect) {
         (self.text, self.dialect) = (text, dialect)
-        ends = (0..<256).map { $0 == 0x0A || $0 == 0x0D || $0 == Int(dialect.separator) }
+        isTerminator = (0..<256).map { $0 == 0x0A || $0 == 0x0D || $0 == Int(dialect.separator) }
     }
 
     func rewind() throws(Refusal) {
         text.rewind()
-        piece = UnsafeRawBufferPointer(start: nil, count: 0)
-        (at, line, isAtEnd) = (0, 1, false)
+        chunk = UnsafeRawBufferPointer(start: nil, count: 0)
+        (cursor, line, isAtEnd) = (0, 1, false)
     }
 
     func next() throws(Refusal) -> Row? {
         guard try peek() != nil else { return nil }
         row.begin(line)
         while true {
-            if dialect.quotes, try peek() == 0x22 { try readQuoted() }
-            try readPlain()
+            if dialect.allowsQuotes, try peek() == 0x22 { try readQuoted() }
+            try readUnquoted()
             row.endCell()
             if row.count > Limits.importColumns {
                 throw Refusal("line \(row.number) has more than \(Limits.importColumns) cells: this is not a table")
             }
-            guard let end = try peek() else { return row }
-            at += 1
-            if end == dialect.separator { continue }
-            if end == 0x0D, try peek() == 0x0A { at += 1 }
+            guard let terminator = try peek() else { return row }
+            cursor += 1
+            if terminator == dialect.separator { continue }
+            if terminator == 0x0D, try peek() == 0x0A { cursor += 1 }
             line += 1
             return row
         }
@@ -61,29 +61,29 @@ final class DelimitedRows: RowSource {
     /// Returns the next byte without consuming it, or nil at the end of the file.
     @inline(__always)
     private func peek() throws(Refusal) -> UInt8? {
-        if at < piece.count { return piece[at] }
-        return try refill() ? piece[0] : nil
+        if cursor < chunk.count { return chunk[cursor] }
+        return try refill() ? chunk[0] : nil
     }
 
     private func refill() throws(Refusal) -> Bool {
         if isAtEnd { return false }
         guard let next = try text.next() else {
-            (isAtEnd, piece, at) = (true, UnsafeRawBufferPointer(start: nil, count: 0), 0)
+            (isAtEnd, chunk, cursor) = (true, UnsafeRawBufferPointer(start: nil, count: 0), 0)
             return false
         }
-        (piece, at) = (next, 0)
+        (chunk, cursor) = (next, 0)
         return true
     }
 
-    private func readPlain() throws(Refusal) {
+    private func readUnquoted() throws(Refusal) {
         while try peek() != nil {
-            let start = at
-            ends.withUnsafeBufferPointer { ends in
-                while at < piece.count, !ends[Int(piece[at])] { at += 1 }
+            let start = cursor
+            isTerminator.withUnsafeBufferPointer { isTerminator in
+                while cursor < chunk.count, !isTerminator[Int(chunk[cursor])] { cursor += 1 }
             }
-            if at > start { row.append(UnsafeRawBufferPointer(rebasing: piece[start..<at])) }
-            if at < piece.count { return }
-            if row.openCount > Limits.importCellBytes {
+            if cursor > start { row.append(UnsafeRawBufferPointer(rebasing: chunk[start..<cursor])) }
+            if cursor < chunk.count { return }
+            if row.pendingByteCount > Limits.importCellBytes {
                 throw Refusal(
                     "line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is not a table")
             }
@@ -93,30 +93,30 @@ final class DelimitedRows: RowSource {
     /// Reads a quoted cell, in which a literal quote is doubled. A single quote character that is not followed by a
     /// separator is also kept as text, as in `"say "hi" to her"`.
     private func readQuoted() throws(Refusal) {
-        let begun = line
-        at += 1
+        let startLine = line
+        cursor += 1
         while let first = try peek() {
             if first != 0x22 {
-                let start = at
-                while at < piece.count, piece[at] != 0x22 {
-                    if piece[at] == 0x0A { line += 1 }
-                    at += 1
+                let start = cursor
+                while cursor < chunk.count, chunk[cursor] != 0x22 {
+                    if chunk[cursor] == 0x0A { line += 1 }
+                    cursor += 1
                 }
-                row.append(UnsafeRawBufferPointer(rebasing: piece[start..<at]))
-                if row.openCount > Limits.importCellBytes {
+                row.append(UnsafeRawBufferPointer(rebasing: chunk[start..<cursor]))
+                if row.pendingByteCount > Limits.importCellBytes {
                     throw Refusal(
-                        "line \(begun): a quote (\") is opened and not closed for \(Limits.importCellBytes) bytes: "
+                        "line \(startLine): a quote (\") is opened and not closed for \(Limits.importCellBytes) bytes: "
                             + "close it, or write it twice if it belongs to the text")
                 }
                 continue
             }
-            at += 1
+            cursor += 1
             guard let after = try peek() else { return }
             if after == 0x22 {
-                at += 1
+                cursor += 1
                 row.append(0x22)
             } else if after == dialect.separator || after == 0x0A || after == 0x0D
-                || after == 0x20 && row.openCount == 0
+                || after == 0x20 && row.pendingByteCount == 0
             {
                 return
             } else {

@@ -5,20 +5,20 @@ package protocol ImportFile: AnyObject {
     var name: String { get }
     var size: Int { get }
     /// Reads as many bytes as are available and fit into the buffer. Returns their number, or 0 at the end of the file.
-    func read(at offset: Int, into room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int
+    func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int
 }
 
 extension ImportFile {
     /// The file name without its directories.
     var shortName: String { String(name.split(separator: "/").last ?? "") }
 
-    func beginning(_ count: Int) throws(Refusal) -> [UInt8] {
+    func firstBytes(_ count: Int) throws(Refusal) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: min(count, size))
         var filled = 0
         while filled < bytes.count {
             var result: Result<Int, Refusal> = .success(0)
-            bytes.withUnsafeMutableBytes { room in
-                let rest = UnsafeMutableRawBufferPointer(rebasing: room[filled...])
+            bytes.withUnsafeMutableBytes { buffer in
+                let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[filled...])
                 do throws(Refusal) { result = .success(try read(at: filled, into: rest)) } catch {
                     result = .failure(error)
                 }

@@ -11,7 +11,7 @@ final class Row {
         var isNumber: Bool
         /// Whether this number is copied from a merged cell above. It is valid as an id, but must not be added again as
         /// an amount.
-        var isCarried = false
+        var isMergedCopy = false
     }
 
     /// The line number in the file or the row number in the sheet, starting at 1.
@@ -24,7 +24,7 @@ final class Row {
     var isBlank: Bool { cells.allSatisfy { $0.start == $0.end } }
     var filledCount: Int { cells.reduce(0) { $0 + ($1.start < $1.end ? 1 : 0) } }
     /// The number of bytes in the cell that is currently being appended to.
-    var openCount: Int { bytes.count - start }
+    var pendingByteCount: Int { bytes.count - start }
 
     func begin(_ number: Int) {
         self.number = number
@@ -40,7 +40,7 @@ final class Row {
 
     func append(_ more: [UInt8]) { bytes.append(contentsOf: more) }
 
-    func endCell(isNumber: Bool = false, isCarried: Bool = false) {
+    func endCell(isNumber: Bool = false, isMergedCopy: Bool = false) {
         let all = bytes.bytes
         var (first, end) = (start, bytes.count)
         func trim() {
@@ -65,7 +65,7 @@ final class Row {
             while end - first >= 3, all[end - 3] == 0xEF, all[end - 2] == 0xBB, all[end - 1] == 0xBF { end -= 3 }
             if end - first <= 3, Row.isDash(UnsafeRawBufferPointer(rebasing: all[first..<end])) { first = end }
         }
-        cells.append(Cell(start: Int32(first), end: Int32(end), isNumber: isNumber, isCarried: isCarried))
+        cells.append(Cell(start: Int32(first), end: Int32(end), isNumber: isNumber, isMergedCopy: isMergedCopy))
         start = bytes.count
     }
 
@@ -84,7 +84,7 @@ final class Row {
     }
 
     func isNumber(_ column: Int) -> Bool { column < cells.count && cells[column].isNumber }
-    func isCarried(_ column: Int) -> Bool { column < cells.count && cells[column].isCarried }
+    func isMergedCopy(_ column: Int) -> Bool { column < cells.count && cells[column].isMergedCopy }
 
     /// Returns whether the cell is negative: -5, 5-, (5), or a leading U+2212. The dash in 59,- only means that there
     /// are no cents.
@@ -97,11 +97,11 @@ final class Row {
     }
 
     /// Whether the row is a total of the rows above it, such as a grand total or a monthly subtotal.
-    var isSum: Bool {
+    var isTotalRow: Bool {
         guard let first = cells.indices.first(where: { !self[$0].isEmpty }), let letter = self[first].first,
             letter >= 0x41, self[first].count <= 60
         else { return false }
-        return Vocabulary.speaksOfTotal(text(first)) && !cells.indices.contains { WrittenTime(self[$0]) != nil }
+        return Vocabulary.mentionsTotal(text(first)) && !cells.indices.contains { WrittenTime(self[$0]) != nil }
     }
 
     func text(_ column: Int) -> String { String(decoding: self[column], as: UTF8.self) }

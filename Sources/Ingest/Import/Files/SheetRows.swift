@@ -8,12 +8,12 @@ final class SheetRows: RowSource, XMLHandler {
     private var reader: XMLReader?
     private var offset = 0
     private var isAtEnd = false
-    private let room = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
+    private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
 
     /// The rows parsed from the current chunk. The first `consumedCount` have been returned, and they later move to
     /// `spare` for reuse. `row` is the one being parsed.
     private var ready: [Row] = []
-    private var given = 0
+    private var consumedCount = 0
     private var spare: [Row] = []
     private var row = Row()
     private var number = 0
@@ -21,22 +21,22 @@ final class SheetRows: RowSource, XMLHandler {
     private var kind = Kind.number
     private var style = 0
     private var value: [UInt8] = []
-    private var isValue = false
-    private var isReading = false
+    private var isInValue = false
+    private var isInPhoneticRun = false
 
     /// The last row of each vertically merged range, by column and first row. XLSX lists merged ranges after the rows,
     /// so they are only known from the second pass on.
-    private var merged: [Int: [Int: Int]] = [:]
+    private var mergedRanges: [Int: [Int: Int]] = [:]
     private var mergedCount = 0
     /// The most recently started merged range of each column, with its value.
-    private var begun: [Int: (last: Int, text: [UInt8], isNumber: Bool)] = [:]
-    private static let mostMerged = 100_000
+    private var activeMerges: [Int: (last: Int, text: [UInt8], isNumber: Bool)] = [:]
+    private static let maxMergedRanges = 100_000
 
-    private enum Kind { case number, shared, text, boolean, problem }
+    private enum Kind { case number, shared, text, boolean, formulaError }
 
     init(_ workbook: Workbook, _ part: String) { (self.workbook, self.part) = (workbook, part) }
 
-    deinit { room.deallocate() }
+    deinit { buffer.deallocate() }
 
     func rewind() throws(Refusal) {
         file = try workbook.archive.entry(part)
@@ -44,29 +44,29 @@ final class SheetRows: RowSource, XMLHandler {
         (offset, isAtEnd, number) = (0, file == nil, 0)
         spare += ready
         ready.removeAll()
-        given = 0
-        (isValue, isReading) = (false, false)
-        begun.removeAll()
+        consumedCount = 0
+        (isInValue, isInPhoneticRun) = (false, false)
+        activeMerges.removeAll()
     }
 
     func next() throws(Refusal) -> Row? {
-        while given == ready.count {
+        while consumedCount == ready.count {
             if isAtEnd { return nil }
             spare += ready
             ready.removeAll(keepingCapacity: true)
-            given = 0
+            consumedCount = 0
             try readMore()
         }
-        given += 1
-        return ready[given - 1]
+        consumedCount += 1
+        return ready[consumedCount - 1]
     }
 
     private func readMore() throws(Refusal) {
         guard let file, let reader else { return }
-        let count = try file.read(at: offset, into: room)
+        let count = try file.read(at: offset, into: buffer)
         offset += count
         isAtEnd = count == 0
-        if !reader.take(UnsafeRawBufferPointer(rebasing: room[..<count]), isLast: isAtEnd) {
+        if !reader.parse(UnsafeRawBufferPointer(rebasing: buffer[..<count]), isLast: isAtEnd) {
             throw Refusal("'\(part)' in the workbook is damaged: open it in a spreadsheet and save it again")
         }
         // Release the parser to avoid a reference cycle.
@@ -78,10 +78,10 @@ final class SheetRows: RowSource, XMLHandler {
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
         case "c": beginCell(attributes)
-        case "v": isValue = true
-        case "t": isValue = !isReading
-        case "rPh": isReading = true
-        case "mergeCell": if let area = attributes.text("ref") { keep(area) }
+        case "v": isInValue = true
+        case "t": isInValue = !isInPhoneticRun
+        case "rPh": isInPhoneticRun = true
+        case "mergeCell": if let range = attributes.text("ref") { addMergedRange(range) }
         case "row":
             number = attributes["r"].map { SheetRows.number($0) } ?? number + 1
             row = spare.popLast() ?? Row()
@@ -92,23 +92,23 @@ final class SheetRows: RowSource, XMLHandler {
 
     func end(_ name: XMLName) {
         switch name {
-        case "v", "t": isValue = false
-        case "rPh": isReading = false
+        case "v", "t": isInValue = false
+        case "rPh": isInPhoneticRun = false
         case "c": endCell()
         case "row":
-            if let last = begun.keys.max() { while row.count <= last { endEmptyCell() } }
+            if let last = activeMerges.keys.max() { while row.count <= last { endEmptyCell() } }
             ready.append(row)
         default: break
         }
     }
 
-    func text(_ bytes: UnsafeRawBufferPointer) { if isValue, value.count < Limits.importCellBytes { value += bytes } }
+    func text(_ bytes: UnsafeRawBufferPointer) { if isInValue, value.count < Limits.importCellBytes { value += bytes } }
 
     private static func number(_ text: UnsafePointer<CChar>) -> Int {
-        var (at, value) = (text, 0)
-        while at.pointee >= 0x30, at.pointee <= 0x39, value < 1 << 31 {
-            value = value * 10 + Int(at.pointee - 0x30)
-            at += 1
+        var (cursor, value) = (text, 0)
+        while cursor.pointee >= 0x30, cursor.pointee <= 0x39, value < 1 << 31 {
+            value = value * 10 + Int(cursor.pointee - 0x30)
+            cursor += 1
         }
         return value
     }
@@ -116,11 +116,11 @@ final class SheetRows: RowSource, XMLHandler {
     private func beginCell(_ attributes: XMLAttributes) {
         value.removeAll(keepingCapacity: true)
         // XLSX omits empty cells, so pad the row up to this cell's reference. For example, `C7` is the third column.
-        if var at = attributes["r"] {
+        if var cursor = attributes["r"] {
             var column = 0
-            while at.pointee | 0x20 >= 0x61, at.pointee | 0x20 <= 0x7A, column <= Limits.importColumns {
-                column = column * 26 + Int(at.pointee | 0x20) - 0x60
-                at += 1
+            while cursor.pointee | 0x20 >= 0x61, cursor.pointee | 0x20 <= 0x7A, column <= Limits.importColumns {
+                column = column * 26 + Int(cursor.pointee | 0x20) - 0x60
+                cursor += 1
             }
             while row.count < min(column, Limits.importColumns) - 1 { endEmptyCell() }
         }
@@ -130,51 +130,54 @@ final class SheetRows: RowSource, XMLHandler {
             type == nil || type?.isSame(as: "n") == true
             ? .number
             : type?.isSame(as: "s") == true
-                ? .shared : type?.isSame(as: "b") == true ? .boolean : type?.isSame(as: "e") == true ? .problem : .text
+                ? .shared
+                : type?.isSame(as: "b") == true ? .boolean : type?.isSame(as: "e") == true ? .formulaError : .text
     }
 
     // MARK: Merged cells
 
     /// Records a merged range such as `A2:A3`.
-    private func keep(_ area: String) {
-        let corners = area.split(separator: ":")
-        guard corners.count == 2, let first = SheetRows.place(corners[0]), let last = SheetRows.place(corners[1]),
-            first.row < last.row, first.column == last.column, mergedCount < SheetRows.mostMerged,
-            merged[first.column]?[first.row] == nil
+    private func addMergedRange(_ range: String) {
+        let corners = range.split(separator: ":")
+        guard corners.count == 2, let first = SheetRows.coordinates(corners[0]),
+            let last = SheetRows.coordinates(corners[1]),
+            first.row < last.row, first.column == last.column, mergedCount < SheetRows.maxMergedRanges,
+            mergedRanges[first.column]?[first.row] == nil
         else { return }
         mergedCount += 1
-        merged[first.column, default: [:]][first.row] = last.row
+        mergedRanges[first.column, default: [:]][first.row] = last.row
     }
 
-    private static func place(_ cell: Substring) -> (column: Int, row: Int)? {
+    private static func coordinates(_ cell: Substring) -> (column: Int, row: Int)? {
         let letters = cell.prefix(while: \.isLetter).uppercased()
         guard let row = Int(cell.dropFirst(letters.count)), letters.count <= 3 else { return nil }
         return (letters.utf8.reduce(0) { $0 * 26 + Int($1) - 0x40 } - 1, row)
     }
 
-    private func keepText(_ column: Int) {
-        guard !merged.isEmpty, let last = merged[column]?[number] else { return }
-        begun[column] = (last, Array(row[column]), row.isNumber(column))
+    private func rememberMergedValue(_ column: Int) {
+        guard !mergedRanges.isEmpty, let last = mergedRanges[column]?[number] else { return }
+        activeMerges[column] = (last, Array(row[column]), row.isNumber(column))
     }
 
     /// Ends an empty cell. If it is part of a merged range, it gets the value of the range's first cell.
     private func endEmptyCell() {
-        guard let cell = begun[row.count], number <= cell.last else { return row.endCell() }
+        guard let cell = activeMerges[row.count], number <= cell.last else { return row.endCell() }
         row.append(cell.text)
-        row.endCell(isNumber: cell.isNumber, isCarried: cell.isNumber)
+        row.endCell(isNumber: cell.isNumber, isMergedCopy: cell.isNumber)
     }
 
     private func endCell() {
         if value.isEmpty { return endEmptyCell() }
         let column = row.count
-        defer { keepText(column) }
+        defer { rememberMergedValue(column) }
         var isNumber = false
         value.withUnsafeBytes { bytes in
             switch kind {
-            case .shared: workbook.texts.withText(Int(String(decoding: bytes, as: UTF8.self)) ?? -1) { row.append($0) }
+            case .shared:
+                workbook.sharedStrings.withString(Int(String(decoding: bytes, as: UTF8.self)) ?? -1) { row.append($0) }
             case .text: row.append(bytes)
             case .boolean: row.append(Array((bytes.first == 0x31 ? "TRUE" : "FALSE").utf8))
-            case .problem: break
+            case .formulaError: break
             case .number: isNumber = append(number: bytes)
             }
         }
@@ -206,16 +209,19 @@ final class SheetRows: RowSource, XMLHandler {
     /// Appends a date and time, given in seconds since the spreadsheet epoch, 1899-12-30. Less than a day is a time of
     /// day.
     private func append(time seconds: Int64) {
-        let clock = seconds % 86_400
+        let timeOfDay = seconds % 86_400
         if seconds >= 86_400 {
-            let date = CivilTime.date(ofDay: seconds / 86_400 - 25_569 + (workbook.isFrom1904 ? 1_462 : 0))
-            row.append(Array("\(date.year)-\(SheetRows.two(date.month))-\(SheetRows.two(date.day))".utf8))
-            if clock == 0 { return }
+            let date = CivilTime.date(ofDay: seconds / 86_400 - 25_569 + (workbook.uses1904Dates ? 1_462 : 0))
+            row.append(Array("\(date.year)-\(SheetRows.twoDigits(date.month))-\(SheetRows.twoDigits(date.day))".utf8))
+            if timeOfDay == 0 { return }
             row.append(0x20)
         }
-        let (hour, minute) = (clock / 3_600, clock / 60 % 60)
-        row.append(Array("\(SheetRows.two(hour)):\(SheetRows.two(minute)):\(SheetRows.two(clock % 60))".utf8))
+        let (hour, minute) = (timeOfDay / 3_600, timeOfDay / 60 % 60)
+        row.append(
+            Array(
+                "\(SheetRows.twoDigits(hour)):\(SheetRows.twoDigits(minute)):\(SheetRows.twoDigits(timeOfDay % 60))"
+                    .utf8))
     }
 
-    private static func two(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
+    private static func twoDigits(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
 }

@@ -6,44 +6,46 @@ final class Table {
     let sheet: String?
     let rows: any RowSource
     /// Whether this table continues the one above it in the same sheet, with a different column layout.
-    let isFurtherPart: Bool
+    let isContinuation: Bool
     /// A description of the file format for the report, such as the encoding and the separator.
-    let form: String
+    let format: String
     /// The row number of the header.
     let headerRow: Int
     let columns: [ColumnName]
     /// The non-empty cells above the header.
     let titles: [String]
-    private(set) var looks: [ColumnLook]
+    private(set) var profiles: [ColumnProfile]
     /// The first rows below the header, up to `retainedRows`.
     private(set) var sample: [[String]] = []
     /// The row number in the file of each row in `sample`.
-    private(set) var sampleNumbers: [Int] = []
+    private(set) var sampleRowNumbers: [Int] = []
     private(set) lazy var parsed = ParsedSample(sample)
 
     static let sampleRows = 5_000
-    private static let keptRows = 1_000
+    private static let retainedRows = 1_000
     /// How many rows are searched for the header. Titles above a header are shorter than this.
-    private static let headerWithin = 60
+    private static let headerSearchRows = 60
 
     /// Returns nil if no row looks like the header of an export. Pass `header` if its row and names are already known.
     init?(
-        file: String, sheet: String?, rows: any RowSource, form: String,
+        file: String, sheet: String?, rows: any RowSource, format: String,
         header known: (row: Int, names: [String])? = nil,
-        isFurtherPart: Bool = false
+        isContinuation: Bool = false
     ) throws(Refusal) {
         guard let header = try Table.header(of: rows, known) else { return nil }
-        (self.file, self.sheet, self.rows, self.form, self.isFurtherPart) = (file, sheet, rows, form, isFurtherPart)
+        (self.file, self.sheet, self.rows, self.format, self.isContinuation) = (
+            file, sheet, rows, format, isContinuation
+        )
         (headerRow, columns, titles) = (header.number, header.names.map(ColumnName.init), header.titles)
-        looks = Array(repeating: ColumnLook(), count: columns.count)
+        profiles = Array(repeating: ColumnProfile(), count: columns.count)
         try rewind()
         var count = 0
         while count < Table.sampleRows, let row = try rows.next() {
-            if row.isBlank || row.isSum || isHeading(row) { continue }
-            for column in columns.indices { looks[column].add(row, column) }
-            if count < Table.keptRows {
+            if row.isBlank || row.isTotalRow || isHeading(row) { continue }
+            for column in columns.indices { profiles[column].add(row, column) }
+            if count < Table.retainedRows {
                 sample.append(columns.indices.map(row.text))
-                sampleNumbers.append(row.number)
+                sampleRowNumbers.append(row.number)
             }
             count += 1
         }
@@ -64,24 +66,24 @@ final class Table {
 
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
     var name: String {
-        (sheet.map { "\(file), sheet '\($0)'" } ?? file) + (isFurtherPart ? ", from row \(headerRow)" : "")
+        (sheet.map { "\(file), sheet '\($0)'" } ?? file) + (isContinuation ? ", from row \(headerRow)" : "")
     }
 
     /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. All its rows are then
     /// returns.
-    var isOfReturns: Bool { isCalled(Table.returns) }
+    var isReturnsTable: Bool { isNamed(Table.returnNames) }
 
     /// Whether the name shows that the table lists quotes or abandoned checkouts, which are not purchases.
-    var isOfOffers: Bool {
-        isCalled(Table.offers) || ["abandoned", "checkouts export"].contains(where: ownName.contains)
+    var isQuotesTable: Bool {
+        isNamed(Table.quoteNames) || ["abandoned", "checkouts export"].contains(where: baseName.contains)
     }
 
     /// The normalised name of the sheet or file. For a file in a zip archive, it excludes the archive's name.
-    private var ownName: String { ColumnName.plain(sheet ?? String(file.split { "/:".contains($0) }.last ?? "")) }
+    private var baseName: String { ColumnName.normalised(sheet ?? String(file.split { "/:".contains($0) }.last ?? "")) }
 
-    private func isCalled(_ names: Set<String>) -> Bool {
-        let words = ownName.replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {
-            !Table.endings.contains($0)
+    private func isNamed(_ names: Set<String>) -> Bool {
+        let words = baseName.replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {
+            !Table.fileExtensions.contains($0)
         }
         return words.contains(where: names.contains)
             && words.allSatisfy {
@@ -89,24 +91,24 @@ final class Table {
             }
     }
 
-    private static let endings: Set<String> = ["csv", "tsv", "txt", "xlsx"]
-    private static let returns: Set<String> = [
+    private static let fileExtensions: Set<String> = ["csv", "tsv", "txt", "xlsx"]
+    private static let returnNames: Set<String> = [
         "returns", "refunds", "retouren", "rucksendungen", "erstattungen", "gutschriften", "retours", "remboursements",
         "avoirs", "creditnote", "creditnotes", "creditmemos",
         "devoluciones", "reembolsos", "resi", "rimborsi", "devolucoes", "zwroty", "退货", "退款", "返品",
     ]
-    private static let offers: Set<String> = [
+    private static let quoteNames: Set<String> = [
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]
 
     /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
-    func column(named wanted: String) -> Int? {
-        let plain = ColumnName.plain(wanted)
-        return columns.firstIndex { $0.text == wanted } ?? columns.firstIndex { $0.plain == plain }
+    func column(named requested: String) -> Int? {
+        let plain = ColumnName.normalised(requested)
+        return columns.firstIndex { $0.text == requested } ?? columns.firstIndex { $0.normalised == plain }
     }
 
     /// Returns whether both tables have the same columns, and so come from the same kind of export.
-    func isAlike(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
+    func hasSameColumns(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
 
     /// Finds the header: the row with the most recognised column names (orders, customers, times, amounts). If there is
     /// none, it falls back to the row of words above the first row with a date.
@@ -115,26 +117,28 @@ final class Table {
     ) throws(Refusal) -> (number: Int, names: [String], titles: [String])? {
         try rows.rewind()
         var best: (score: Int, number: Int, names: [String], titles: [String])?
-        var unknown: (number: Int, names: [String], titles: [String])?
-        var isAboveDates = false
-        var before: [String] = []
+        var fallback: (number: Int, names: [String], titles: [String])?
+        var hasSeenDate = false
+        var textAbove: [String] = []
         var count = 0
-        while count < headerWithin, let row = try rows.next() {
+        while count < headerSearchRows, let row = try rows.next() {
             count += 1
             let names = row.texts
-            if let known, row.number == known.row { return (known.row, known.names, before) }
-            let score = names.reduce(0) { $0 + worth($1) }
-            if score > best?.score ?? 1 { best = (score, row.number, names, before) }
-            if !isAboveDates, row.filledCount >= 3 {
-                isAboveDates = names.indices.contains { WrittenTime(row[$0]) != nil }
-                if !isAboveDates { unknown = names.allSatisfy { worth($0) >= 0 } ? (row.number, names, before) : nil }
+            if let known, row.number == known.row { return (known.row, known.names, textAbove) }
+            let score = names.reduce(0) { $0 + headerScore($1) }
+            if score > best?.score ?? 1 { best = (score, row.number, names, textAbove) }
+            if !hasSeenDate, row.filledCount >= 3 {
+                hasSeenDate = names.indices.contains { WrittenTime(row[$0]) != nil }
+                if !hasSeenDate {
+                    fallback = names.allSatisfy { headerScore($0) >= 0 } ? (row.number, names, textAbove) : nil
+                }
             }
-            before += names.filter { !$0.isEmpty }
+            textAbove += names.filter { !$0.isEmpty }
         }
-        return best.map { ($0.number, $0.names, $0.titles) } ?? (isAboveDates ? unknown : nil)
+        return best.map { ($0.number, $0.names, $0.titles) } ?? (hasSeenDate ? fallback : nil)
     }
 
-    private static func worth(_ cell: String) -> Int {
+    private static func headerScore(_ cell: String) -> Int {
         guard let first = cell.unicodeScalars.first, cell.utf8.count <= 80 else { return 0 }
         // Numbers, times and e-mail addresses are values, so they count against a row being the header.
         if first.value >= 0x30 && first.value <= 0x39 || "$€£¥-+".unicodeScalars.contains(first) { return -1 }

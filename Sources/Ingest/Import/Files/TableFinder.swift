@@ -2,17 +2,17 @@
 
 enum TableFinder {
     static func tables(of file: any ImportFile) throws(Refusal) -> [Table] {
-        let beginning = try file.beginning(512)
-        if beginning.allSatisfy({ $0 <= 0x20 }) && file.size <= 512 { throw Refusal("\(file.shortName) is empty") }
-        for (mark, what) in others where beginning.starts(with: mark) {
-            throw Refusal("\(file.shortName) is \(what)")
+        let firstBytes = try file.firstBytes(512)
+        if firstBytes.allSatisfy({ $0 <= 0x20 }) && file.size <= 512 { throw Refusal("\(file.shortName) is empty") }
+        for (signature, advice) in unsupportedFormats where firstBytes.starts(with: signature) {
+            throw Refusal("\(file.shortName) is \(advice)")
         }
-        if beginning.starts(with: ZipArchive.mark) { return try packed(file) }
+        if firstBytes.starts(with: ZipArchive.signature) { return try zipTables(file) }
         return try text(file, name: file.shortName)
     }
 
     /// The signatures of unsupported formats that users are likely to have, each with advice on what to do.
-    private static let others: [(mark: [UInt8], what: String)] = [
+    private static let unsupportedFormats: [(signature: [UInt8], advice: String)] = [
         (
             [0xD0, 0xCF, 0x11, 0xE0],
             "a workbook of the old kind (.xls), or one with a password: open it in a spreadsheet and save it as XLSX, without a password"
@@ -30,7 +30,7 @@ enum TableFinder {
     ]
 
     /// Unsupported formats that are zip archives, each recognised by one of its entries.
-    private static let packedOthers: [(part: String, what: String)] = [
+    private static let unsupportedZipFormats: [(part: String, advice: String)] = [
         ("content.xml", "a spreadsheet of LibreOffice (.ods): open it there and save it as XLSX or CSV"),
         ("Document.iwa", "a spreadsheet of Numbers: open it there and export it as XLSX or CSV"),
         ("word/document.xml", "a text document: save its table as XLSX or CSV"),
@@ -44,40 +44,40 @@ enum TableFinder {
                 "\(name): no columns are found: a table has commas, semicolons or tabs between its cells, or is an XLSX workbook"
             )
         }
-        let form = "\(encoding.name), \(dialect.name) between columns"
-        return try tables(file: name, sheet: nil, rows: DelimitedRows(text, dialect), form: form)
+        let format = "\(encoding.name), \(dialect.name) between columns"
+        return try tables(file: name, sheet: nil, rows: DelimitedRows(text, dialect), format: format)
     }
 
     private static func tables(
-        file: String, sheet: String?, rows: any RowSource, form: String
+        file: String, sheet: String?, rows: any RowSource, format: String
     ) throws(Refusal) -> [Table] {
-        guard let best = try Table(file: file, sheet: sheet, rows: rows, form: form) else { return [] }
+        guard let best = try Table(file: file, sheet: sheet, rows: rows, format: format) else { return [] }
         let parts = try TableRows.parts(of: rows, best)
         if parts.isEmpty || parts.count == 1 && parts[0].header == best.headerRow { return [best] }
         var tables: [Table] = []
         for part in parts {
             let table = try Table(
-                file: file, sheet: sheet, rows: part.rows, form: form, header: (part.header, part.names),
-                isFurtherPart: !tables.isEmpty)
+                file: file, sheet: sheet, rows: part.rows, format: format, header: (part.header, part.names),
+                isContinuation: !tables.isEmpty)
             if let table { tables.append(table) }
         }
         return tables
     }
 
     /// Returns the tables of an XLSX workbook or of a zip archive of delimited files.
-    private static func packed(_ file: any ImportFile) throws(Refusal) -> [Table] {
+    private static func zipTables(_ file: any ImportFile) throws(Refusal) -> [Table] {
         let archive = try ZipArchive(file)
         var tables: [Table] = []
         if let workbook = try Workbook(archive) {
             for (name, part) in workbook.sheets {
                 let sheet = workbook.sheets.count > 1 ? name : nil
                 let rows = SheetRows(workbook, part)
-                tables += try self.tables(file: file.shortName, sheet: sheet, rows: rows, form: "XLSX")
+                tables += try self.tables(file: file.shortName, sheet: sheet, rows: rows, format: "XLSX")
             }
             return tables
         }
-        for (part, what) in packedOthers where archive.names.contains(where: { $0.hasSuffix(part) }) {
-            throw Refusal("\(file.shortName) is \(what)")
+        for (part, advice) in unsupportedZipFormats where archive.names.contains(where: { $0.hasSuffix(part) }) {
+            throw Refusal("\(file.shortName) is \(advice)")
         }
         let names = archive.names.filter { name in
             [".csv", ".tsv", ".txt"].contains { name.lowercased().hasSuffix($0) } && !name.hasPrefix("__MACOSX")

@@ -49,24 +49,24 @@ final class TableRows: RowSource {
         for header in headers {
             // A header that is only repeated, as between pages, or that adds columns at the end, does not start a new
             // table.
-            if let last = parts.last, areInOnePlace(last.names, header.names) {
+            if let last = parts.last, haveSameLayout(last.names, header.names) {
                 if header.names.count > last.names.count { parts[parts.count - 1].names = header.names }
             } else {
                 parts.append(header)
             }
         }
-        return parts.indices.map { place in
-            let next = place + 1 < parts.count ? parts[place + 1].row : nil
-            let part = parts.count == 1 ? rows : TableRows(rows, from: place == 0 ? 1 : parts[place].row, until: next)
-            return Part(rows: part, header: parts[place].row, names: parts[place].names)
+        return parts.indices.map { index in
+            let next = index + 1 < parts.count ? parts[index + 1].row : nil
+            let part = parts.count == 1 ? rows : TableRows(rows, from: index == 0 ? 1 : parts[index].row, until: next)
+            return Part(rows: part, header: parts[index].row, names: parts[index].names)
         }
     }
 
     /// Returns whether every name that occurs in both headers is in the same column.
-    private static func areInOnePlace(_ one: [String], _ other: [String]) -> Bool {
-        one.indices.allSatisfy { place in
-            let there = one[place].isEmpty ? nil : other.firstIndex(of: one[place])
-            return there == nil || there == place
+    private static func haveSameLayout(_ one: [String], _ other: [String]) -> Bool {
+        one.indices.allSatisfy { index in
+            let otherIndex = one[index].isEmpty ? nil : other.firstIndex(of: one[index])
+            return otherIndex == nil || otherIndex == index
         }
     }
 }

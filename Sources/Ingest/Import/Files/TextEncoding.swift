@@ -3,11 +3,11 @@ import CUchardet
 
 struct TextEncoding: Equatable {
     /// The encoding's name in iconv, or nil if the file is already valid UTF-8 and needs no conversion.
-    var converts: String?
+    var iconvName: String?
     /// The name shown to the user.
     var name: String
     /// The length of the byte order mark, in bytes.
-    var mark = 0
+    var bomLength = 0
 
     /// Fragments of common column names in Polish, Czech, Slovak, Hungarian, Romanian, Croatian and Slovene.
     fileprivate static let centralEuropean = [
@@ -17,34 +17,36 @@ struct TextEncoding: Equatable {
         "naro il", "kupec",
     ]
 
-    static let utf8 = TextEncoding(converts: nil, name: "UTF-8")
+    static let utf8 = TextEncoding(iconvName: nil, name: "UTF-8")
 
-    private static let marks: [(bytes: [UInt8], encoding: TextEncoding)] = [
-        ([0xEF, 0xBB, 0xBF], TextEncoding(converts: "UTF-8", name: "UTF-8", mark: 3)),
-        ([0xFF, 0xFE, 0, 0], TextEncoding(converts: "UTF-32LE", name: "UTF-32", mark: 4)),
-        ([0xFF, 0xFE], TextEncoding(converts: "UTF-16LE", name: "UTF-16", mark: 2)),
-        ([0xFE, 0xFF], TextEncoding(converts: "UTF-16BE", name: "UTF-16", mark: 2)),
-        ([0x84, 0x31, 0x95, 0x33], TextEncoding(converts: "GB18030", name: "GB18030", mark: 4)),
+    private static let byteOrderMarks: [(bytes: [UInt8], encoding: TextEncoding)] = [
+        ([0xEF, 0xBB, 0xBF], TextEncoding(iconvName: "UTF-8", name: "UTF-8", bomLength: 3)),
+        ([0xFF, 0xFE, 0, 0], TextEncoding(iconvName: "UTF-32LE", name: "UTF-32", bomLength: 4)),
+        ([0xFF, 0xFE], TextEncoding(iconvName: "UTF-16LE", name: "UTF-16", bomLength: 2)),
+        ([0xFE, 0xFF], TextEncoding(iconvName: "UTF-16BE", name: "UTF-16", bomLength: 2)),
+        ([0x84, 0x31, 0x95, 0x33], TextEncoding(iconvName: "GB18030", name: "GB18030", bomLength: 4)),
     ]
 
     /// Detects the encoding. This scans the whole file, because the only non-ASCII character may be on the last line.
     static func find(_ file: any ImportFile) throws(Refusal) -> TextEncoding {
-        let beginning = try file.beginning(4_096)
-        let mark = marks.first { beginning.starts(with: $0.bytes) }?.encoding
-        if let mark, mark.name != "UTF-8" { return mark }
-        if let wide = withoutMark(beginning) { return wide }
+        let firstBytes = try file.firstBytes(4_096)
+        let bomEncoding = byteOrderMarks.first { firstBytes.starts(with: $0.bytes) }?.encoding
+        if let bomEncoding, bomEncoding.name != "UTF-8" { return bomEncoding }
+        if let wide = utf16WithoutBOM(firstBytes) { return wide }
         var scan = Scan()
         try scan.run(file)
-        if scan.invalid == 0 { return TextEncoding(converts: nil, name: "UTF-8", mark: mark?.mark ?? 0) }
+        if scan.invalid == 0 {
+            return TextEncoding(iconvName: nil, name: "UTF-8", bomLength: bomEncoding?.bomLength ?? 0)
+        }
         // A few invalid bytes mean that a program truncated a string inside a character. The file is still UTF-8.
-        if mark != nil || scan.valid > 10 * scan.invalid {
-            return TextEncoding(converts: "UTF-8", name: "UTF-8", mark: mark?.mark ?? 0)
+        if bomEncoding != nil || scan.valid > 10 * scan.invalid {
+            return TextEncoding(iconvName: "UTF-8", name: "UTF-8", bomLength: bomEncoding?.bomLength ?? 0)
         }
         return scan.guess()
     }
 
     /// Detects UTF-16 without a byte order mark. In ASCII text, every second byte is then zero.
-    private static func withoutMark(_ bytes: [UInt8]) -> TextEncoding? {
+    private static func utf16WithoutBOM(_ bytes: [UInt8]) -> TextEncoding? {
         let pairs = bytes.count / 2
         guard pairs > 8 else { return nil }
         var zeros = (even: 0, odd: 0)
@@ -52,8 +54,8 @@ struct TextEncoding: Equatable {
             zeros.even += bytes[2 * pair] == 0 ? 1 : 0
             zeros.odd += bytes[2 * pair + 1] == 0 ? 1 : 0
         }
-        if zeros.odd * 10 > pairs * 3 && zeros.even == 0 { return TextEncoding(converts: "UTF-16LE", name: "UTF-16") }
-        if zeros.even * 10 > pairs * 3 && zeros.odd == 0 { return TextEncoding(converts: "UTF-16BE", name: "UTF-16") }
+        if zeros.odd * 10 > pairs * 3 && zeros.even == 0 { return TextEncoding(iconvName: "UTF-16LE", name: "UTF-16") }
+        if zeros.even * 10 > pairs * 3 && zeros.odd == 0 { return TextEncoding(iconvName: "UTF-16BE", name: "UTF-16") }
         return nil
     }
 
@@ -64,52 +66,52 @@ struct TextEncoding: Equatable {
         /// The chunks of the file that contain non-ASCII bytes.
         private var sample: [UInt8] = []
         /// The number of continuation bytes that the current character still needs.
-        private var wanted = 0
+        private var pendingBytes = 0
         private static let sampleBytes = 1 << 20
 
         mutating func run(_ file: any ImportFile) throws(Refusal) {
-            let room = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 18, alignment: 16)
-            defer { room.deallocate() }
+            let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 18, alignment: 16)
+            defer { buffer.deallocate() }
             var offset = 0
             while true {
-                let count = try file.read(at: offset, into: room)
+                let count = try file.read(at: offset, into: buffer)
                 if count == 0 { break }
                 offset += count
-                take(UnsafeRawBufferPointer(rebasing: room[..<count]))
+                consume(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
             }
-            if wanted > 0 { invalid += 1 }
+            if pendingBytes > 0 { invalid += 1 }
         }
 
-        private mutating func take(_ bytes: UnsafeRawBufferPointer) {
-            var at = 0
-            var isPlain = wanted == 0
-            while at < bytes.count {
-                if wanted == 0 {
-                    while at + 8 <= bytes.count,
-                        bytes.loadUnaligned(fromByteOffset: at, as: UInt64.self) & 0x8080_8080_8080_8080 == 0
-                    { at += 8 }
-                    if at == bytes.count { break }
+        private mutating func consume(_ bytes: UnsafeRawBufferPointer) {
+            var cursor = 0
+            var isASCII = pendingBytes == 0
+            while cursor < bytes.count {
+                if pendingBytes == 0 {
+                    while cursor + 8 <= bytes.count,
+                        bytes.loadUnaligned(fromByteOffset: cursor, as: UInt64.self) & 0x8080_8080_8080_8080 == 0
+                    { cursor += 8 }
+                    if cursor == bytes.count { break }
                 }
-                let byte = bytes[at]
-                at += 1
-                if wanted > 0 {
+                let byte = bytes[cursor]
+                cursor += 1
+                if pendingBytes > 0 {
                     if byte & 0xC0 == 0x80 {
-                        wanted -= 1
-                        if wanted == 0 { valid += 1 }
+                        pendingBytes -= 1
+                        if pendingBytes == 0 { valid += 1 }
                         continue
                     }
-                    (wanted, invalid) = (0, invalid + 1)
+                    (pendingBytes, invalid) = (0, invalid + 1)
                 }
                 if byte < 0x80 { continue }
-                isPlain = false
+                isASCII = false
                 switch byte {
-                case 0xC2...0xDF: wanted = 1
-                case 0xE0...0xEF: wanted = 2
-                case 0xF0...0xF4: wanted = 3
+                case 0xC2...0xDF: pendingBytes = 1
+                case 0xE0...0xEF: pendingBytes = 2
+                case 0xF0...0xF4: pendingBytes = 3
                 default: invalid += 1
                 }
             }
-            if !isPlain { sample += bytes.prefix(max(0, Scan.sampleBytes - sample.count)) }
+            if !isASCII { sample += bytes.prefix(max(0, Scan.sampleBytes - sample.count)) }
         }
 
         /// Whether all non-ASCII bytes are Western European characters in Windows-1252. With only a few such bytes,
@@ -142,20 +144,21 @@ struct TextEncoding: Equatable {
             let found = String(cString: uchardet_get_charset(detector))
             // Prefer the Windows code pages. They contain the ISO ones, and have the euro sign and quotes where those
             // have control characters.
-            let known = [
+            let replacements = [
                 "": "WINDOWS-1252", "ASCII": "WINDOWS-1252", "ISO-8859-1": "WINDOWS-1252",
                 "ISO-8859-15": sample.contains { (0x80...0x9F).contains($0) } ? "WINDOWS-1252" : "ISO-8859-15",
                 "ISO-8859-9": "WINDOWS-1254", "GB2312": "GB18030", "SHIFT_JIS": "CP932", "EUC-KR": "CP949",
                 "UHC": "CP949", "BIG5": "BIG5-HKSCS", "UTF-8": "WINDOWS-1252",
             ]
-            let isJapanese = found == "SHIFT_JIS" && isOfPairs
-            let name = isJapanese ? "CP932" : ofOldMachines ?? (isWestern ? "WINDOWS-1252" : known[found] ?? found)
-            return TextEncoding(converts: name, name: name)
+            let isJapanese = found == "SHIFT_JIS" && hasDoubleByteRuns
+            let name =
+                isJapanese ? "CP932" : legacyEncoding ?? (isWestern ? "WINDOWS-1252" : replacements[found] ?? found)
+            return TextEncoding(iconvName: name, name: name)
         }
 
         /// Whether most double-byte characters follow another one, as in Shift JIS. Accented letters in DOS and Mac
         /// encodings use the same bytes, but appear alone between ASCII letters.
-        private var isOfPairs: Bool {
+        private var hasDoubleByteRuns: Bool {
             var (pairs, runs, at) = (0, 0, 0)
             var wasPair = false
             while at + 1 < sample.count {
@@ -174,16 +177,16 @@ struct TextEncoding: Equatable {
 
         /// The DOS or classic Mac encoding, if the sample looks like one. Both have letters where Windows-1252 has
         /// symbols, and symbols do not occur inside words.
-        private var ofOldMachines: String? {
+        private var legacyEncoding: String? {
             var (dos, mac, windows) = (0, 0, 0)
-            for place in sample.indices.dropFirst().dropLast() where sample[place] >= 0x80 {
-                let isWithin = isLetter(sample[place - 1]) && isLetter(sample[place + 1])
-                switch sample[place] {
+            for index in sample.indices.dropFirst().dropLast() where sample[index] >= 0x80 {
+                let isInsideWord = isLetter(sample[index - 1]) && isLetter(sample[index + 1])
+                switch sample[index] {
                 // ü é ä ö
-                case 0x81, 0x82, 0x84, 0x94: dos += isWithin ? 1 : 0
+                case 0x81, 0x82, 0x84, 0x94: dos += isInsideWord ? 1 : 0
                 // ä é ö ü
-                case 0x8A, 0x8E, 0x9A, 0x9F: mac += isWithin ? 1 : 0
-                case 0xC0...0xFF: windows += isWithin ? 1 : 0
+                case 0x8A, 0x8E, 0x9A, 0x9F: mac += isInsideWord ? 1 : 0
+                case 0xC0...0xFF: windows += isInsideWord ? 1 : 0
                 default: break
                 }
             }

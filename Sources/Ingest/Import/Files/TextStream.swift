@@ -5,20 +5,20 @@ final class TextStream {
     private let file: any ImportFile
     let encoding: TextEncoding
     private let converter: iconv_t?
-    private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: TextStream.pieceBytes, alignment: 16)
+    private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: TextStream.chunkBytes, alignment: 16)
     /// The buffer for converted text. No encoding expands one input byte to more than four output bytes.
     private let output: UnsafeMutableRawBufferPointer?
     private var offset = 0
     /// The length of an incomplete character at the end of the last chunk. Its bytes have been moved to the start of
     /// `input`.
-    private var held = 0
+    private var carriedBytes = 0
 
-    private static let pieceBytes = 1 << 18
+    private static let chunkBytes = 1 << 18
 
     init(_ file: any ImportFile, _ encoding: TextEncoding) throws(Refusal) {
         self.file = file
         self.encoding = encoding
-        guard let name = encoding.converts else {
+        guard let name = encoding.iconvName else {
             (converter, output) = (nil, nil)
             return
         }
@@ -30,7 +30,7 @@ final class TextStream {
                 "'\(file.name)' is text in \(name), which this system cannot read: save it as UTF-8")
         }
         converter = opened
-        output = .allocate(byteCount: 4 * TextStream.pieceBytes, alignment: 16)
+        output = .allocate(byteCount: 4 * TextStream.chunkBytes, alignment: 16)
     }
 
     deinit {
@@ -40,22 +40,22 @@ final class TextStream {
     }
 
     func rewind() {
-        (offset, held) = (encoding.mark, 0)
+        (offset, carriedBytes) = (encoding.bomLength, 0)
         if let converter { _ = iconv(converter, nil, nil, nil, nil) }
     }
 
     /// Returns the next chunk, or nil at the end. The chunk is valid until the next call.
     func next() throws(Refusal) -> UnsafeRawBufferPointer? {
         while true {
-            let room = UnsafeMutableRawBufferPointer(rebasing: input[held...])
-            let count = try file.read(at: offset, into: room)
+            let buffer = UnsafeMutableRawBufferPointer(rebasing: input[carriedBytes...])
+            let count = try file.read(at: offset, into: buffer)
             offset += count
             guard let converter, let output else {
                 return count == 0 ? nil : UnsafeRawBufferPointer(rebasing: input[..<count])
             }
-            if count == 0 && held == 0 { return nil }
-            let made = convert(held + count, converter, output, isLast: count == 0)
-            if made > 0 { return UnsafeRawBufferPointer(rebasing: output[..<made]) }
+            if count == 0 && carriedBytes == 0 { return nil }
+            let written = convert(carriedBytes + count, converter, output, isLast: count == 0)
+            if written > 0 { return UnsafeRawBufferPointer(rebasing: output[..<written]) }
             if count == 0 { return nil }
         }
     }
@@ -65,24 +65,24 @@ final class TextStream {
         _ count: Int, _ converter: iconv_t, _ output: UnsafeMutableRawBufferPointer, isLast: Bool
     ) -> Int {
         var from = input.baseAddress?.assumingMemoryBound(to: CChar.self)
-        var left = count
+        var inputLeft = count
         var to = output.baseAddress?.assumingMemoryBound(to: CChar.self)
-        var room = output.count
+        var outputLeft = output.count
         // The error value (size_t)-1 is imported as the Int -1.
-        while left > 0, iconv(converter, &from, &left, &to, &room) == -1 {
+        while inputLeft > 0, iconv(converter, &from, &inputLeft, &to, &outputLeft) == -1 {
             // The chunk ends with an incomplete character.
             if errno == EINVAL && !isLast { break }
-            guard errno == EILSEQ || errno == EINVAL, room >= 3 else { break }
+            guard errno == EILSEQ || errno == EINVAL, outputLeft >= 3 else { break }
             for byte in [0xEF, 0xBF, 0xBD] as [UInt8] {
                 to?.pointee = CChar(bitPattern: byte)
                 to = to.map { $0 + 1 }
             }
-            room -= 3
+            outputLeft -= 3
             from = from.map { $0 + 1 }
-            left -= 1
+            inputLeft -= 1
         }
-        if left > 0, let from, let start = input.baseAddress { memmove(start, from, left) }
-        held = isLast ? 0 : left
-        return output.count - room
+        if inputLeft > 0, let from, let start = input.baseAddress { memmove(start, from, inputLeft) }
+        carriedBytes = isLast ? 0 : inputLeft
+        return output.count - outputLeft
     }
 }

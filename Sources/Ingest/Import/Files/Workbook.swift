@@ -4,27 +4,27 @@ import Model
 final class Workbook {
     /// Each sheet's name, and the path of the archive entry that holds its rows.
     let sheets: [(name: String, part: String)]
-    let texts: SharedTexts
+    let sharedStrings: SharedStrings
     let styles: CellStyles
     /// Whether dates count from 1904, as in workbooks from old Macs.
-    let isFrom1904: Bool
+    let uses1904Dates: Bool
     let archive: ZipArchive
 
     /// Returns nil if the archive is not a workbook.
     init?(_ archive: ZipArchive) throws(Refusal) {
-        guard let book = try archive.entry("xl/workbook.xml") else { return nil }
+        guard let workbookEntry = try archive.entry("xl/workbook.xml") else { return nil }
         self.archive = archive
         let list = SheetList()
-        try XMLReader.read(book, list)
+        try XMLReader.read(workbookEntry, list)
         if let links = try archive.entry("xl/_rels/workbook.xml.rels") { try XMLReader.read(links, list) }
-        isFrom1904 = list.isFrom1904
+        uses1904Dates = list.uses1904Dates
         sheets = list.sheets.compactMap { name, id in
             guard let target = list.targets[id] else { return nil }
             return (name, target.hasPrefix("/") ? String(target.dropFirst()) : "xl/\(target)")
         }
-        texts = SharedTexts()
-        if let part = try archive.entry("xl/sharedStrings.xml") { try XMLReader.read(part, texts) }
-        if texts.isTooLong {
+        sharedStrings = SharedStrings()
+        if let part = try archive.entry("xl/sharedStrings.xml") { try XMLReader.read(part, sharedStrings) }
+        if sharedStrings.isTooLong {
             throw Refusal(
                 "the workbook holds more than \(Limits.importSharedBytes) bytes of text: save the sheet with the orders as CSV"
             )
@@ -37,13 +37,13 @@ final class Workbook {
 private final class SheetList: XMLHandler {
     var sheets: [(name: String, id: String)] = []
     var targets: [String: String] = [:]
-    var isFrom1904 = false
+    var uses1904Dates = false
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
         case "sheet": sheets.append((attributes.text("name") ?? "", attributes.text("id") ?? ""))
         case "Relationship": targets[attributes.text("Id") ?? ""] = attributes.text("Target")
-        case "workbookPr": isFrom1904 = ["1", "true"].contains(attributes.text("date1904"))
+        case "workbookPr": uses1904Dates = ["1", "true"].contains(attributes.text("date1904"))
         default: break
         }
     }
@@ -53,34 +53,34 @@ private final class SheetList: XMLHandler {
 }
 
 /// The workbook's shared string table, which cells refer to by index.
-final class SharedTexts: XMLHandler {
+final class SharedStrings: XMLHandler {
     private var bytes: [UInt8] = []
     private var ends: [Int] = []
     var isTooLong: Bool { bytes.count > Limits.importSharedBytes }
-    private var isText = false
+    private var isInText = false
     /// Whether the parser is inside a pronunciation hint, which Japanese workbooks store next to a word.
-    private var isReading = false
+    private var isInPhoneticRun = false
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
-        case "t": isText = !isReading
-        case "rPh": isReading = true
+        case "t": isInText = !isInPhoneticRun
+        case "rPh": isInPhoneticRun = true
         default: break
         }
     }
 
     func end(_ name: XMLName) {
         switch name {
-        case "t": isText = false
-        case "rPh": isReading = false
+        case "t": isInText = false
+        case "rPh": isInPhoneticRun = false
         case "si": ends.append(bytes.count)
         default: break
         }
     }
 
-    func text(_ more: UnsafeRawBufferPointer) { if isText, !isTooLong { bytes += more } }
+    func text(_ more: UnsafeRawBufferPointer) { if isInText, !isTooLong { bytes += more } }
 
-    func withText(_ number: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
+    func withString(_ number: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
         guard ends.indices.contains(number) else { return }
         bytes.withUnsafeBytes { all in
             body(UnsafeRawBufferPointer(rebasing: all[(number == 0 ? 0 : ends[number - 1])..<ends[number]]))
@@ -99,7 +99,7 @@ final class CellStyles: XMLHandler {
 
     private var codes: [Int: String] = [:]
     private var meanings: [Meaning] = []
-    private var isInCells = false
+    private var isInCellFormats = false
 
     func begin(_ name: XMLName, _ attributes: XMLAttributes) {
         switch name {
@@ -107,13 +107,13 @@ final class CellStyles: XMLHandler {
             if let id = attributes.text("numFmtId").flatMap({ Int($0) }) {
                 codes[id] = attributes.text("formatCode") ?? ""
             }
-        case "cellXfs": isInCells = true
-        case "xf": if isInCells { meanings.append(meaning(attributes.text("numFmtId").flatMap { Int($0) } ?? 0)) }
+        case "cellXfs": isInCellFormats = true
+        case "xf": if isInCellFormats { meanings.append(meaning(attributes.text("numFmtId").flatMap { Int($0) } ?? 0)) }
         default: break
         }
     }
 
-    func end(_ name: XMLName) { if name == "cellXfs" { isInCells = false } }
+    func end(_ name: XMLName) { if name == "cellXfs" { isInCellFormats = false } }
     func text(_ bytes: UnsafeRawBufferPointer) {}
 
     func meaning(ofStyle number: Int) -> Meaning { meanings.indices.contains(number) ? meanings[number] : .number }

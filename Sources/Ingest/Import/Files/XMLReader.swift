@@ -12,10 +12,10 @@ struct XMLName {
     fileprivate let start: UnsafePointer<CChar>
 
     fileprivate init(_ text: UnsafePointer<CChar>) {
-        var (start, at) = (text, text)
-        while at.pointee != 0 {
-            if at.pointee == 0x3A { start = at + 1 }
-            at += 1
+        var (start, cursor) = (text, text)
+        while cursor.pointee != 0 {
+            if cursor.pointee == 0x3A { start = cursor + 1 }
+            cursor += 1
         }
         self.start = start
     }
@@ -31,10 +31,10 @@ struct XMLAttributes {
     /// The value of the attribute, or nil if there is none with that name.
     subscript(_ name: StaticString) -> UnsafePointer<CChar>? {
         guard let list else { return nil }
-        var at = 0
-        while let found = list[at] {
-            if XMLName(found) == name { return list[at + 1] }
-            at += 2
+        var cursor = 0
+        while let found = list[cursor] {
+            if XMLName(found) == name { return list[cursor + 1] }
+            cursor += 2
         }
         return nil
     }
@@ -45,7 +45,7 @@ struct XMLAttributes {
 extension UnsafePointer<CChar> {
     func isSame(as word: StaticString) -> Bool {
         let count = word.utf8CodeUnitCount
-        for at in 0..<count where UInt8(bitPattern: self[at]) != word.utf8Start[at] { return false }
+        for cursor in 0..<count where UInt8(bitPattern: self[cursor]) != word.utf8Start[cursor] { return false }
         return self[count] == 0
     }
 }
@@ -83,22 +83,22 @@ final class XMLReader {
     }
 
     /// Parses the next chunk. Returns false if the XML is malformed.
-    func take(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> Bool {
+    func parse(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> Bool {
         XML_Parse(parser, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(bytes.count), isLast ? 1 : 0)
             == XML_STATUS_OK
     }
 
     /// Parses one entry of a workbook from start to end.
     static func read(_ file: any ImportFile, _ handler: any XMLHandler) throws(Refusal) {
-        let room = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
-        defer { room.deallocate() }
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
+        defer { buffer.deallocate() }
         let reader = XMLReader(handler)
         var offset = 0
         while true {
-            let count = try file.read(at: offset, into: room)
+            let count = try file.read(at: offset, into: buffer)
             offset += count
-            let bytes = UnsafeRawBufferPointer(rebasing: room[..<count])
-            guard let reader, reader.take(bytes, isLast: count == 0) else {
+            let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<count])
+            guard let reader, reader.parse(bytes, isLast: count == 0) else {
                 throw Refusal("'\(file.name)' in the workbook is damaged: open it in a spreadsheet and save it again")
             }
             if count == 0 { return }

@@ -5,22 +5,22 @@ import Model
 final class ZipArchive {
     fileprivate let archive: OpaquePointer
     /// The source that libzip reads from. It must live as long as the archive.
-    private let bytes: ZipBytes
+    private let bytes: ZipSource
 
-    static let mark: [UInt8] = [0x50, 0x4B, 0x03, 0x04]
+    static let signature: [UInt8] = [0x50, 0x4B, 0x03, 0x04]
 
     init(_ file: any ImportFile) throws(Refusal) {
-        bytes = ZipBytes(file)
-        var problem = zip_error_t()
-        zip_error_init(&problem)
-        defer { zip_error_fini(&problem) }
+        bytes = ZipSource(file)
+        var zipError = zip_error_t()
+        zip_error_init(&zipError)
+        defer { zip_error_fini(&zipError) }
         let source = zip_source_function_create(
-            { data, room, count, command in
+            { data, buffer, count, command in
                 guard let data else { return -1 }
-                return Unmanaged<ZipBytes>.fromOpaque(data).takeUnretainedValue().answer(command, room, count)
-            }, Unmanaged.passUnretained(bytes).toOpaque(), &problem)
-        guard let source, let archive = zip_open_from_source(source, ZIP_RDONLY, &problem) else {
-            let reason = String(cString: zip_error_strerror(&problem))
+                return Unmanaged<ZipSource>.fromOpaque(data).takeUnretainedValue().handle(command, buffer, count)
+            }, Unmanaged.passUnretained(bytes).toOpaque(), &zipError)
+        guard let source, let archive = zip_open_from_source(source, ZIP_RDONLY, &zipError) else {
+            let reason = String(cString: zip_error_strerror(&zipError))
             if let source { zip_source_free(source) }
             throw Refusal("\(file.shortName) is damaged, or was not downloaded whole: \(reason)")
         }
@@ -30,8 +30,8 @@ final class ZipArchive {
     deinit { zip_discard(archive) }
 
     var names: [String] {
-        (0..<zip_get_num_entries(archive, 0)).compactMap { place in
-            zip_get_name(archive, zip_uint64_t(place), 0).map { String(cString: $0) }
+        (0..<zip_get_num_entries(archive, 0)).compactMap { index in
+            zip_get_name(archive, zip_uint64_t(index), 0).map { String(cString: $0) }
         }
     }
 
@@ -74,17 +74,18 @@ final class ZipEntry: ImportFile {
 
     /// Reads at an offset. Unless the read continues where the last one ended, decompression restarts from the
     /// beginning.
-    func read(at wanted: Int, into room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
-        if wanted != offset { try rewind() }
-        while offset < wanted {
-            let skipped = try take(UnsafeMutableRawBufferPointer(rebasing: room[..<min(room.count, wanted - offset)]))
+    func read(at target: Int, into buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
+        if target != offset { try rewind() }
+        while offset < target {
+            let skipped = try readNext(
+                UnsafeMutableRawBufferPointer(rebasing: buffer[..<min(buffer.count, target - offset)]))
             if skipped == 0 { return 0 }
         }
-        return try take(room)
+        return try readNext(buffer)
     }
 
-    private func take(_ room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
-        let count = zip_fread(file, room.baseAddress, zip_uint64_t(room.count))
+    private func readNext(_ buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
+        let count = zip_fread(file, buffer.baseAddress, zip_uint64_t(buffer.count))
         guard count >= 0 else { throw Refusal("'\(name)' in the archive is damaged: download or save the file again") }
         offset += Int(count)
         return Int(count)
@@ -92,46 +93,46 @@ final class ZipEntry: ImportFile {
 }
 
 /// Implements libzip's source callback on top of an `ImportFile`.
-private final class ZipBytes {
+private final class ZipSource {
     private let file: any ImportFile
     private var offset: zip_int64_t = 0
-    private var problem = zip_error_t()
+    private var zipError = zip_error_t()
 
     init(_ file: any ImportFile) {
         self.file = file
-        zip_error_init(&problem)
+        zip_error_init(&zipError)
     }
 
-    deinit { zip_error_fini(&problem) }
+    deinit { zip_error_fini(&zipError) }
 
-    func answer(_ command: zip_source_cmd_t, _ room: UnsafeMutableRawPointer?, _ count: zip_uint64_t) -> zip_int64_t {
+    func handle(_ command: zip_source_cmd_t, _ buffer: UnsafeMutableRawPointer?, _ count: zip_uint64_t) -> zip_int64_t {
         switch command {
         case ZIP_SOURCE_OPEN:
             offset = 0
             return 0
         case ZIP_SOURCE_READ:
             let read = try? file.read(
-                at: Int(offset), into: UnsafeMutableRawBufferPointer(start: room, count: Int(count)))
+                at: Int(offset), into: UnsafeMutableRawBufferPointer(start: buffer, count: Int(count)))
             guard let read else {
-                zip_error_set(&problem, ZIP_ER_READ, 0)
+                zip_error_set(&zipError, ZIP_ER_READ, 0)
                 return -1
             }
             offset += zip_int64_t(read)
             return zip_int64_t(read)
         case ZIP_SOURCE_STAT:
-            guard let status = room?.assumingMemoryBound(to: zip_stat_t.self) else { return -1 }
+            guard let status = buffer?.assumingMemoryBound(to: zip_stat_t.self) else { return -1 }
             zip_stat_init(status)
             status.pointee.size = zip_uint64_t(file.size)
             status.pointee.valid |= zip_uint64_t(ZIP_STAT_SIZE)
             return zip_int64_t(MemoryLayout<zip_stat_t>.size)
         case ZIP_SOURCE_SEEK:
-            let wanted = zip_source_seek_compute_offset(
-                zip_uint64_t(offset), zip_uint64_t(file.size), room, count, &problem)
-            if wanted < 0 { return -1 }
-            offset = wanted
+            let target = zip_source_seek_compute_offset(
+                zip_uint64_t(offset), zip_uint64_t(file.size), buffer, count, &zipError)
+            if target < 0 { return -1 }
+            offset = target
             return 0
         case ZIP_SOURCE_TELL: return offset
-        case ZIP_SOURCE_ERROR: return zip_error_to_data(&problem, room, count)
+        case ZIP_SOURCE_ERROR: return zip_error_to_data(&zipError, buffer, count)
         case ZIP_SOURCE_SUPPORTS:
             let commands = [
                 ZIP_SOURCE_OPEN, ZIP_SOURCE_READ, ZIP_SOURCE_CLOSE, ZIP_SOURCE_STAT, ZIP_SOURCE_ERROR, ZIP_SOURCE_FREE,
@@ -141,7 +142,7 @@ private final class ZipBytes {
             return commands.reduce(0) { $0 | 1 << zip_int64_t($1.rawValue) }
         case ZIP_SOURCE_CLOSE, ZIP_SOURCE_FREE: return 0
         default:
-            zip_error_set(&problem, ZIP_ER_OPNOTSUPP, 0)
+            zip_error_set(&zipError, ZIP_ER_OPNOTSUPP, 0)
             return -1
         }
     }

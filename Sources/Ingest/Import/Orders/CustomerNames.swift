@@ -6,46 +6,46 @@ package enum CustomerNames {
     ///
     /// `matched` maps the imported customers who are known to be in the live records to their live ids. The others are
     /// judged by the format of their ids.
-    package static func difference(
-        _ live: Set<String>, _ imported: Set<String>, joined: [String: String] = [:]
+    package static func mismatch(
+        _ live: Set<String>, _ imported: Set<String>, matched: [String: String] = [:]
     ) -> String? {
-        let unknown = imported.filter { !live.contains($0) && joined[$0] == nil }
+        let unknown = imported.filter { !live.contains($0) && matched[$0] == nil }
         if unknown.count * 100 < imported.count || unknown.isEmpty { return nil }
         let common = imported.count - unknown.count
-        let known =
+        let overlap =
             common == 0
             ? "None of the \(imported.count) customers in the files is in the live records, so each would become two customers"
             : "Of the \(imported.count) customers in the files, \(common) are in the live records, and each of the others would become two customers"
-        if let (here, there) = writtenOtherwise(live, imported, unknown) {
+        if let (inFiles, inLive) = spellingMismatch(live, imported, unknown) {
             return
-                "one customer is '\(here)' in the files and '\(there)' in the live records. \(known). Write them "
-                + "in the files as in the live records, take another column (--buyer COLUMN), \(wayOut)"
+                "one customer is '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Write them "
+                + "in the files as in the live records, take another column (--buyer COLUMN), \(mappingAdvice)"
         }
-        guard let (here, there) = namedOtherwise(live, imported, joined) else { return nil }
+        guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }
         return
-            "customers are named by \(here.kind) in the files, as '\(here.example)', and by \(there.kind) in the live records, as '\(there.example)'. "
-            + "\(known). Take an export of customers that has both (--customers FILE), another column (--buyer COLUMN), \(wayOut)"
+            "customers are named by \(inFiles.kind) in the files, as '\(inFiles.example)', and by \(inLive.kind) in the live records, as '\(inLive.example)'. "
+            + "\(overlap). Take an export of customers that has both (--customers FILE), another column (--buyer COLUMN), \(mappingAdvice)"
     }
 
-    private static let wayOut =
+    private static let mappingAdvice =
         "or name them in the live input as the files do (customer_id, docs/mapping.md), and rebuild the state (rfmd recount)"
 
     // MARK: The same id in a different spelling
 
-    private static func writtenOtherwise(
+    private static func spellingMismatch(
         _ live: Set<String>, _ imported: Set<String>, _ unknown: Set<String>
-    ) -> (here: String, there: String)? {
-        let others = Dictionary(live.subtracting(imported).map { (core($0), $0) }, uniquingKeysWith: min)
-        let found = unknown.filter { others[core($0)] != nil }
+    ) -> (inFiles: String, inLive: String)? {
+        let others = Dictionary(live.subtracting(imported).map { (normalised($0), $0) }, uniquingKeysWith: min)
+        let found = unknown.filter { others[normalised($0)] != nil }
         guard found.count * 10 >= min(live.count, unknown.count), found.count * 100 >= imported.count,
-            let here = found.min()
+            let inFiles = found.min()
         else { return nil }
-        return others[core(here)].map { (here, $0) }
+        return others[normalised(inFiles)].map { (inFiles, $0) }
     }
 
     /// Normalises an id so that different spellings compare equal: `0170 1234567` and `+491701234567`; `00482211`,
     /// `482,211` and `482211`; `Ann_W` and `ann_w`.
-    private static func core(_ id: String) -> String {
+    private static func normalised(_ id: String) -> String {
         switch NameKind(id) {
         case .other where id.allSatisfy { $0.isASCII && $0.isWholeNumber || " .,'-".contains($0) }:
             String(id.filter(\.isWholeNumber).drop { $0 == "0" })
@@ -58,26 +58,26 @@ package enum CustomerNames {
     // MARK: Ids of a different kind
 
     /// Returns the most common kind of id, or nil if there are no ids.
-    static func usualKind(of ids: Set<String>) -> NameKind? { NameKinds(ids, beside: []).sorted.first }
+    static func mostCommonKind(of ids: Set<String>) -> NameKind? { NameKinds(ids, comparedWith: []).sorted.first }
 
     private typealias Naming = (kind: String, example: String)
 
-    private static func namedOtherwise(
-        _ live: Set<String>, _ imported: Set<String>, _ joined: [String: String]
-    ) -> (here: Naming, there: Naming)? {
-        let (here, there) = (NameKinds(imported, beside: live), NameKinds(live, beside: imported))
-        guard let most = here.sorted.first else { return nil }
+    private static func kindMismatch(
+        _ live: Set<String>, _ imported: Set<String>, _ matched: [String: String]
+    ) -> (inFiles: Naming, inLive: Naming)? {
+        let (inFiles, inLive) = (NameKinds(imported, comparedWith: live), NameKinds(live, comparedWith: imported))
+        guard let dominant = inFiles.sorted.first else { return nil }
         // Customers whose orders also appear in the live records show which kind of id is used there.
-        let renamed = joined.filter { NameKind($0.key) != NameKind($0.value) }
+        let renamed = matched.filter { NameKind($0.key) != NameKind($0.value) }
         let proven = Dictionary(grouping: renamed, by: { NameKind($0.value) }).filter {
-            $0.value.count * 100 >= joined.count
+            $0.value.count * 100 >= matched.count
         }
-        for kind in there.sorted where (there.isUsual(kind) || proven[kind] != nil) && !here.has(kind) {
+        for kind in inLive.sorted where (inLive.isCommon(kind) || proven[kind] != nil) && !inFiles.has(kind) {
             // Live records may identify guests by e-mail address or telephone, and other customers by number. It proves
             // nothing that the files have no such guests.
-            if there.isUsual(most) && (kind == .address || kind == .telephone) { continue }
+            if inLive.isCommon(dominant) && (kind == .address || kind == .telephone) { continue }
             guard let same = proven[kind]?.min(by: { $0.key < $1.key }) else {
-                return (here.naming(most), there.naming(kind))
+                return (inFiles.naming(dominant), inLive.naming(kind))
             }
             return ((NameKind(same.key).rawValue, same.key), (kind.rawValue, same.value))
         }
@@ -97,17 +97,17 @@ enum NameKind: String {
         if id.contains("@") {
             self = .address
         } else if digits.count < id.count {
-            let isWritten = id.allSatisfy { $0.isASCII && $0.isWholeNumber || "+ -()/.".contains($0) }
+            let isFormatted = id.allSatisfy { $0.isASCII && $0.isWholeNumber || "+ -()/.".contains($0) }
             let isLong = digits.count >= 10 || digits.count >= 7 && "+0(".contains(id.first ?? " ")
-            self = isWritten && isLong && digits.count <= 15 ? .telephone : .other
+            self = isFormatted && isLong && digits.count <= 15 ? .telephone : .other
         } else {
-            self = NameKind.isDialled(digits) ? .telephone : .number
+            self = NameKind.looksLikePhoneNumber(digits) ? .telephone : .number
         }
     }
 
     /// Recognises telephone numbers such as 01701234567, 00491701234567 and 13800138000, which a sequential id would
     /// not reach.
-    private static func isDialled(_ digits: String) -> Bool {
+    private static func looksLikePhoneNumber(_ digits: String) -> Bool {
         if digits.hasPrefix("00") { return (11...15).contains(digits.count) && !digits.hasPrefix("000") }
         if digits.hasPrefix("0") { return (9...12).contains(digits.count) }
         return digits.count == 11 && digits.hasPrefix("1") && digits.dropFirst().first.map { $0 >= "3" } == true
@@ -119,7 +119,7 @@ private struct NameKinds {
     private var names: [NameKind: [String]]
     private let count: Int
 
-    init(_ ids: Set<String>, beside others: Set<String>) {
+    init(_ ids: Set<String>, comparedWith others: Set<String>) {
         names = Dictionary(grouping: ids, by: NameKind.init)
         count = ids.count
         // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the other side's
@@ -142,7 +142,7 @@ private struct NameKinds {
     }
 
     /// Returns whether at least 10% of the ids are of this kind.
-    func isUsual(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 10 >= count }
+    func isCommon(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 10 >= count }
 
     /// Returns whether at least 1% of the ids are of this kind.
     func has(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 100 >= max(count, 1) }

@@ -24,9 +24,9 @@ struct KnownCustomers {
     private mutating func learn(from table: Table) throws(Refusal) {
         guard let number = KnownCustomers.number(in: table) else { return }
         let names = table.columns.indices.filter { column in
-            column != number && table.looks[column].filled > 0
+            column != number && table.profiles[column].filled > 0
                 && table.columns[column].hasAny([.email, .phone, .login])
-                && !table.columns[column].hasAny([.other, .status, .time]) && !table.looks[column].isYesOrNo
+                && !table.columns[column].hasAny([.otherParty, .status, .time]) && !table.profiles[column].isYesOrNo
         }
         try table.rewind()
         while let row = try table.rows.next() {
@@ -47,21 +47,21 @@ struct KnownCustomers {
     func number(of name: String) -> String? { numbers.isEmpty ? nil : numbers[name.lowercased()] }
 
     /// Returns the names that are not customer numbers in the export, and do not look like such numbers.
-    func strangers(among names: some Sequence<String>) -> [String] {
+    func unmatched(among names: some Sequence<String>) -> [String] {
         let ids = Set(numbers.values)
-        let usual = CustomerNames.usualKind(of: ids)
-        return names.filter { !ids.contains($0) && (usual == .other || NameKind($0) != usual) }
+        let commonKind = CustomerNames.mostCommonKind(of: ids)
+        return names.filter { !ids.contains($0) && (commonKind == .other || NameKind($0) != commonKind) }
     }
 
     private static func number(in table: Table) -> Int? {
-        let all = table.columns.indices.filter { table.looks[$0].filled > 0 && !table.looks[$0].isEmail }
-        let own = all.first { column in
+        let all = table.columns.indices.filter { table.profiles[$0].filled > 0 && !table.profiles[$0].isEmail }
+        let explicit = all.first { column in
             let name = table.columns[column]
             return name.has(.customer) && name.has(.number)
-                && !name.hasAny([.email, .phone, .order, .tax, .other, .aside])
+                && !name.hasAny([.email, .phone, .order, .tax, .otherParty, .incidental])
         }
         // A column called `id` holds the customer number only if the table lists customers rather than orders.
-        let isOfOrders = table.columns.contains { $0.hasAny([.order, .invoice, .deal]) && !$0.has(.lifetime) }
-        return own ?? (isOfOrders ? nil : all.first { table.columns[$0].plain == "id" })
+        let isOrderTable = table.columns.contains { $0.hasAny([.order, .invoice, .deal]) && !$0.has(.lifetime) }
+        return explicit ?? (isOrderTable ? nil : all.first { table.columns[$0].normalised == "id" })
     }
 }

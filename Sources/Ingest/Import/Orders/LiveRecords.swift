@@ -6,7 +6,7 @@ import Model
 /// files, not with the topics.
 package final class LiveRecords {
     /// The customer that the topics assign an order to.
-    private struct Teller {
+    private struct Owner {
         /// An index into the ledger's customers.
         var customer: Int32
         /// False if the order only appears in records of an earlier import.
@@ -14,14 +14,14 @@ package final class LiveRecords {
     }
 
     /// Whether records have been deleted from a topic. If so, rfmd may know orders that no remaining record mentions.
-    package var isCutOff = false
+    package var isTruncated = false
 
     private let importer: Importer
-    private let book: OrderLedger
+    private let ledger: OrderLedger
     /// Ledger indexes by order id. The index is -1 if two orders share an id, as with a till that restarts its
     /// numbering every day.
-    private var orders: [String: Int32] = [:]
-    private var tellers: [Int32: Teller] = [:]
+    private var orderIndexes: [String: Int32] = [:]
+    private var owners: [Int32: Owner] = [:]
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
     private var liveNames: [Int32: Int32] = [:]
     /// A sample of live customer ids, large enough to show which kinds are in use.
@@ -31,27 +31,27 @@ package final class LiveRecords {
     private let span: ClosedRange<Int64>
 
     /// The refunded orders from files with an unknown export time, each with the latest time in its file.
-    private var returned: [Int32: Int64] = [:]
+    private var refundedAsOf: [Int32: Int64] = [:]
     /// For those orders, the time of the latest live refund after that time. `lastUpdates` holds the time of the latest
     /// live order update.
-    private var doubtful: [Int32: Int64] = [:]
-    private var stood: [Int32: Int64] = [:]
+    private var laterRefunds: [Int32: Int64] = [:]
+    private var lastUpdates: [Int32: Int64] = [:]
     /// The imported orders whose id is used by a different live order, each with that live order's customer.
-    private var taken: [Int32: Int32] = [:]
+    private var idCollisions: [Int32: Int32] = [:]
 
-    private static let mostNames = 100_000
+    private static let maxNames = 100_000
 
     package init(_ importer: Importer) {
-        (self.importer, book) = (importer, importer.book)
-        let told = importer.settlement.orders
-        span = (told.first?.time ?? 0)...(told.last?.time ?? 0)
-        for order in told where order.returned > 0 {
-            let isAgeKnown = importer.tables[Int(book.orders[Int(order.place)].table)].isAgeKnown
-            if !isAgeKnown { returned[order.place] = order.updated }
+        (self.importer, ledger) = (importer, importer.ledger)
+        let settled = importer.settlement.orders
+        span = (settled.first?.time ?? 0)...(settled.last?.time ?? 0)
+        for order in settled where order.returned > 0 {
+            let isExportTimeKnown = importer.tables[Int(ledger.orders[Int(order.ledgerIndex)].table)].isExportTimeKnown
+            if !isExportTimeKnown { refundedAsOf[order.ledgerIndex] = order.updatedAt }
         }
-        for order in told + importer.settlement.gone {
-            let id = book.orders[Int(order.place)].id
-            orders[id] = orders[id] == nil ? order.place : -1
+        for order in settled + importer.settlement.cancellations {
+            let id = ledger.orders[Int(order.ledgerIndex)].id
+            orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
         }
     }
 
@@ -61,39 +61,39 @@ package final class LiveRecords {
     /// customers.
     @discardableResult
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
-        if !isImported { see(customer) }
+        if !isImported { recordName(customer) }
         guard let order else { return false }
-        let isOfTheirTime = !isImported && span.contains(order.time)
-        let known = orders[order.id] ?? orders[LiveRecords.withoutDay(order)]
-        guard let place = known, place >= 0, isSame(order, as: book.orders[Int(place)]) else {
+        let isInSpan = !isImported && span.contains(order.time)
+        let candidate = orderIndexes[order.id] ?? orderIndexes[LiveRecords.withoutDay(order)]
+        guard let index = candidate, index >= 0, isSame(order, as: ledger.orders[Int(index)]) else {
             // Two systems may date one order a few days apart, but not months apart. This is a different order with the
             // same id.
-            if let known, known >= 0, let time = book.orders[Int(known)].time,
-                abs(time - order.time) > OrderLedger.longestChange
+            if let candidate, candidate >= 0, let time = ledger.orders[Int(candidate)].time,
+                abs(time - order.time) > OrderLedger.maxDateDifference
             {
-                taken[known] = book.customer(customer)
+                idCollisions[candidate] = ledger.customer(customer)
             }
-            if isOfTheirTime { missing += 1 }
+            if isInSpan { missing += 1 }
             return false
         }
-        if isOfTheirTime { shared += 1 }
-        if !isImported || tellers[place]?.isLive != true {
-            tellers[place] = Teller(customer: book.customer(customer), isLive: !isImported)
+        if isInSpan { shared += 1 }
+        if !isImported || owners[index]?.isLive != true {
+            owners[index] = Owner(customer: ledger.customer(customer), isLive: !isImported)
         }
         return true
     }
 
     /// Adds a live refund of an order.
     package func addRefund(of order: String, at time: Int64) {
-        if let place = orders[order], place >= 0, let until = returned[place], time > until {
-            doubtful[place] = max(time, doubtful[place] ?? time)
+        if let index = orderIndexes[order], index >= 0, let until = refundedAsOf[index], time > until {
+            laterRefunds[index] = max(time, laterRefunds[index] ?? time)
         }
     }
 
     /// Adds a live order update.
-    package func addStanding(of order: String, at time: Int64) {
-        if let place = orders[order], place >= 0, returned[place] != nil {
-            stood[place] = max(time, stood[place] ?? time)
+    package func addOrderUpdate(of order: String, at time: Int64) {
+        if let index = orderIndexes[order], index >= 0, refundedAsOf[index] != nil {
+            lastUpdates[index] = max(time, lastUpdates[index] ?? time)
         }
     }
 
@@ -104,80 +104,80 @@ package final class LiveRecords {
         return order.id.hasSuffix(day) ? String(order.id.dropLast(day.count)) : ""
     }
 
-    private func see(_ name: String) {
-        if names.count < LiveRecords.mostNames { names.insert(name) }
-        if let person = book.customer(alsoNamed: name), liveNames[person] == nil {
-            liveNames[person] = book.customer(name)
+    private func recordName(_ name: String) {
+        if names.count < LiveRecords.maxNames { names.insert(name) }
+        if let person = ledger.customer(alsoNamed: name), liveNames[person] == nil {
+            liveNames[person] = ledger.customer(name)
         }
-        if let person = book.place(ofCustomer: name) { liveNames[person] = person }
+        if let person = ledger.index(ofCustomer: name) { liveNames[person] = person }
     }
 
     /// Returns whether a live order is the same as an imported order with that id. Short numbers may be reused every
     /// year or every day, so their times must be closer.
     private func isSame(_ live: (id: String, time: Int64), as order: Order) -> Bool {
         guard let time = order.time else { return false }
-        let most = live.id.utf8.count >= 8 ? OrderLedger.longestChange : CivilTime.millisecondsPerDay
-        return abs(live.time - time) <= most
+        let tolerance = live.id.utf8.count >= 8 ? OrderLedger.maxDateDifference : CivilTime.millisecondsPerDay
+        return abs(live.time - time) <= tolerance
     }
 
     // MARK: Joining
 
     /// The number of imported orders that also appear in the live topics.
-    package var sharedOrders: Int { tellers.count }
+    package var sharedOrders: Int { owners.count }
 
     /// Assigns each order to the customer that it already has in the topics, and moves that customer's other orders
     /// with it. Returns a summary for the user.
     ///
     /// Throws, and changes nothing, if one person would become two customers or a refund might be deducted twice.
     package func join() throws(Refusal) -> String {
-        let names = joined()
-        if let problem = difference(names) { throw Refusal(problem) }
+        let names = matchedCustomers()
+        if let problem = mismatch(names) { throw Refusal(problem) }
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
-        if let place = doubtful.first(where: { $1 > stood[$0] ?? .min })?.key {
+        if let index = laterRefunds.first(where: { $1 > lastUpdates[$0] ?? .min })?.key {
             throw Refusal(
-                "the order '\(book.orders[Int(place)].id)' had a refund after the last day in the files, and they may already include it: say when they were "
+                "the order '\(ledger.orders[Int(index)].id)' had a refund after the last day in the files, and they may already include it: say when they were "
                     + "exported, such as --exported 2026-11-23T09:00:00Z")
         }
         var renamed: [Int32: Int32] = [:]
         var kept = 0
         // If the topics belong to the same shop as the files, assume that rfmd has seen the orders whose records were
         // deleted.
-        let isOfTheShop = isCutOff && shared >= missing
-        for place in book.orders.indices where book.orders[place].customer >= 0 {
-            let (own, teller) = (book.orders[place].customer, tellers[Int32(place)])
-            book.orders[place].isTold = teller != nil || isOfTheShop
-            let name = names[own] ?? own
-            if let teller, teller.customer != name {
-                if !teller.isLive { kept += 1 }
-                book.orders[place].customer = teller.customer
-            } else if name != own {
-                renamed[own] = name
-                book.orders[place].customer = name
+        let assumesKnown = isTruncated && shared >= missing
+        for index in ledger.orders.indices where ledger.orders[index].customer >= 0 {
+            let (fileCustomer, owner) = (ledger.orders[index].customer, owners[Int32(index)])
+            ledger.orders[index].isAlreadyKnown = owner != nil || assumesKnown
+            let name = names[fileCustomer] ?? fileCustomer
+            if let owner, owner.customer != name {
+                if !owner.isLive { kept += 1 }
+                ledger.orders[index].customer = owner.customer
+            } else if name != fileCustomer {
+                renamed[fileCustomer] = name
+                ledger.orders[index].customer = name
             }
         }
-        for (place, customer) in taken where book.orders[Int(place)].customer == customer {
-            guard let time = book.orders[Int(place)].time else { continue }
-            book.orders[Int(place)].id += "/\(CivilTime.text(time).prefix(10))"
+        for (index, customer) in idCollisions where ledger.orders[Int(index)].customer == customer {
+            guard let time = ledger.orders[Int(index)].time else { continue }
+            ledger.orders[Int(index)].id += "/\(CivilTime.text(time).prefix(10))"
         }
-        importer.tellGone { self.tellers[$0.place] != nil || isOfTheShop }
-        return told(renamed, kept)
+        importer.selectCancellations { self.owners[$0.ledgerIndex] != nil || assumesKnown }
+        return summary(renamed, kept)
     }
 
     /// Returns the live id of each imported customer who appears in the live records. Keys and values are indexes into
     /// the ledger's customers.
-    private func joined() -> [Int32: Int32] {
+    private func matchedCustomers() -> [Int32: Int32] {
         var names = liveNames
-        if isCutOff {
+        if isTruncated {
             // The records with the customer's number may have been deleted, leaving only those in which they were a
             // guest.
-            names = names.filter { $0 == $1 || !hasLive(NameKind(book.customers[Int($0)])) }
+            names = names.filter { $0 == $1 || !hasLive(NameKind(ledger.customers[Int($0)])) }
         }
         // A customer whose orders appear under another live id gets that id. If there are several, the latest order
         // decides.
         for order in importer.settlement.orders {
-            let own = book.orders[Int(order.place)].customer
-            guard liveNames[own] == nil, let teller = tellers[order.place], teller.isLive else { continue }
-            names[own] = teller.customer
+            let fileCustomer = ledger.orders[Int(order.ledgerIndex)].customer
+            guard liveNames[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
+            names[fileCustomer] = owner.customer
         }
         return names
     }
@@ -186,25 +186,28 @@ package final class LiveRecords {
 
     private func hasLive(_ kind: NameKind) -> Bool { liveKinds.contains(kind) }
 
-    private func difference(_ names: [Int32: Int32]) -> String? {
-        let persons = Set(importer.settlement.orders.map { book.orders[Int($0.place)].customer })
-        var joined: [String: String] = [:]
+    private func mismatch(_ names: [Int32: Int32]) -> String? {
+        let persons = Set(importer.settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+        var matched: [String: String] = [:]
         for (person, name) in names where persons.contains(person) {
-            joined[book.customers[Int(person)]] = book.customers[Int(name)]
+            matched[ledger.customers[Int(person)]] = ledger.customers[Int(name)]
         }
-        var imported = Set(persons.map { book.customers[Int($0)] })
+        var imported = Set(persons.map { ledger.customers[Int($0)] })
         // A customer without a number in the customer export is a guest.
-        if !importer.known.file.isEmpty {
-            for guest in importer.known.strangers(among: imported) where joined[guest] == nil { imported.remove(guest) }
+        if !importer.knownCustomers.file.isEmpty {
+            for guest in importer.knownCustomers.unmatched(among: imported) where matched[guest] == nil {
+                imported.remove(guest)
+            }
         }
-        return CustomerNames.difference(self.names, imported, joined: joined)
+        return CustomerNames.mismatch(self.names, imported, matched: matched)
     }
 
-    private func told(_ renamed: [Int32: Int32], _ kept: Int) -> String {
+    private func summary(_ renamed: [Int32: Int32], _ kept: Int) -> String {
         var text = ""
-        if let (own, name) = renamed.min(by: { book.customers[Int($0.key)] < book.customers[Int($1.key)] }) {
+        if let (fileCustomer, name) = renamed.min(by: { ledger.customers[Int($0.key)] < ledger.customers[Int($1.key)] })
+        {
             text +=
-                "\(renamed.count) customers are named as in the live records, such as '\(book.customers[Int(own)])' as '\(book.customers[Int(name)])'\n"
+                "\(renamed.count) customers are named as in the live records, such as '\(ledger.customers[Int(fileCustomer)])' as '\(ledger.customers[Int(name)])'\n"
         }
         if kept > 0 {
             text += "\(kept) orders were assigned to another customer id by an earlier import, and keep it\n"

@@ -9,7 +9,7 @@ struct Order {
     /// The order time in ms since 1970, or nil if no row has a time.
     var time: Int64?
     /// The UTC offset in which the order time was written, in quarter hours.
-    var quarters: Int8 = 0
+    var offsetQuarterHours: Int8 = 0
     /// An index into the ledger's currencies, or -1 if the currency is unknown.
     var currency: Int16 = -1
     var table: Int32
@@ -20,9 +20,9 @@ struct Order {
     /// Whether this is a payment. It is assumed to pay an invoice if the customer has one.
     var isPayment = false
     /// The amount that was refunded and later recovered, as with a chargeback that the shop won.
-    var restored: Int64 = 0
+    var reversed: Int64 = 0
     /// Whether the order has a value in the status column that `--sales` applies to.
-    var isJudged = false
+    var hasChosenStatus = false
     var isCancelled = false
     var isTest = false
     /// Whether the status says that the order was partly refunded.
@@ -35,24 +35,24 @@ struct Order {
     /// The amount that remains after refunds, according to the rows.
     var remaining = RowSum()
     /// The total of the order's negative rows.
-    var taken: Int64 = 0
+    var deducted: Int64 = 0
     /// Whether `deducted` is a refund rather than a discount, because a row has a different time or is marked as a
     /// refund.
-    var isTakenLater = false
+    var isDeductionRefund = false
     /// Whether all of the order's rows are returns.
     var isReturn = false
     /// Whether the same order in another table supersedes this one. That table is newer, or equally old and read first.
     var isReplaced = false
     /// The index of the order with the same number in an earlier table, or -1.
-    var twin: Int32 = -1
+    var duplicateOf: Int32 = -1
     /// Whether rfmd has received this order before, or may have.
-    var isTold = false
+    var isAlreadyKnown = false
 
-    static let quarter: Int64 = 900_000
+    static let quarterHour: Int64 = 900_000
 
     /// Returns the date of a timestamp in the order's UTC offset, such as 2025-09-14.
-    func day(of instant: Int64) -> Substring {
-        CivilTime.text(instant + Int64(quarters) * Order.quarter).prefix(10)
+    func day(of timestamp: Int64) -> Substring {
+        CivilTime.text(timestamp + Int64(offsetQuarterHours) * Order.quarterHour).prefix(10)
     }
 }
 
@@ -62,13 +62,13 @@ struct RowSum {
     var first: Int64 = 0
     var sum: Int64 = 0
     var rows: Int32 = 0
-    var isEven = true
+    var isUniform = true
 
     /// Whether the first row is the total of the other rows.
-    var isLedBySum: Bool { rows > 2 && sum == first &* 2 }
+    var startsWithTotal: Bool { rows > 2 && sum == first &* 2 }
 
     mutating func add(_ units: Int64) {
-        if rows == 0 { first = units } else if units != first { isEven = false }
+        if rows == 0 { first = units } else if units != first { isUniform = false }
         (sum, rows) = (sum &+ units, rows + 1)
     }
 }
@@ -83,24 +83,24 @@ struct Return {
     var isOriginalCertain: Bool
     /// Whether the refund status describes the order itself, rather than a separate refund. It only applies if no other
     /// row sold the order.
-    var isState: Bool
+    var isOrderStatus: Bool
     var time: Int64?
     var units: Int64
     /// The product's index, or -1 if the file names no product.
     var product: Int32
-    var pieces: Int32
+    var itemCount: Int32
     var row: Int32
 
     func repeats(_ other: Return) -> Bool { (order, units, time) == (other.order, other.units, other.time) }
 }
 
-struct Restored: Hashable {
+struct RefundReversal: Hashable {
     var order: Int32
     var units: Int64
 }
 
 /// A refund whose amount and time come from columns of the order's own row.
-struct ToldReturn {
+struct DatedRefund {
     var order: Int32
     var time: Int64
     var units: Int64
@@ -111,73 +111,73 @@ struct SoldLine {
     var customer: Int32
     var product: Int32
     var order: Int32
-    var pieces: Int32
+    var itemCount: Int32
 }
 
 final class OrderLedger {
     var orders: [Order] = []
     var returns: [Return] = []
-    var toldReturns: [ToldReturn] = []
+    var datedRefunds: [DatedRefund] = []
     var lines: [SoldLine] = []
     /// The number of reversed refunds for each order and amount.
-    private(set) var restored: [Restored: Int] = [:]
+    private(set) var reversals: [RefundReversal: Int] = [:]
     /// The duplicate orders whose amounts differ between tables: the one that counts, and the one that does not.
-    private(set) var differing: [(kept: Int, other: Int)] = []
+    private(set) var conflicts: [(kept: Int, other: Int)] = []
     private(set) var customers: [String] = []
     private(set) var currencies: [(code: String, exponent: Int)] = []
-    private var orderPlaces: [String: Int32] = [:]
-    private var customerPlaces: [String: Int32] = [:]
+    private var orderIndexes: [String: Int32] = [:]
+    private var customerIndexes: [String: Int32] = [:]
     /// Customer indexes by the other identifiers in their rows. The index is -1 if several customers share an
     /// identifier.
-    private var otherNames: [String: Int32] = [:]
+    private var aliases: [String: Int32] = [:]
     private var products: [String: Int32] = [:]
 
     func customer(_ id: String) -> Int32 {
-        if let known = place(ofCustomer: id) { return known }
-        customerPlaces[OrderLedger.key(id)] = Int32(customers.count)
+        if let known = index(ofCustomer: id) { return known }
+        customerIndexes[OrderLedger.key(id)] = Int32(customers.count)
         customers.append(id)
         return Int32(customers.count - 1)
     }
 
     /// Returns the index of a customer, or nil if the ledger has no customer with that id.
-    func place(ofCustomer id: String) -> Int32? { customerPlaces[OrderLedger.key(id)] }
+    func index(ofCustomer id: String) -> Int32? { customerIndexes[OrderLedger.key(id)] }
 
     /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.
     private static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
 
     /// Resolves aliases, for the case that some tables identify customers only by address and others show whose address
     /// it is. `appliesToTable` selects the tables whose customers are resolved.
-    func joinCustomers(_ isMeant: [Bool]) {
-        for place in orders.indices where orders[place].customer >= 0 && isMeant[Int(orders[place].table)] {
-            if let known = customer(alsoNamed: customers[Int(orders[place].customer)]) {
-                orders[place].customer = known
+    func joinCustomers(_ appliesToTable: [Bool]) {
+        for index in orders.indices where orders[index].customer >= 0 && appliesToTable[Int(orders[index].table)] {
+            if let known = customer(alsoNamed: customers[Int(orders[index].customer)]) {
+                orders[index].customer = known
             }
         }
     }
 
     /// Records another identifier of a customer, such as an e-mail address or a telephone number. The live records may
     /// use it.
-    func learn(_ name: String, of customer: Int32) {
-        if customers[Int(customer)] == name || otherNames[name] == customer { return }
-        otherNames[name] = otherNames[name] == nil ? customer : -1
+    func addAlias(_ name: String, of customer: Int32) {
+        if customers[Int(customer)] == name || aliases[name] == customer { return }
+        aliases[name] = aliases[name] == nil ? customer : -1
     }
 
-    func customer(alsoNamed name: String) -> Int32? { otherNames[name].flatMap { $0 < 0 ? nil : $0 } }
+    func customer(alsoNamed name: String) -> Int32? { aliases[name].flatMap { $0 < 0 ? nil : $0 } }
 
     /// Adds a shop's prefixes to all order and customer ids. Call this after all tables have been read.
     func add(_ prefixes: ShopPrefixes) {
         if prefixes == ShopPrefixes() { return }
-        for place in orders.indices { orders[place].id = prefixes.order(orders[place].id) }
+        for index in orders.indices { orders[index].id = prefixes.order(orders[index].id) }
         customers = customers.map(prefixes.customer)
-        customerPlaces = Dictionary(zip(customers.map(OrderLedger.key), 0...), uniquingKeysWith: min)
-        otherNames = Dictionary(otherNames.map { (prefixes.customer($0), $1) }, uniquingKeysWith: min)
+        customerIndexes = Dictionary(zip(customers.map(OrderLedger.key), 0...), uniquingKeysWith: min)
+        aliases = Dictionary(aliases.map { (prefixes.customer($0), $1) }, uniquingKeysWith: min)
     }
 
     func product(_ name: String) -> Int32 {
         if let known = products[name] { return known }
-        let place = Int32(products.count)
-        products[name] = place
-        return place
+        let index = Int32(products.count)
+        products[name] = index
+        return index
     }
 
     func currency(_ code: String) -> Int16 {
@@ -188,17 +188,17 @@ final class OrderLedger {
 
     /// Returns the index of the order with this number in this table, and creates the order if necessary.
     func order(_ key: String, table: Int32, row: Int) -> Int {
-        let known = orderPlaces[key]
+        let known = orderIndexes[key]
         if let known, orders[Int(known)].table == table { return Int(known) }
         var order = Order(id: key, table: table, row: Int32(row))
-        order.twin = known ?? -1
-        orderPlaces[key] = Int32(orders.count)
+        order.duplicateOf = known ?? -1
+        orderIndexes[key] = Int32(orders.count)
         orders.append(order)
         return orders.count - 1
     }
 
     /// Returns the index of the order with this number, or nil if no table has it.
-    func order(named key: String) -> Int? { orderPlaces[key].map(Int.init) }
+    func order(named key: String) -> Int? { orderIndexes[key].map(Int.init) }
 
     func isKnown(_ key: String, in table: Int32) -> Bool {
         order(named: key).map { orders[$0].table == table } ?? false
@@ -208,49 +208,52 @@ final class OrderLedger {
     ///
     /// `exportTimes` and `layouts` are indexed by table. Tables with the same layout come from the same kind of export
     /// and date an order in the same way. A layout of -1 gives no such guarantee.
-    func settleTwins(_ ages: [Int64], _ forms: [Int]) {
-        for place in orders.indices where orders[place].twin >= 0 {
-            var other = Int(orders[place].twin)
-            while other >= 0, orders[other].isReplaced || !isSame(place, other, forms) {
-                other = Int(orders[other].twin)
+    func resolveDuplicates(_ exportTimes: [Int64], _ layouts: [Int]) {
+        for index in orders.indices where orders[index].duplicateOf >= 0 {
+            var other = Int(orders[index].duplicateOf)
+            while other >= 0, orders[other].isReplaced || !isSame(index, other, layouts) {
+                other = Int(orders[other].duplicateOf)
             }
             if other < 0 { continue }
-            let isNewer = ages[Int(orders[place].table)] > ages[Int(orders[other].table)]
-            let (kept, old) = isNewer ? (place, other) : (other, place)
+            let isNewer = exportTimes[Int(orders[index].table)] > exportTimes[Int(orders[other].table)]
+            let (kept, old) = isNewer ? (index, other) : (other, index)
             orders[old].isReplaced = true
             // One table may have the total on a single row while the other repeats it on every row.
             let (one, two) = (orders[kept].amount, orders[old].amount)
-            if one.sum != two.sum && one.first != two.first { differing.append((kept, old)) }
+            if one.sum != two.sum && one.first != two.first { conflicts.append((kept, old)) }
         }
     }
 
     /// Records that a refund was reversed, as with a chargeback that the shop won.
-    func restore(_ place: Int, units: Int64) {
-        orders[place].restored &+= units
-        restored[Restored(order: Int32(place), units: units), default: 0] += 1
+    func reverseRefund(_ index: Int, units: Int64) {
+        orders[index].reversed &+= units
+        reversals[RefundReversal(order: Int32(index), units: units), default: 0] += 1
     }
 
     /// Returns whether two orders with the same number are the same order. If the number was reused, as when numbering
     /// restarts every year or month, this appends the date to the second order's id.
-    private func isSame(_ place: Int, _ other: Int, _ forms: [Int]) -> Bool {
-        let (one, two) = (orders[place], orders[other])
+    private func isSame(_ index: Int, _ other: Int, _ layouts: [Int]) -> Bool {
+        let (one, two) = (orders[index], orders[other])
         if one.customer >= 0 && two.customer >= 0 && one.customer != two.customer {
             // One table may identify the customer by number and the other by name.
-            guard forms[Int(one.table)] != forms[Int(two.table)], let time = one.time, let before = two.time else {
+            guard layouts[Int(one.table)] != layouts[Int(two.table)], let time = one.time, let otherTime = two.time
+            else {
                 return false
             }
-            return abs(time - before) < CivilTime.millisecondsPerDay
+            return abs(time - otherTime) < CivilTime.millisecondsPerDay
                 && (one.amount.sum == two.amount.sum || one.amount.first == two.amount.first)
         }
-        guard let time = one.time, let before = two.time else { return true }
-        let form = forms[Int(one.table)]
-        let most = form >= 0 && form == forms[Int(two.table)] ? CivilTime.millisecondsPerDay : OrderLedger.longestChange
-        if abs(time - before) <= most { return true }
-        if one.id == two.id { orders[place].id += "/\(CivilTime.text(time).prefix(10))" }
+        guard let time = one.time, let otherTime = two.time else { return true }
+        let layout = layouts[Int(one.table)]
+        let tolerance =
+            layout >= 0 && layout == layouts[Int(two.table)]
+            ? CivilTime.millisecondsPerDay : OrderLedger.maxDateDifference
+        if abs(time - otherTime) <= tolerance { return true }
+        if one.id == two.id { orders[index].id += "/\(CivilTime.text(time).prefix(10))" }
         return false
     }
 
     /// The largest difference between two exports' dates for the same order. One may use the order date and the other
     /// the payment date.
-    static let longestChange = 60 * CivilTime.millisecondsPerDay
+    static let maxDateDifference = 60 * CivilTime.millisecondsPerDay
 }

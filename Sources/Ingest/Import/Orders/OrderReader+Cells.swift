@@ -10,7 +10,7 @@ extension OrderReader {
         }
         for column in columns.customers {
             if CustomerText.isDitto(row[column], isLogin: table.columns[column].has(.login)) { return lastCustomer }
-            if let name = identifier(row, column) { return known.number(of: name) ?? name }
+            if let name = identifier(row, column) { return knownCustomers.number(of: name) ?? name }
         }
         return isNamedOnce ? lastCustomer : nil
     }
@@ -20,120 +20,123 @@ extension OrderReader {
     }
 
     /// Records every identifier in the row as an alias of the customer.
-    func learnNames(_ row: Row, of customer: Int32) {
-        if columns.customers.count == 1 && known.file.isEmpty { return }
+    func addAliases(_ row: Row, of customer: Int32) {
+        if columns.customers.count == 1 && knownCustomers.file.isEmpty { return }
         for column in columns.customers {
-            if let name = identifier(row, column) { book.learn(name, of: customer) }
+            if let name = identifier(row, column) { ledger.addAlias(name, of: customer) }
         }
     }
 
-    func time(_ row: Row) throws(Refusal) -> ReadTime? {
-        var found: ReadTime?
+    func time(_ row: Row) throws(Refusal) -> ParsedTime? {
+        var found: ParsedTime?
         for column in columns.times {
-            guard let time = try clock.instant(row, column, columns) else { continue }
+            guard let time = try timeParser.parse(row, column, columns) else { continue }
             found = found ?? time
-            grow(to: time)
+            advanceLatestTime(to: time)
         }
         for column in columns.pastTimes {
-            if let time = try clock.instant(row, column, nil) { grow(to: time) }
+            if let time = try timeParser.parse(row, column, nil) { advanceLatestTime(to: time) }
         }
         return found
     }
 
-    private func grow(to time: ReadTime) {
-        if time.ends > age { (age, offset) = (time.ends, time.offset) }
+    private func advanceLatestTime(to time: ParsedTime) {
+        if time.latest > latestTime { (latestTime, utcOffset) = (time.latest, time.utcOffset) }
     }
 
     func status(_ row: Row) throws(Refusal) -> OrderStatus? {
-        if let column = columns.impact, row.text(column).lowercased() == "memo" { return .open }
+        if let column = columns.balanceImpact, row.text(column).lowercased() == "memo" { return .open }
         var worst: OrderStatus?
         var (isPaid, isPartlyReturned) = (false, false)
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {
             let text = row.text(column)
-            let known: OrderStatus?
-            if let found = statuses[column]?[text] {
-                known = found
+            let resolved: OrderStatus?
+            if let found = statusCache[column]?[text] {
+                resolved = found
             } else {
-                known = StatusWords.saysNothing(text) ? nil : meaning(text, column)
-                let isSilent = columns.parcels.contains(column) || StatusWords.saysNothing(text)
-                if known == nil && !isSilent && column != columns.chosenStatus && sales.isEmpty {
+                resolved = StatusWords.isPlaceholder(text) ? nil : meaning(text, column)
+                let isIgnorable = columns.deliveryStatuses.contains(column) || StatusWords.isPlaceholder(text)
+                if resolved == nil && !isIgnorable && column != columns.chosenStatus && saleStatuses.isEmpty {
                     throw ColumnFinder.unknownStatus(table, column, [text])
                 }
-                statuses[column, default: [:]][text] = .some(known)
+                statusCache[column, default: [:]][text] = .some(resolved)
             }
-            guard var status = known else { continue }
+            guard var status = resolved else { continue }
             // An open item may only be waiting for shipment.
             if status == .open && columns.itemStatuses.contains(column) { continue }
             if status == .sale && columns.areInvoices && StatusWords.isSent(text) { status = .open }
             if status == .partlyReturned { isPartlyReturned = true }
-            if status == .refund && columns.payments.contains(column) { status = .returned }
-            if (status == .sale || status == .partlyReturned) && columns.payments.contains(column) { isPaid = true }
-            if status.weight > worst?.weight ?? -1 { worst = status }
+            if status == .refund && columns.paymentStatuses.contains(column) { status = .returned }
+            if (status == .sale || status == .partlyReturned) && columns.paymentStatuses.contains(column) {
+                isPaid = true
+            }
+            if status.precedence > worst?.precedence ?? -1 { worst = status }
         }
-        if let column = columns.isPaid, ColumnLook.answer(row.text(column)) == false { return .open }
-        if isOwed(row) { return .open }
+        if let column = columns.isPaid, ColumnProfile.yesOrNo(row.text(column)) == false { return .open }
+        if isUnpaid(row) { return .open }
         // An order that is both open and paid is only waiting for shipment, so it counts.
         return worst == .open && isPaid ? (isPartlyReturned ? .partlyReturned : .sale) : worst
     }
 
     /// Returns whether the paid or owed column shows that nothing has been paid.
-    private func isOwed(_ row: Row) -> Bool {
+    private func isUnpaid(_ row: Row) -> Bool {
         guard columns.paid ?? columns.owed != nil, case .column(let amount) = columns.amount else { return false }
         // A user who lists an unpaid status in `--sales`, as for cash on delivery, knows that the money is still owed.
-        if let chosen = columns.chosenStatus, !openSales.isEmpty, openSales.contains(ColumnName.plain(row.text(chosen)))
+        if let chosen = columns.chosenStatus, !unpaidSaleStatuses.isEmpty,
+            unpaidSaleStatuses.contains(ColumnName.normalised(row.text(chosen)))
         {
             return false
         }
-        func hasValue(_ column: Int) -> Bool? { WrittenAmount.look(row[column])?.hasValue }
-        guard hasValue(amount) == true, !row.hasMinus(amount) else { return false }
-        if let paid = columns.paid, hasValue(paid) == false { return true }
+        func isNonzero(_ column: Int) -> Bool? { WrittenAmount.shape(row[column])?.isNonzero }
+        guard isNonzero(amount) == true, !row.hasMinus(amount) else { return false }
+        if let paid = columns.paid, isNonzero(paid) == false { return true }
         return columns.owed.map { row[$0].elementsEqual(row[amount]) } ?? false
     }
 
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
         let found = StatusWords.meaning(text)
-        if columns.parcels.contains(column) { return ending(text, found, column) }
-        if !sales.isEmpty && column != columns.chosenStatus {
-            if sales.contains(ColumnName.plain(text)) { return .sale }
-            if others.contains(ColumnName.plain(text)) { return .gone }
+        if columns.deliveryStatuses.contains(column) { return terminalStatus(text, found, column) }
+        if !saleStatuses.isEmpty && column != columns.chosenStatus {
+            if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
+            if nonSaleStatuses.contains(ColumnName.normalised(text)) { return .gone }
             // `--sales` applies to another column. This column can still mark the order as unpaid or refunded.
             return found == .partlyReturned || found == .closed ? nil : found
         }
-        if !sales.isEmpty {
-            if sales.contains(ColumnName.plain(text)) { return .sale }
+        if !saleStatuses.isEmpty {
+            if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
             // A refund row is not an order, so `--sales` does not exclude it.
             return found == .refund ? .refund : .gone
         }
-        if others.contains(ColumnName.plain(text)) { return .gone }
-        if found == nil && !others.isEmpty { return .sale }
-        return found == .closed ? closed : found
+        if nonSaleStatuses.contains(ColumnName.normalised(text)) { return .gone }
+        if found == nil && !nonSaleStatuses.isEmpty { return .sale }
+        return found == .closed ? closedStatus : found
     }
 
     /// Interprets a column that does not decide whether an order counts, but can show that it was cancelled or
     /// returned.
-    private func ending(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
-        let plain = ColumnName.plain(text)
+    private func terminalStatus(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
+        let plain = ColumnName.normalised(text)
         // If the table has no other status column, a row that is still in progress keeps its order counting.
-        let goesOn: OrderStatus? = columns.hasStatus ? nil : .sale
-        if sales.contains(plain) { return goesOn }
-        if others.contains(plain) { return .gone }
+        let ongoing: OrderStatus? = columns.hasStatus ? nil : .sale
+        if saleStatuses.contains(plain) { return ongoing }
+        if nonSaleStatuses.contains(plain) { return .gone }
         if found == .returned { return found }
-        guard table.columns[column].isOfDelivery else {
-            return found == .gone || StatusWords.isUnpaid(text) ? found : goesOn
+        guard table.columns[column].refersToDelivery else {
+            return found == .gone || StatusWords.isUnpaid(text) ? found : ongoing
         }
         // `Label cancelled` and `Delivery failed` refer to the parcel, not to the order.
-        return StatusWords.isCanceled(text) && !plain.replacing("order ", with: "").contains(" ") ? .gone : goesOn
+        return StatusWords.isCanceled(text) && !plain.replacing("order ", with: "").contains(" ") ? .gone : ongoing
     }
 
-    func pieces(_ row: Row) -> Int32? { columns.quantity.flatMap { pieces(row, $0) } }
+    func itemCount(_ row: Row) -> Int32? { columns.quantity.flatMap { itemCount(row, $0) } }
 
-    func pieces(_ row: Row, _ column: Int) -> Int32? {
+    func itemCount(_ row: Row, _ column: Int) -> Int32? {
         guard let number = try? Decimal(row[column]) else { return nil }
-        let pieces = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: 0)
-        return pieces.flatMap { Int32(exactly: $0) }
+        let itemCount = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: 0)
+        return itemCount.flatMap { Int32(exactly: $0) }
     }
 
-    func isTakenBack(_ row: Row) -> Bool { columns.quantity.map(row.hasMinus) ?? false }
+    func hasNegativeQuantity(_ row: Row) -> Bool { columns.quantity.map(row.hasMinus) ?? false }
 
     /// Returns the row's amount in minor units, or nil if it has none.
     func units(_ row: Row, _ currency: inout Int16) throws(Refusal) -> Int64? {
@@ -141,15 +144,17 @@ extension OrderReader {
         case .column(let column):
             // A credit note has no paid amount, so use its negative total.
             if let credit = columns.credit, row.hasMinus(credit) {
-                return try money.units(row, credit, signs[credit] ?? signs[column], &currency)
+                return try moneyParser.units(row, credit, decimalSigns[credit] ?? decimalSigns[column], &currency)
             }
-            return try money.units(row, column, signs[column], &currency)
+            return try moneyParser.units(row, column, decimalSigns[column], &currency)
         case .product(let price, let quantity):
-            return try money.product(row, price, signs[price], quantity, &currency)
+            return try moneyParser.product(row, price, decimalSigns[price], quantity, &currency)
         case .parts(let plus, let minus):
-            guard var sum = try money.units(row, plus[0], signs[plus[0]], &currency) else { return nil }
-            for column in plus.dropFirst() { sum += try money.units(row, column, signs[column], &currency) ?? 0 }
-            for column in minus { sum -= abs(try money.units(row, column, signs[column], &currency) ?? 0) }
+            guard var sum = try moneyParser.units(row, plus[0], decimalSigns[plus[0]], &currency) else { return nil }
+            for column in plus.dropFirst() {
+                sum += try moneyParser.units(row, column, decimalSigns[column], &currency) ?? 0
+            }
+            for column in minus { sum -= abs(try moneyParser.units(row, column, decimalSigns[column], &currency) ?? 0) }
             return sum
         }
     }
@@ -161,43 +166,46 @@ extension OrderReader {
     ) throws(Refusal) -> Int64 {
         var rest = abs(amount)
         for discount in columns.discounts where !row[discount.column].isEmpty {
-            let sign = signs[discount.column]
+            let sign = decimalSigns[discount.column]
             switch discount.form {
             case .share(let whole):
-                rest = Discount.rest(of: rest, less: row.text(discount.column), of: whole, sign) ?? rest
-            case .money, .moneyOfTheOrder:
-                if discount.form == .moneyOfTheOrder && !isFirst { continue }
-                rest -= abs(try money.units(row, discount.column, sign, &currency) ?? 0)
+                rest = Discount.remainder(of: rest, less: row.text(discount.column), of: whole, sign) ?? rest
+            case .money, .moneyPerOrder:
+                if discount.form == .moneyPerOrder && !isFirst { continue }
+                rest -= abs(try moneyParser.units(row, discount.column, sign, &currency) ?? 0)
             }
         }
         return amount < 0 ? -rest : rest
     }
 
     /// Reads a list of refunds in one cell, such as `amount:10.00|reason:dented|date:2025-09-16 11:00:00;amount:…`.
-    func readList(_ row: Row, _ column: Int, _ place: Int, _ currency: inout Int16) throws(Refusal) {
+    func readRefundList(_ row: Row, _ column: Int, _ index: Int, _ currency: inout Int16) throws(Refusal) {
         var sum: Int64 = 0
         var last: Int64 = 0
         for part in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }) {
             if part.hasPrefix("amount:") {
-                last = abs(money.units(String(part.dropFirst("amount:".count)), signs[column], &currency) ?? 0)
+                last = abs(
+                    moneyParser.units(String(part.dropFirst("amount:".count)), decimalSigns[column], &currency) ?? 0)
                 sum += last
             } else if part.hasPrefix("date:") {
-                guard let time = try clock.instant(String(part.dropFirst("date:".count)), row, column) else { continue }
-                grow(to: time)
-                book.toldReturns.append(ToldReturn(order: Int32(place), time: time.begins, units: last))
+                guard let time = try timeParser.parse(String(part.dropFirst("date:".count)), row, column) else {
+                    continue
+                }
+                advanceLatestTime(to: time)
+                ledger.datedRefunds.append(DatedRefund(order: Int32(index), time: time.timestamp, units: last))
             }
         }
-        book.orders[place].returned.add(sum)
+        ledger.orders[index].returned.add(sum)
     }
 }
 
 extension OrderStatus {
     /// When several columns have a status, the one with the highest precedence wins.
-    fileprivate var weight: Int {
+    fileprivate var precedence: Int {
         switch self {
         case .sale: 0
         case .partlyReturned: 1
-        case .restored: 1
+        case .refundReversed: 1
         case .closed: 2
         case .open: 3
         case .returned: 4

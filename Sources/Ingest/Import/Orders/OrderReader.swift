@@ -5,7 +5,7 @@ import Model
 package enum LeftOut: String, CaseIterable, Sendable {
     case open = "not paid yet"
     case gone = "canceled, failed or lost"
-    case returned = "refunded, and no other row has the sale"
+    case returnStatus = "refunded, and no other row has the sale"
     case nobody = "no customer"
     case total = "a total or a remark, not an order"
     case noNumber = "no order number"
@@ -18,12 +18,12 @@ package enum LeftOut: String, CaseIterable, Sendable {
 
 final class OrderReader {
     let table: Table
-    private let number: Int32
+    private let tableIndex: Int32
     let columns: Columns
-    let book: OrderLedger
-    let signs: [Int: UInt8]
-    let clock: TimeReading
-    let money: MoneyReading
+    let ledger: OrderLedger
+    let decimalSigns: [Int: UInt8]
+    let timeParser: TimeParser
+    let moneyParser: MoneyParser
     private let keepsLines: Bool
     private(set) var leftOut: [(reason: LeftOut, row: Int)] = []
     private(set) var rowCount = 0
@@ -31,23 +31,23 @@ final class OrderReader {
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
     private var sumOfAll: Int64 = 0
     /// The index of the previous row's order.
-    private var last: Int?
+    private var lastOrder: Int?
     private var lastKey = ""
     /// The latest time in the table. The table shows its orders' state as of at least that time.
-    var age = Int64.min
+    var latestTime = Int64.min
     /// The UTC offset in which `latestTime` was written, in ms.
-    var offset: Int64 = 0
+    var utcOffset: Int64 = 0
     /// `continuationRows` counts the rows after an order's first. `lineTotalRows` counts those among them whose amount
     /// equals their own price times quantity.
-    private(set) var ownAmounts = 0
-    private(set) var furtherAmounts = 0
-    let closed: OrderStatus
+    private(set) var lineTotalRows = 0
+    private(set) var continuationRows = 0
+    let closedStatus: OrderStatus
     /// The meaning of each status seen so far, by column. It is nil for a status that carries no information.
-    var statuses: [Int: [String: OrderStatus?]] = [:]
+    var statusCache: [Int: [String: OrderStatus?]] = [:]
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
     /// Whether every row is a return, so that its order number refers to the original sale.
-    private let isOfReturns: Bool
+    private let isReturnsTable: Bool
     /// Whether the table lists invoices. An invoice and its payment row then count as one sale.
     let hasInvoices: Bool
     /// The previous row's customer, which a ditto mark (`"`) refers to.
@@ -56,33 +56,34 @@ final class OrderReader {
     let isNamedOnce: Bool
     /// The first named column, which is used to detect a repeated header.
     private let header: (column: Int, name: [UInt8])?
-    let sales: Set<String>
+    let saleStatuses: Set<String>
     /// The statuses in `saleStatuses` that normally mean that an order is not paid yet.
-    let openSales: Set<String>
+    let unpaidSaleStatuses: Set<String>
     /// The statuses that the user excluded with `--no-sales`.
-    let others: Set<String>
-    let known: KnownCustomers
+    let nonSaleStatuses: Set<String>
+    let knownCustomers: KnownCustomers
 
     init(
-        _ table: Table, number: Int, _ columns: Columns, _ book: OrderLedger, _ proof: TableProof, _ clock: TimeReading,
-        _ money: MoneyReading, signs: [Int: UInt8], _ choices: ImportChoices, known: KnownCustomers
+        _ table: Table, tableIndex: Int, _ columns: Columns, _ ledger: OrderLedger, _ proof: TableProof,
+        _ timeParser: TimeParser,
+        _ moneyParser: MoneyParser, decimalSigns: [Int: UInt8], _ choices: ImportChoices, knownCustomers: KnownCustomers
     ) {
-        self.known = known
-        (self.table, self.number, self.columns, self.book) = (table, Int32(number), columns, book)
-        (self.signs, self.clock, self.money) = (signs, clock, money)
+        self.knownCustomers = knownCustomers
+        (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
+        (self.decimalSigns, self.timeParser, self.moneyParser) = (decimalSigns, timeParser, moneyParser)
         keepsLines = proof.hasReturns && columns.original == nil && columns.product != nil && columns.quantity != nil
         // If the shop also uses "complete", then "closed" means that an order was not completed.
-        let words = columns.statuses.flatMap { table.looks[$0].values.keys }
-        closed = words.contains { ColumnName.plain($0).contains("complete") } ? .gone : .sale
+        let words = columns.statuses.flatMap { table.profiles[$0].values.keys }
+        closedStatus = words.contains { ColumnName.normalised($0).contains("complete") } ? .gone : .sale
         statusesAreStates =
-            words.contains { StatusWords.meaning($0) == .sale } && !words.contains(where: StatusWords.isKind)
+            words.contains { StatusWords.meaning($0) == .sale } && !words.contains(where: StatusWords.isDocumentType)
         hasInvoices = words.contains(where: StatusWords.isInvoice)
-        isOfReturns = table.isOfReturns && columns.returned == nil
+        isReturnsTable = table.isReturnsTable && columns.refunded == nil
         header = table.columns.firstIndex { !$0.text.isEmpty }.map { ($0, Array(table.columns[$0].text.utf8)) }
         isNamedOnce = choices.isNamedOnce
-        sales = Set(choices.sales.map(ColumnName.plain))
-        openSales = sales.filter { StatusWords.meaning($0) == .open }
-        others = Set(choices.otherStatuses.map(ColumnName.plain))
+        saleStatuses = Set(choices.saleStatuses.map(ColumnName.normalised))
+        unpaidSaleStatuses = saleStatuses.filter { StatusWords.meaning($0) == .open }
+        nonSaleStatuses = Set(choices.nonSaleStatuses.map(ColumnName.normalised))
     }
 
     /// Reads all rows, and calls `progress` every 10,000 rows.
@@ -97,78 +98,83 @@ final class OrderReader {
     }
 
     private func read(_ row: Row) throws(Refusal) {
-        if isHeader(row) { return leave(row, .total) }
+        if isHeader(row) { return skip(row, .total) }
         let customer = customer(row)
-        let written = try time(row)
-        let time = written?.begins
-        var currency = money.currency(row)
+        let parsedTime = try time(row)
+        let time = parsedTime?.timestamp
+        var currency = moneyParser.currency(row)
         var amount = try units(row, &currency)
         // Text that a footer has in the status column must not fail as an unknown status.
-        let isRemark = time == nil && amount == nil
-        let told = try isOfReturns ? returned(row) : isRemark ? try? status(row) : status(row)
-        let status = told == .partlyReturned ? .sale : told
-        if isSumOfOthers(row, amount) { return leave(row, .total) }
+        let isFooter = time == nil && amount == nil
+        let reported = try isReturnsTable ? returnStatus(row) : isFooter ? try? status(row) : status(row)
+        let status = reported == .partlyReturned ? .sale : reported
+        if isSubtotal(row, amount) { return skip(row, .total) }
         lastCustomer = customer
-        guard let place = orderPlace(row, customer, time, amount, status) else { return }
-        if amount != nil && status != .gone && status != .open { try money.checkCurrency(row) }
+        guard let index = orderIndex(row, customer, time, amount, status) else { return }
+        if amount != nil && status != .gone && status != .open { try moneyParser.checkCurrency(row) }
         if hasInvoices, columns.statuses.contains(where: { StatusWords.isPayment(row.text($0)) }) {
-            book.orders[place].isPayment = true
+            ledger.orders[index].isPayment = true
         }
-        if told == .partlyReturned { book.orders[place].isPartlyReturned = true }
+        if reported == .partlyReturned { ledger.orders[index].isPartlyReturned = true }
         // Decide this before applying discounts, because an order's discount may exceed the amount of its first row.
         let isReturn = isReturn(row, status, amount)
         if let whole = amount, !columns.discounts.isEmpty {
-            amount = try discounted(whole, row, isFirst: book.orders[place].amount.rows == 0, &currency)
+            amount = try discounted(whole, row, isFirst: ledger.orders[index].amount.rows == 0, &currency)
         }
-        if status == .restored, let amount {
-            merge(row, into: place, customer, written, .sale, currency)
+        if status == .refundReversed, let amount {
+            merge(row, into: index, customer, parsedTime, .sale, currency)
             // Only record the reversal here. If the newest rows come first, the refund has not been read yet.
-            return book.restore(place, units: abs(amount))
+            return ledger.reverseRefund(index, units: abs(amount))
         }
         // This negative row is not a refund. It may be a fee that the shop pays, a failed refund or a temporary hold.
         if isReturn && (status == .gone || status == .open) {
-            if book.orders[place].amount.rows == 0 { book.orders[place].isReturn = true }
-            return leave(row, status == .open ? .open : .gone)
+            if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
+            return skip(row, status == .open ? .open : .gone)
         }
-        if !isReturn && amount != nil && book.orders[place].isReturn { beginSale(place, row) }
-        let isLeftOut = !isReturn && isLineLeftOut(status, place)
-        merge(row, into: place, customer, written, status, currency)
+        if !isReturn && amount != nil && ledger.orders[index].isReturn { beginSale(index, row) }
+        let isLeftOut = !isReturn && isLineLeftOut(status, index)
+        merge(row, into: index, customer, parsedTime, status, currency)
         // Report an unreadable amount. If the order has other rows, it still counts, but with too small a total.
-        if amount == nil, let column = columns.amounts.first, !row[column].isEmpty, !row.isCarried(column) {
-            leave(row, .noAmount)
+        if amount == nil, let column = columns.amounts.first, !row[column].isEmpty, !row.isMergedCopy(column) {
+            skip(row, .noAmount)
         }
         if let amount, !isLeftOut {
             if isReturn {
-                giveBack(row, place, time, amount, isNamed: status == .refund)
+                addReturn(row, index, time, amount, hasRefundStatus: status == .refund)
             } else {
-                add(row, amount, to: place)
+                add(row, amount, to: index)
             }
         }
-        if let column = columns.shipping, !isReturn, let units = try money.units(row, column, signs[column], &currency)
+        if let column = columns.shipping, !isReturn,
+            let units = try moneyParser.units(row, column, decimalSigns[column], &currency)
         {
-            book.orders[place].shipping.add(abs(units))
+            ledger.orders[index].shipping.add(abs(units))
         }
-        if let column = columns.returnedPieces, let amount, let back = pieces(row, column), back > 0 {
-            let all = pieces(row) ?? back
-            let part = Int64(clamping: Int128(abs(amount)) * Int128(back) / Int128(max(1, all)))
-            book.orders[place].returned.add(all <= back ? abs(amount) : part)
-        }
-        if let column = columns.isReturned, ColumnLook.isTicked(row.text(column)),
-            columns.returned.map({ WrittenAmount.look(row[$0])?.hasValue == true }) != true
+        if let column = columns.returnedQuantity, let amount, let returnedCount = itemCount(row, column),
+            returnedCount > 0
         {
-            book.orders[place].status = .returned
+            let all = itemCount(row) ?? returnedCount
+            let part = Int64(clamping: Int128(abs(amount)) * Int128(returnedCount) / Int128(max(1, all)))
+            ledger.orders[index].returned.add(all <= returnedCount ? abs(amount) : part)
         }
-        if let column = columns.returned, let units = try? money.units(row, column, signs[column], &currency) {
-            book.orders[place].returned.add(abs(units))
-            if units != 0, let told = columns.returnedAt, let time = try clock.instant(row, told, nil) {
-                book.toldReturns.append(ToldReturn(order: Int32(place), time: time.begins, units: abs(units)))
+        if let column = columns.isReturned, ColumnProfile.isTicked(row.text(column)),
+            columns.refunded.map({ WrittenAmount.shape(row[$0])?.isNonzero == true }) != true
+        {
+            ledger.orders[index].status = .returned
+        }
+        if let column = columns.refunded,
+            let units = try? moneyParser.units(row, column, decimalSigns[column], &currency)
+        {
+            ledger.orders[index].returned.add(abs(units))
+            if units != 0, let reported = columns.refundedAt, let time = try timeParser.parse(row, reported, nil) {
+                ledger.datedRefunds.append(DatedRefund(order: Int32(index), time: time.timestamp, units: abs(units)))
             }
-        } else if let column = columns.returnedList, !row[column].isEmpty {
-            try readList(row, column, place, &currency)
+        } else if let column = columns.refundList, !row[column].isEmpty {
+            try readRefundList(row, column, index, &currency)
         } else if let column = columns.remaining,
-            let units = try money.units(row, column, signs[column], &currency)
+            let units = try moneyParser.units(row, column, decimalSigns[column], &currency)
         {
-            book.orders[place].remaining.add(units)
+            ledger.orders[index].remaining.add(units)
         }
     }
 
@@ -179,30 +185,30 @@ final class OrderReader {
     }
 
     /// Returns the status of a row in a table of returns. Some of these returns were only requested, and do not count.
-    private func returned(_ row: Row) throws(Refusal) -> OrderStatus {
-        let told = try status(row)
-        return told == .open || told == .gone ? told ?? .gone : .refund
+    private func returnStatus(_ row: Row) throws(Refusal) -> OrderStatus {
+        let reported = try status(row)
+        return reported == .open || reported == .gone ? reported ?? .gone : .refund
     }
 
     private func isReturn(_ row: Row, _ status: OrderStatus?, _ amount: Int64?) -> Bool {
         var isNegative = amount.map { $0 < 0 } ?? false
         if case .parts(let plus, let minus) = columns.amount, !minus.isEmpty, !row.hasMinus(plus[0]),
-            WrittenAmount.look(row[plus[0]])?.hasValue == true
+            WrittenAmount.shape(row[plus[0]])?.isNonzero == true
         {
             isNegative = false
         }
-        return status == .refund || isNegative || isTakenBack(row)
+        return status == .refund || isNegative || hasNegativeQuantity(row)
     }
 
     /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. The customer cell must be a
     /// word for a total, or contain one while the rows above add up to the amount.
-    private func isSumOfOthers(_ row: Row, _ amount: Int64?) -> Bool {
+    private func isSubtotal(_ row: Row, _ amount: Int64?) -> Bool {
         guard let amount else { return false }
         // A row with an order number is an order, whatever its customer is called.
         if let key = columns.key, !row[key].isEmpty { return false }
         if columns.customers.contains(where: { Vocabulary.isTotal(row.text($0)) }) { return true }
         let isSum = rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == sumOfAll)
-        if isSum, columns.customers.contains(where: { Vocabulary.speaksOfTotal(row.text($0)) }) {
+        if isSum, columns.customers.contains(where: { Vocabulary.mentionsTotal(row.text($0)) }) {
             rowsAbove = (0, 0)
             return true
         }
@@ -214,17 +220,19 @@ final class OrderReader {
     // MARK: Finding a row's order
 
     /// The maximum length of an order number, in bytes. An event id consists of the order number and a time.
-    private static let longestNumber = Limits.eventIDBytes - 32
+    private static let maxNumberBytes = Limits.eventIDBytes - 32
 
-    private func orderPlace(
+    private func orderIndex(
         _ row: Row, _ customer: String?, _ time: Int64?, _ amount: Int64?, _ status: OrderStatus?
     ) -> Int? {
-        if let last, continues(last, row, customer, time) { return last }
+        if let lastOrder, continues(lastOrder, row, customer, time) { return lastOrder }
         guard let key = columns.key, !lacksOptionalNumber(row, key, customer, time) else {
             // In a group of rows, often only the first has the date and the customer.
-            if customer == nil || isNamedOnce, time == nil, amount != nil, let last, isFurtherLine(row) { return last }
+            if customer == nil || isNamedOnce, time == nil, amount != nil, let lastOrder, isContinuationLine(row) {
+                return lastOrder
+            }
             guard let customer, let time, let amount else {
-                leave(row, customer == nil && amount != nil && time != nil ? .nobody : time == nil ? .total : .noAmount)
+                skip(row, customer == nil && amount != nil && time != nil ? .nobody : time == nil ? .total : .noAmount)
                 return nil
             }
             // Derive the id from the row's content, so that another file with the same rows yields the same ids.
@@ -232,109 +240,114 @@ final class OrderReader {
             let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
             var name = content
             var copy = 1
-            while book.isKnown(name, in: number) {
+            while ledger.isKnown(name, in: tableIndex) {
                 copy += 1
                 name = "\(content)/\(copy)"
             }
-            let place = book.order(name, table: number, row: row.number)
-            last = place
-            return place
+            let index = ledger.order(name, table: tableIndex, row: row.number)
+            lastOrder = index
+            return index
         }
         let text = row.text(key)
         if row[key].isSpreadsheetError {
-            leave(row, .noNumber)
+            skip(row, .noNumber)
             return nil
         }
         // The cells of the order's rows were merged in a spreadsheet, so only the first row has the values.
-        if text.isEmpty, customer == nil, time == nil, let last, let product = columns.product, !row[product].isEmpty,
-            !row.isSum
+        if text.isEmpty, customer == nil, time == nil, let lastOrder, let product = columns.product,
+            !row[product].isEmpty,
+            !row.isTotalRow
         {
-            return last
+            return lastOrder
         }
-        if text.isEmpty || text.utf8.count > OrderReader.longestNumber || isTotal(row, text, time) {
+        if text.isEmpty || text.utf8.count > OrderReader.maxNumberBytes || isTotal(row, text, time) {
             // An order that was started but never paid may not have a number.
-            leave(
+            skip(
                 row,
                 status == .open ? .open : status == .gone ? .gone : time == nil || customer == nil ? .total : .noNumber)
             return nil
         }
-        if isOfReturns {
-            let place = book.order("\(text)\nreturned", table: number, row: row.number)
-            book.orders[place].id = CustomerText.number(text)
-            return place
+        if isReturnsTable {
+            let index = ledger.order("\(text)\nreturned", table: tableIndex, row: row.number)
+            ledger.orders[index].id = CustomerText.number(text)
+            return index
         }
         let isSale = amount != nil && !isReturn(row, status, amount)
-        let place = order(CustomerText.number(text), customer, isSale ? time : nil, row)
-        last = place
-        return place
+        let index = order(CustomerText.number(text), customer, isSale ? time : nil, row)
+        lastOrder = index
+        return index
     }
 
     /// Returns whether the row continues an order in a table where only the first item has the order number, but every
     /// item has the customer and the time.
-    private func continues(_ place: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
+    private func continues(_ index: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
         guard let key = columns.key, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
             return false
         }
-        return customer != nil && isOf(customer, place) && time != nil && time == book.orders[place].time
+        return customer != nil && matches(customer, index) && time != nil && time == ledger.orders[index].time
     }
 
     private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {
-        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isOfReturns
+        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isReturnsTable
     }
 
     /// Returns whether the row describes a purchased item rather than a total.
-    private func isFurtherLine(_ row: Row) -> Bool {
-        guard !row.isSum, row.filledCount > 1 else { return false }
+    private func isContinuationLine(_ row: Row) -> Bool {
+        guard !row.isTotalRow, row.filledCount > 1 else { return false }
         return table.columns.indices.contains { column in
             !row[column].isEmpty && !columns.amounts.contains(column) && column != columns.quantity
-                && !Vocabulary.speaksOfTotal(row.text(column))
+                && !Vocabulary.mentionsTotal(row.text(column))
         }
     }
 
     /// Finds or creates the order for a number. Tills restart at 1 every day, so the same number is a different order
     /// if the customer differs or the dates are months apart. `time` is only set for a sale.
     private func order(_ key: String, _ customer: String?, _ time: Int64?, _ row: Row) -> Int {
-        if let last, key == lastKey, isOf(customer, last), isOf(time, last), isOfOneDay(time, last) { return last }
+        if let lastOrder, key == lastKey, matches(customer, lastOrder), matches(time, lastOrder),
+            matchesDay(time, lastOrder)
+        {
+            return lastOrder
+        }
         lastKey = key
         var key = key
-        var place = book.order(key, table: number, row: row.number)
-        if let time, !isOf(time, place) {
+        var index = ledger.order(key, table: tableIndex, row: row.number)
+        if let time, !matches(time, index) {
             key += "/\(CivilTime.text(time).prefix(10))"
-            place = book.order(key, table: number, row: row.number)
+            index = ledger.order(key, table: tableIndex, row: row.number)
         }
-        if let customer, !isOf(customer, place) { place = order(key, of: customer, beside: place, row) }
-        guard let time, let customer, !isOfOneDay(time, place) else { return place }
-        return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, beside: place, row)
+        if let customer, !matches(customer, index) { index = order(key, of: customer, sharingNumberWith: index, row) }
+        guard let time, let customer, !matchesDay(time, index) else { return index }
+        return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, sharingNumberWith: index, row)
     }
 
     /// Finds or creates this customer's order with a number that the order at index `other` also uses.
-    private func order(_ id: String, of customer: String, beside other: Int, _ row: Row) -> Int {
-        let count = book.orders.count
-        let own = book.order("\(id)\n\(customer)", table: number, row: row.number)
+    private func order(_ id: String, of customer: String, sharingNumberWith other: Int, _ row: Row) -> Int {
+        let count = ledger.orders.count
+        let own = ledger.order("\(id)\n\(customer)", table: tableIndex, row: row.number)
         if own == count {
-            book.orders[own].id = id
+            ledger.orders[own].id = id
             // Another table may have this order under the number alone.
-            if book.orders[own].twin < 0 { book.orders[own].twin = book.orders[other].twin }
+            if ledger.orders[own].duplicateOf < 0 { ledger.orders[own].duplicateOf = ledger.orders[other].duplicateOf }
         }
         return own
     }
 
     /// Returns whether `time` is on the order's day. This is only checked in tables that reuse order numbers regularly.
-    private func isOfOneDay(_ time: Int64?, _ place: Int) -> Bool {
-        guard columns.areNumbersReused, let time, let known = book.orders[place].time else { return true }
-        return book.orders[place].day(of: time) == book.orders[place].day(of: known)
+    private func matchesDay(_ time: Int64?, _ index: Int) -> Bool {
+        guard columns.areNumbersReused, let time, let orderTime = ledger.orders[index].time else { return true }
+        return ledger.orders[index].day(of: time) == ledger.orders[index].day(of: orderTime)
     }
 
     /// Returns whether the order belongs to the customer. It also returns true if either customer is unknown.
-    private func isOf(_ customer: String?, _ place: Int) -> Bool {
-        let known = book.orders[place].customer
-        guard let customer, known >= 0 else { return true }
-        return book.place(ofCustomer: customer) == known
+    private func matches(_ customer: String?, _ index: Int) -> Bool {
+        let existing = ledger.orders[index].customer
+        guard let customer, existing >= 0 else { return true }
+        return ledger.index(ofCustomer: customer) == existing
     }
 
-    private func isOf(_ time: Int64?, _ place: Int) -> Bool {
-        guard let time, let known = book.orders[place].time else { return true }
-        return abs(time - known) <= OrderLedger.longestChange
+    private func matches(_ time: Int64?, _ index: Int) -> Bool {
+        guard let time, let existing = ledger.orders[index].time else { return true }
+        return abs(time - existing) <= OrderLedger.maxDateDifference
     }
 
     private func isTotal(_ row: Row, _ key: String, _ time: Int64?) -> Bool {
@@ -346,85 +359,89 @@ final class OrderReader {
     }
 
     private func merge(
-        _ row: Row, into place: Int, _ customer: String?, _ time: ReadTime?, _ status: OrderStatus?, _ currency: Int16
+        _ row: Row, into index: Int, _ customer: String?, _ time: ParsedTime?, _ status: OrderStatus?, _ currency: Int16
     ) {
-        if let customer, book.orders[place].customer < 0 {
-            book.orders[place].customer = book.customer(customer)
-            learnNames(row, of: book.orders[place].customer)
+        if let customer, ledger.orders[index].customer < 0 {
+            ledger.orders[index].customer = ledger.customer(customer)
+            addAliases(row, of: ledger.orders[index].customer)
         }
-        if let time, book.orders[place].time == nil {
-            book.orders[place].time = time.begins
-            book.orders[place].quarters = Int8(clamping: time.offset / Order.quarter)
+        if let time, ledger.orders[index].time == nil {
+            ledger.orders[index].time = time.timestamp
+            ledger.orders[index].offsetQuarterHours = Int8(clamping: time.utcOffset / Order.quarterHour)
         }
-        if let status, book.orders[place].status == nil { book.orders[place].status = status }
-        if currency >= 0, book.orders[place].currency < 0 { book.orders[place].currency = currency }
+        if let status, ledger.orders[index].status == nil { ledger.orders[index].status = status }
+        if currency >= 0, ledger.orders[index].currency < 0 { ledger.orders[index].currency = currency }
         if let id = columns.id, !row[id].isEmpty, !row[id].isSpreadsheetError {
-            book.orders[place].id = CustomerText.number(row.text(id))
+            ledger.orders[index].id = CustomerText.number(row.text(id))
         }
-        if let chosen = columns.chosenStatus, !row[chosen].isEmpty { book.orders[place].isJudged = true }
-        if let paid = columns.paidAt, !row[paid].isEmpty { book.orders[place].isPaid = true }
+        if let chosen = columns.chosenStatus, !row[chosen].isEmpty { ledger.orders[index].hasChosenStatus = true }
+        if let paid = columns.paidAt, !row[paid].isEmpty { ledger.orders[index].isPaid = true }
         if let test = columns.test {
             let text = row.text(test.column)
-            let isTest = ColumnName.plain(text) == "test" || ColumnFinder.isBogus(text)
-            if isTest || ColumnLook.answer(text) == test.answer { book.orders[place].isTest = true }
+            let isTest = ColumnName.normalised(text) == "test" || ColumnFinder.isBogus(text)
+            if isTest || ColumnProfile.yesOrNo(text) == test.answer { ledger.orders[index].isTest = true }
         }
-        if let cancelled = columns.isCancelled, ColumnLook.answer(row.text(cancelled)) == true {
-            book.orders[place].isCancelled = true
+        if let cancelled = columns.isCancelled, ColumnProfile.yesOrNo(row.text(cancelled)) == true {
+            ledger.orders[index].isCancelled = true
         }
-        if let cancelled = columns.cancelledAt, !row[cancelled].isEmpty { book.orders[place].isCancelled = true }
+        if let cancelled = columns.cancelledAt, !row[cancelled].isEmpty { ledger.orders[index].isCancelled = true }
     }
 
     /// Turns an entry that has only returns into a sale. If the newest rows come first, a return precedes its sale.
-    private func beginSale(_ place: Int, _ row: Row) {
-        book.orders[place].isTakenLater = true
-        book.orders[place].isReturn = false
-        (book.orders[place].customer, book.orders[place].time, book.orders[place].status) = (-1, nil, nil)
-        book.orders[place].row = Int32(row.number)
+    private func beginSale(_ index: Int, _ row: Row) {
+        ledger.orders[index].isDeductionRefund = true
+        ledger.orders[index].isReturn = false
+        (ledger.orders[index].customer, ledger.orders[index].time, ledger.orders[index].status) = (-1, nil, nil)
+        ledger.orders[index].row = Int32(row.number)
     }
 
     /// Returns whether this line is excluded from an order that counts. Some shops cancel single items, and the order
     /// then consists of the remaining ones.
-    private func isLineLeftOut(_ status: OrderStatus?, _ place: Int) -> Bool {
-        let known = book.orders[place].status
-        if status == .sale, known == .gone || known == .open || known == .returned {
-            (book.orders[place].status, book.orders[place].amount) = (.sale, RowSum())
+    private func isLineLeftOut(_ status: OrderStatus?, _ index: Int) -> Bool {
+        let orderStatus = ledger.orders[index].status
+        if status == .sale, orderStatus == .gone || orderStatus == .open || orderStatus == .returned {
+            (ledger.orders[index].status, ledger.orders[index].amount) = (.sale, RowSum())
         }
-        return known == .sale && (status == .gone || status == .open || status == .returned)
+        return orderStatus == .sale && (status == .gone || status == .open || status == .returned)
     }
 
-    private func add(_ row: Row, _ amount: Int64, to place: Int) {
-        book.orders[place].amount.add(amount)
-        if book.orders[place].amount.rows > 1, let price = columns.price, let quantity = columns.quantity {
-            var currency = book.orders[place].currency
-            furtherAmounts += 1
-            if (try? money.product(row, price, signs[price], quantity, &currency)) == amount { ownAmounts += 1 }
+    private func add(_ row: Row, _ amount: Int64, to index: Int) {
+        ledger.orders[index].amount.add(amount)
+        if ledger.orders[index].amount.rows > 1, let price = columns.price, let quantity = columns.quantity {
+            var currency = ledger.orders[index].currency
+            continuationRows += 1
+            if (try? moneyParser.product(row, price, decimalSigns[price], quantity, &currency)) == amount {
+                lineTotalRows += 1
+            }
         }
-        guard keepsLines, let product = columns.product, let pieces = pieces(row) else { return }
-        let buyer = book.orders[place].customer
+        guard keepsLines, let product = columns.product, let itemCount = itemCount(row) else { return }
+        let buyer = ledger.orders[index].customer
         if buyer >= 0 {
-            book.lines.append(
-                SoldLine(customer: buyer, product: book.product(row.text(product)), order: Int32(place), pieces: pieces)
+            ledger.lines.append(
+                SoldLine(
+                    customer: buyer, product: ledger.product(row.text(product)), order: Int32(index),
+                    itemCount: itemCount)
             )
         }
     }
 
-    private func giveBack(_ row: Row, _ place: Int, _ time: Int64?, _ amount: Int64, isNamed: Bool) {
-        if book.orders[place].amount.rows == 0 { book.orders[place].isReturn = true }
-        if isNamed || time != book.orders[place].time { book.orders[place].isTakenLater = true }
-        book.orders[place].taken &+= abs(amount)
-        let product = keepsLines ? columns.product.map { book.product(row.text($0)) } : nil
-        book.returns.append(
+    private func addReturn(_ row: Row, _ index: Int, _ time: Int64?, _ amount: Int64, hasRefundStatus: Bool) {
+        if ledger.orders[index].amount.rows == 0 { ledger.orders[index].isReturn = true }
+        if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].isDeductionRefund = true }
+        ledger.orders[index].deducted &+= abs(amount)
+        let product = keepsLines ? columns.product.map { ledger.product(row.text($0)) } : nil
+        ledger.returns.append(
             Return(
-                order: Int32(place),
-                original: (columns.original ?? (isOfReturns ? columns.key : nil)).map {
+                order: Int32(index),
+                original: (columns.original ?? (isReturnsTable ? columns.key : nil)).map {
                     CustomerText.number(row.text($0))
                 } ?? "",
                 isOriginalCertain: columns.original != nil,
-                isState: isNamed && statusesAreStates && !isOfReturns && amount > 0,
+                isOrderStatus: hasRefundStatus && statusesAreStates && !isReturnsTable && amount > 0,
                 time: time,
-                units: abs(amount), product: product ?? -1, pieces: Int32(clamping: abs(Int64(pieces(row) ?? 0))),
+                units: abs(amount), product: product ?? -1, itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),
                 row: Int32(row.number)))
     }
 
-    private func leave(_ row: Row, _ reason: LeftOut) { leftOut.append((reason, row.number)) }
+    private func skip(_ row: Row, _ reason: LeftOut) { leftOut.append((reason, row.number)) }
 }

@@ -4,13 +4,14 @@
 extension Importer {
     /// Throws if two tables seem to list the same sales, because the sales would count twice.
     func refuseOverlap() throws(Refusal) {
-        let kinds = tables.map { read in tables.firstIndex { $0.table.isAlike(read.table) } ?? 0 }
-        guard Set(kinds).count > 1, let (pair, why) = sameSums(kinds) ?? paymentsBesideSales(kinds) else { return }
+        let layouts = tables.map { parsed in tables.firstIndex { $0.table.hasSameColumns(parsed.table) } ?? 0 }
+        guard Set(layouts).count > 1, let (pair, reason) = matchingAmounts(layouts) ?? paymentsAlongsideSales(layouts)
+        else { return }
         let (one, other) = (tables[pair.one].table, tables[pair.other].table)
-        let way =
+        let advice =
             one.sheet.map { "name the one that counts, as in --sheet \($0.shellQuoted)" } ?? "import only one of them"
         throw Refusal(
-            "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(why). If so, \(way). If they are "
+            "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(reason). If so, \(advice). If they are "
                 + "different sales, import one after the other")
     }
 
@@ -27,30 +28,30 @@ extension Importer {
 
     private typealias Span = (first: Int64, last: Int64, count: Int)
 
-    private func spans(_ kinds: [Int]) -> [Int: Span] {
+    private func spans(_ layouts: [Int]) -> [Int: Span] {
         var spans: [Int: Span] = [:]
         for order in settlement.orders {
-            let kind = kinds[Int(book.orders[Int(order.place)].table)]
-            spans[kind] = (spans[kind]?.first ?? order.time, order.time, (spans[kind]?.count ?? 0) + 1)
+            let layout = layouts[Int(ledger.orders[Int(order.ledgerIndex)].table)]
+            spans[layout] = (spans[layout]?.first ?? order.time, order.time, (spans[layout]?.count ?? 0) + 1)
         }
         return spans
     }
 
-    private func sameSums(_ kinds: [Int]) -> (Pair, String)? {
-        let spans = spans(kinds)
-        var unmatched: [Sale: (kind: Int, time: Int64)] = [:]
+    private func matchingAmounts(_ layouts: [Int]) -> (Pair, String)? {
+        let spans = spans(layouts)
+        var unmatched: [Sale: (layout: Int, time: Int64)] = [:]
         var matches: [Pair: (count: Int, sums: Set<Int64>)] = [:]
         for order in settlement.orders where order.amount > 0 {
-            let known = book.orders[Int(order.place)]
-            let (sale, kind) = (Sale(customer: known.customer, amount: order.amount), kinds[Int(known.table)])
+            let entry = ledger.orders[Int(order.ledgerIndex)]
+            let (sale, layout) = (Sale(customer: entry.customer, amount: order.amount), layouts[Int(entry.table)])
             // Only compare the period that both tables cover. A subscription costs the same after a move to a new shop
             // system.
-            guard let before = unmatched.updateValue((kind, order.time), forKey: sale), before.kind != kind,
-                order.time - before.time <= OrderLedger.longestChange,
-                order.time <= spans[before.kind]?.last ?? .min || before.time >= spans[kind]?.first ?? .max
+            guard let earlier = unmatched.updateValue((layout, order.time), forKey: sale), earlier.layout != layout,
+                order.time - earlier.time <= OrderLedger.maxDateDifference,
+                order.time <= spans[earlier.layout]?.last ?? .min || earlier.time >= spans[layout]?.first ?? .max
             else { continue }
             unmatched[sale] = nil
-            let pair = Pair(one: min(kind, before.kind), other: max(kind, before.kind))
+            let pair = Pair(one: min(layout, earlier.layout), other: max(layout, earlier.layout))
             matches[pair, default: (0, [])].count += 1
             matches[pair]?.sums.insert(order.amount)
         }
@@ -66,20 +67,20 @@ extension Importer {
 
     /// Detects a table of payments from the customers of a table of sales. One payment may cover several invoices, so
     /// the amounts need not match.
-    private func paymentsBesideSales(_ kinds: [Int]) -> (Pair, String)? {
-        func isOfPayments(_ kind: Int) -> Bool {
-            tables[kind].columns.key.map { tables[kind].table.columns[$0].has(.paid) } ?? false
+    private func paymentsAlongsideSales(_ layouts: [Int]) -> (Pair, String)? {
+        func isPaymentTable(_ layout: Int) -> Bool {
+            tables[layout].columns.key.map { tables[layout].table.columns[$0].has(.paid) } ?? false
         }
-        guard kinds.contains(where: isOfPayments) else { return nil }
-        let spans = spans(kinds)
+        guard layouts.contains(where: isPaymentTable) else { return nil }
+        let spans = spans(layouts)
         var customers: [Int: Set<Int32>] = [:]
         for order in settlement.orders {
-            let known = book.orders[Int(order.place)]
-            customers[kinds[Int(known.table)], default: []].insert(known.customer)
+            let entry = ledger.orders[Int(order.ledgerIndex)]
+            customers[layouts[Int(entry.table)], default: []].insert(entry.customer)
         }
-        for (payments, paid) in spans.sorted(by: { $0.key < $1.key }) where isOfPayments(payments) {
+        for (payments, paid) in spans.sorted(by: { $0.key < $1.key }) where isPaymentTable(payments) {
             for (sales, sold) in spans.sorted(by: { $0.key < $1.key })
-            where !isOfPayments(sales) && paid.first <= sold.last && sold.first <= paid.last {
+            where !isPaymentTable(sales) && paid.first <= sold.last && sold.first <= paid.last {
                 let payers = customers[payments] ?? []
                 let both = payers.intersection(customers[sales] ?? []).count
                 if both >= 3 && both * 10 >= payers.count * 8 {

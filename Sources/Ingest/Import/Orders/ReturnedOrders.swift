@@ -2,29 +2,29 @@
 
 extension OrderLedger {
     /// Marks the listed orders as returned, and returns their count. `key` is the column with the order numbers.
-    func giveBack(namedIn table: Table, key: Int) throws(Refusal) -> Int {
-        let telling = table.columns.indices.filter {
-            table.columns[$0].has(.status) || table.columns[$0].has(.returned) && table.looks[$0].isYesOrNo
+    func markReturned(namedIn table: Table, key: Int) throws(Refusal) -> Int {
+        let statusColumns = table.columns.indices.filter {
+            table.columns[$0].has(.status) || table.columns[$0].has(.returned) && table.profiles[$0].isYesOrNo
         }
         var numbers: Set<String> = []
         try table.rewind()
         while let row = try table.rows.next() {
-            if telling.allSatisfy({ OrderLedger.isGranted(row.text($0)) }) {
+            if statusColumns.allSatisfy({ OrderLedger.isApproved(row.text($0)) }) {
                 numbers.insert(CustomerText.number(row.text(key)))
             }
         }
-        let places = orders.indices.filter {
+        let indexes = orders.indices.filter {
             numbers.contains(orders[$0].id) && !orders[$0].isReplaced && orders[$0].status ?? .sale == .sale
         }
-        for place in places { orders[place].status = .returned }
-        return places.count
+        for index in indexes { orders[index].status = .returned }
+        return indexes.count
     }
 
     /// Returns whether the return was approved. Some were only requested, or were rejected.
-    private static func isGranted(_ word: String) -> Bool {
-        if let answer = ColumnLook.answer(word) { return answer }
+    private static func isApproved(_ word: String) -> Bool {
+        if let flag = ColumnProfile.yesOrNo(word) { return flag }
         let meaning = StatusWords.meaning(word)
         // `Completed` refers to the return, whereas `Return rejected` means that the order still counts.
-        return meaning == .sale ? !StatusWords.speaksOfReturn(word) : meaning == .returned || meaning == .refund
+        return meaning == .sale ? !StatusWords.mentionsReturn(word) : meaning == .returned || meaning == .refund
     }
 }

@@ -4,9 +4,9 @@ import Codec
 import Intake
 
 package struct ShopPrefixes: Sendable, Equatable {
-    private var ofOrders = ""
-    private var ofNumbers = ""
-    private var ofAddresses = ""
+    private var orderPrefix = ""
+    private var numberPrefix = ""
+    private var emailPrefix = ""
 
     package init() {}
 
@@ -14,18 +14,18 @@ package struct ShopPrefixes: Sendable, Equatable {
     package init(_ sources: [SourceMapping]) {
         let sales = sources.flatMap(\.events).filter { $0.kind == .order || $0.kind == .purchase }
         func prefix(_ field: Field, isAddress: Bool) -> String? {
-            for case .at(let places, let reading) in sales.flatMap({ $0.fields[field] ?? [] }) {
-                let namesAddress = reading.isLowercased || places.allSatisfy { ColumnName($0.text).has(.email) }
-                if field == .orderID || namesAddress == isAddress { return reading.prefix }
+            for case .at(let paths, let reading) in sales.flatMap({ $0.fields[field] ?? [] }) {
+                let isEmailField = reading.isLowercased || paths.allSatisfy { ColumnName($0.text).has(.email) }
+                if field == .orderID || isEmailField == isAddress { return reading.prefix }
             }
             return nil
         }
-        ofOrders = prefix(.orderID, isAddress: false) ?? ""
-        ofNumbers = prefix(.customerID, isAddress: false) ?? ""
-        ofAddresses = prefix(.customerID, isAddress: true) ?? ofNumbers
+        orderPrefix = prefix(.orderID, isAddress: false) ?? ""
+        numberPrefix = prefix(.customerID, isAddress: false) ?? ""
+        emailPrefix = prefix(.customerID, isAddress: true) ?? numberPrefix
     }
 
-    func order(_ id: String) -> String { ofOrders + id }
+    func order(_ id: String) -> String { orderPrefix + id }
 
-    func customer(_ id: String) -> String { (NameKind(id) == .address ? ofAddresses : ofNumbers) + id }
+    func customer(_ id: String) -> String { (NameKind(id) == .address ? emailPrefix : numberPrefix) + id }
 }

@@ -6,16 +6,16 @@ enum CustomerText {
     /// Returns the normalised customer id, or nil if the cell identifies no customer: it is empty, `0`, `guest`, or too
     /// long for an id.
     static func identifier(_ bytes: UnsafeRawBufferPointer, isPhone: Bool = false) -> String? {
-        if bytes.isEmpty || bytes.isNobody || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
+        if bytes.isEmpty || bytes.isPlaceholderID || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
         }
-        let text = number(plain(String(decoding: bytes, as: UTF8.self), isPhone))
+        let text = number(normalised(String(decoding: bytes, as: UTF8.self), isPhone))
         // A spreadsheet may have turned a guest's 0 into 0.0.
         if text == "0" { return nil }
         if bytes.contains(0x40) { return text.lowercased() }
         // Most ids are numbers, which need no lookup in `anonymousNames`.
         let isNumber = bytes[0] &- 0x30 < 10
-        return !isNumber && bytes.count <= 32 && nobody.contains(words(of: text)) ? nil : text
+        return !isNumber && bytes.count <= 32 && anonymousNames.contains(words(of: text)) ? nil : text
     }
 
     static func identifier(_ text: String) -> String? {
@@ -26,7 +26,7 @@ enum CustomerText {
     /// Normalises the text as `ColumnName.plain` does, with a fast path for ASCII because there may be millions of
     /// names.
     private static func words(of text: String) -> String {
-        guard text.utf8.allSatisfy({ $0 < 0x80 }) else { return ColumnName.plain(text) }
+        guard text.utf8.allSatisfy({ $0 < 0x80 }) else { return ColumnName.normalised(text) }
         return String(
             decoding: text.utf8.map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 == 0x2D || $0 == 0x5F ? 0x20 : $0 },
             as: UTF8.self)
@@ -46,7 +46,7 @@ enum CustomerText {
 
     /// Extracts the address from `mailto:ann@x.org` and `Ann Weber <ann@x.org>`, turns `+49 151 1234567` into
     /// `+491511234567`, and collapses repeated spaces in a name.
-    private static func plain(_ text: String, _ isPhone: Bool) -> String {
+    private static func normalised(_ text: String, _ isPhone: Bool) -> String {
         guard text.utf8.contains(where: { [0x20, 0x3A, 0x28, 0x2D, 0x2F, 0x3C].contains($0) }) else { return text }
         if text.contains("@") {
             let address =
@@ -64,7 +64,7 @@ enum CustomerText {
     }
 
     /// Placeholders for anonymous buyers, as at a till. Treated as one customer, they would outrank every real one.
-    private static let nobody: Set<String> = [
+    private static let anonymousNames: Set<String> = [
         "walk in", "walk in customer", "walkin", "walk in client", "cash", "cash sale", "cash customer",
         "cash sales", "counter sale", "guest checkout",
         "guest customer", "no customer", "non member", "anonymous customer", "gast", "gastkunde", "laufkunde",
@@ -93,17 +93,19 @@ extension UnsafeRawBufferPointer {
         if first == 0x45 { return starts(with: "Err:".utf8) && dropFirst(4).allSatisfy { $0 &- 0x30 < 10 } }
         let text = String(decoding: self, as: UTF8.self).dropFirst()
         if text.isEmpty || text.contains(where: \.isLowercase) { return false }
-        if text == "DIV/0!" || text.allSatisfy({ $0 == "#" }) || SpreadsheetErrors.plain.contains(String(text)) {
+        if text == "DIV/0!" || text.allSatisfy({ $0 == "#" })
+            || SpreadsheetErrors.withoutPunctuation.contains(String(text))
+        {
             return true
         }
         if text.contains(where: \.isNumber) { return false }
-        let marks = text.last == "!" || text.last == "?"
+        let endsWithPunctuation = text.last == "!" || text.last == "?"
         let parts = text.replacing("!", with: "").split(separator: "/", omittingEmptySubsequences: false)
-        return marks || parts.count == 2 && parts.allSatisfy { $0.count == 1 }
+        return endsWithPunctuation || parts.count == 2 && parts.allSatisfy { $0.count == 1 }
     }
 }
 
 private enum SpreadsheetErrors {
     /// The error names that do not end in `!` or `?`.
-    static let plain: Set<String> = ["NV", "YOK", "HIÁNYZIK", "GETTING_DATA"]
+    static let withoutPunctuation: Set<String> = ["NV", "YOK", "HIÁNYZIK", "GETTING_DATA"]
 }

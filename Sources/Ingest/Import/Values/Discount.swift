@@ -6,7 +6,7 @@ struct Discount: Equatable {
     enum Form: Equatable {
         case money
         /// An amount for the whole order, repeated on each of its rows.
-        case moneyOfTheOrder
+        case moneyPerOrder
         /// A share of 100 (a percentage) or of 1 (a fraction).
         case share(of: Int64)
     }
@@ -15,26 +15,29 @@ struct Discount: Equatable {
     var form: Form
 
     /// Returns the amount after the discount, in minor units, or nil if the text is not a valid share.
-    static func rest(of amount: Int64, less text: String, of whole: Int64, _ sign: UInt8?) -> Int64? {
+    static func remainder(of amount: Int64, less text: String, of whole: Int64, _ decimalSign: UInt8?) -> Int64? {
         // The share is computed with four decimal places.
-        let parts: Int64 = 10_000
-        guard let share = try? number(text, sign)?.minorUnits(exponent: 4), share.magnitude <= whole * parts else {
+        let precision: Int64 = 10_000
+        guard let share = try? number(text, decimalSign)?.minorUnits(exponent: 4), share.magnitude <= whole * precision
+        else {
             return nil
         }
-        let factor = Decimal(coefficient: whole * parts - abs(share), scale: whole == 100 ? 6 : 4)
+        let factor = Decimal(coefficient: whole * precision - abs(share), scale: whole == 100 ? 6 : 4)
         return try? Decimal(coefficient: amount, scale: 0).converted(rate: factor, exponent: 0)
     }
 
-    fileprivate static func number(_ text: String, _ sign: UInt8?) -> Decimal? {
+    fileprivate static func number(_ text: String, _ decimalSign: UInt8?) -> Decimal? {
         var plain = text.replacing("%", with: "")
-        return plain.withUTF8 { try? AmountText(UnsafeRawBufferPointer($0), decimalSign: sign ?? 0x2E).number }
+        return plain.withUTF8 {
+            try? AmountText(UnsafeRawBufferPointer($0), decimalSeparator: decimalSign ?? 0x2E).number
+        }
     }
 }
 
 extension ColumnFinder {
     /// Finds the discount columns. They only apply if the amount is price times quantity, rather than a column with the
     /// amount paid.
-    func discounts(beside amount: Columns.Amount, _ key: Int?) throws(Refusal) -> [Discount] {
+    func discounts(applyingTo amount: Columns.Amount, _ key: Int?) throws(Refusal) -> [Discount] {
         guard case .product = amount else { return [] }
         var found: [Discount] = []
         for column in names.indices where names[column].has(.discount) && !names[column].hasAny([.part, .number]) {
@@ -43,25 +46,25 @@ extension ColumnFinder {
         return found
     }
 
-    private static let shares = ["percent", "prozent", "pourcent", "porcent", "pct", "=rate", "比例", "折扣率"]
+    private static let percentWords = ["percent", "prozent", "pourcent", "porcent", "pct", "=rate", "比例", "折扣率"]
 
     /// Returns the form of a discount column, or nil if it holds no numbers or only zeros.
     private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form? {
-        let texts = looks[column].values.keys
+        let texts = profiles[column].values.keys
         let numbers = texts.compactMap { text in
             Discount.number(text, text.contains(",") && !text.contains(".") ? 0x2C : 0x2E)
         }
         // A column of voucher codes is not a discount.
         guard numbers.count * 10 >= texts.count * 9 else { return nil }
-        let taken = numbers.filter { $0.coefficient != 0 }
-        guard !taken.isEmpty else { return nil }
-        let areSmall = taken.allSatisfy(\.isBelowOne)
+        let nonzero = numbers.filter { $0.coefficient != 0 }
+        guard !nonzero.isEmpty else { return nil }
+        let areSmall = nonzero.allSatisfy(\.isBelowOne)
         let name = names[column]
-        if choices.discounts == .money { return isOfTheOrder(column, key) ? .moneyOfTheOrder : .money }
+        if choices.discounts == .money { return isPerOrder(column, key) ? .moneyPerOrder : .money }
         let isShare =
             choices.discounts == .percent || name.text.contains("%") || texts.contains { $0.contains("%") }
-            || Vocabulary.stems(ColumnFinder.shares.joined(separator: ",")).contains {
-                $0.stands(in: Array(name.plain.utf8))
+            || Vocabulary.stems(ColumnFinder.percentWords.joined(separator: ",")).contains {
+                $0.occurs(in: Array(name.normalised.utf8))
             }
         if isShare { return .share(of: areSmall && !texts.contains { $0.contains("%") } ? 1 : 100) }
         // Values such as 5, 10 and 15 may be percentages. Money would have cents or a currency symbol somewhere.
@@ -71,11 +74,11 @@ extension ColumnFinder {
                 "\(table.name): '\(name.text)' may be money or a share, such as '\(texts.max() ?? "")'. Say which: --discounts money or "
                     + "--discounts percent")
         }
-        return isOfTheOrder(column, key) ? .moneyOfTheOrder : .money
+        return isPerOrder(column, key) ? .moneyPerOrder : .money
     }
 
     /// Returns whether every discounted order with several rows has the same discount on all of them.
-    private func isOfTheOrder(_ column: Int, _ key: Int?) -> Bool {
+    private func isPerOrder(_ column: Int, _ key: Int?) -> Bool {
         guard let key else { return false }
         let orders = Dictionary(grouping: table.sample, by: { $0[key] }).values.filter { rows in
             rows.count > 1 && rows.contains { $0[column].contains { $0 >= "1" && $0 <= "9" } }

@@ -8,17 +8,17 @@ enum ExportTime {
     static func times(in text: String, _ zone: ZoneTable, _ order: DateOrder? = nil) -> [Int64] {
         var reader = Reader(rest: Array(text)[...], order: order)
         var times: [Int64] = []
-        var before: Character = " "
+        var previous: Character = " "
         while let first = reader.rest.first {
-            let begins =
+            let isTokenStart =
                 first.isWholeNumber
-                ? !before.isWholeNumber
-                : first.isLetter && (!before.isLetter || first.isUppercase && before.isLowercase)
-            if begins, let day = reader.date() {
+                ? !previous.isWholeNumber
+                : first.isLetter && (!previous.isLetter || first.isUppercase && previous.isLowercase)
+            if isTokenStart, let day = reader.date() {
                 times.append(time(of: day, &reader, zone))
-                before = "0"
+                previous = "0"
             } else {
-                before = first
+                previous = first
                 reader.rest = reader.rest.dropFirst()
             }
         }
@@ -29,11 +29,11 @@ enum ExportTime {
     private static func time(of day: Int64, _ reader: inout Reader, _ zone: ZoneTable) -> Int64 {
         let date = day * CivilTime.millisecondsPerDay
         var next = reader
-        next.skipSigns()
+        next.skipSeparators()
         guard next.date() == nil, let hour = reader.part(0...23), let minute = reader.part(0...59) else {
-            return zone.instant(ofLocal: date + CivilTime.millisecondsPerDay) - 1
+            return zone.timestamp(ofLocal: date + CivilTime.millisecondsPerDay) - 1
         }
-        return zone.instant(ofLocal: date + ((hour * 60 + minute) * 60 + (reader.part(0...59) ?? 59)) * 1_000)
+        return zone.timestamp(ofLocal: date + ((hour * 60 + minute) * 60 + (reader.part(0...59) ?? 59)) * 1_000)
     }
 
     private struct Reader {
@@ -62,15 +62,17 @@ enum ExportTime {
                 return year().flatMap { Reader.day($0, month, day) }
             }
             guard let first = part(1...31) else { return nil }
-            let sign = rest.first
+            let separator = rest.first
             if let month = month() { return year().flatMap { Reader.day($0, month, first) } }
-            guard let sign, !sign.isWholeNumber, let second = part(1...31), rest.first == sign, let year = year() else {
+            guard let separator, !separator.isWholeNumber, let second = part(1...31), rest.first == separator,
+                let year = year()
+            else {
                 return nil
             }
             let (dayFirst, monthFirst) = (Reader.day(year, second, first), Reader.day(year, first, second))
             guard let dayFirst, let monthFirst, dayFirst != monthFirst else { return dayFirst ?? monthFirst }
             // Dates with dots have the day first.
-            return sign == "." || order == .dayFirst ? dayFirst : order == .monthFirst ? monthFirst : nil
+            return separator == "." || order == .dayFirst ? dayFirst : order == .monthFirst ? monthFirst : nil
         }
 
         private static func day(_ year: Int64, _ month: Int64, _ day: Int64) -> Int64? {
@@ -78,33 +80,33 @@ enum ExportTime {
             return CivilTime.day(year: year, month: month, day: day)
         }
 
-        mutating func skipSigns() { rest = rest.drop { "-_.,:/ T年月日时分".contains($0) } }
+        mutating func skipSeparators() { rest = rest.drop { "-_.,:/ T年月日时分".contains($0) } }
 
         private mutating func year() -> Int64? {
-            let before = rest
-            skipSigns()
+            let saved = rest
+            skipSeparators()
             if let value = number(4...4), (2_000..<2_100).contains(value) { return value }
-            rest = before
+            rest = saved
             return nil
         }
 
         private mutating func month() -> Int64? {
-            let before = rest
-            skipSigns()
+            let saved = rest
+            skipSeparators()
             let word = rest.prefix { $0.isLetter }
             rest = rest.dropFirst(word.count)
             if let month = TimeWords.month(named: String(word)) { return month }
-            rest = before
+            rest = saved
             return nil
         }
 
         /// Parses a number of one or two digits within `range`, after any separators. Consumes nothing if there is
         /// none.
         mutating func part(_ range: ClosedRange<Int64>) -> Int64? {
-            let before = rest
-            skipSigns()
+            let saved = rest
+            skipSeparators()
             if let value = number(1...2), range.contains(value) { return value }
-            rest = before
+            rest = saved
             return nil
         }
 

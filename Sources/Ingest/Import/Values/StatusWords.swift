@@ -15,15 +15,15 @@ enum OrderStatus: Equatable {
     /// Closed, which means completed in some shops and abandoned in others.
     case closed
     /// A refund or chargeback was reversed, so the shop has the money again.
-    case restored
+    case refundReversed
 }
 
 package enum StatusWords {
     /// Returns the name that a mapping uses for this status (`counts`, `gone` or `pending`), or nil if the word is
     /// unknown or ambiguous.
-    package static func standing(_ text: String) -> String? {
+    package static func mappingStatus(_ text: String) -> String? {
         switch meaning(text) {
-        case .sale, .partlyReturned, .restored: "counts"
+        case .sale, .partlyReturned, .refundReversed: "counts"
         case .gone, .returned: "gone"
         case .open: "pending"
         case .refund, .closed, nil: nil
@@ -31,28 +31,28 @@ package enum StatusWords {
     }
 
     /// Returns whether the text is a placeholder, such as `n/a`, that some programs write instead of an empty cell.
-    static func saysNothing(_ text: String) -> Bool { silent.contains(text.lowercased()) }
+    static func isPlaceholder(_ text: String) -> Bool { placeholders.contains(text.lowercased()) }
 
-    private static let silent: Set<String> = [
+    private static let placeholders: Set<String> = [
         "none", "n/a", "na", "null", "nil", "keine", "keiner", "aucun", "aucune", "ninguno", "ninguna", "nessuno",
         "nenhum", "geen",
         "brak", "无", "無", "なし", "없음", "/",
     ]
 
     /// Returns whether the text is a document type, such as `Sale` or `Invoice`, rather than an order state.
-    static func isKind(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.plain(text).utf8)
-        return kinds.contains { $0.stands(in: bytes) } || isInvoice(text)
+    static func isDocumentType(_ text: String) -> Bool {
+        let bytes = Array(ColumnName.normalised(text).utf8)
+        return documentTypes.contains { $0.occurs(in: bytes) } || isInvoice(text)
     }
 
     static func isInvoice(_ text: String) -> Bool {
-        let plain = ColumnName.plain(text)
+        let plain = ColumnName.normalised(text)
         return invoices.contains(plain)
     }
 
-    static func isPayment(_ text: String) -> Bool { payments.contains(ColumnName.plain(text)) }
+    static func isPayment(_ text: String) -> Bool { payments.contains(ColumnName.normalised(text)) }
 
-    private static let kinds = stems(
+    private static let documentTypes = stems(
         """
         =sale, =sales, =order, =payment, =charge, =purchase, =verkauf, =kauf, =zahlung, =bestellung, =auftrag, =vente, =venta, =vendita, =venda, \
         =commande, =pedido, =ordine, credit note, credit memo, gutschrift, =avoir, =abono, 売上, 销售, 銷售
@@ -69,42 +69,43 @@ package enum StatusWords {
 
     /// Returns the meaning of a status, or nil if it is unknown.
     static func meaning(_ text: String) -> OrderStatus? {
-        let whole = ColumnName.plain(text)
+        let whole = ColumnName.normalised(text)
         let words = whole.split(separator: " ")
         if words.isEmpty { return nil }
-        if let known = wholes[whole] { return known }
+        if let known = exactMatches[whole] { return known }
         // In `Paid by bank transfer` or `Bezahlt (Anzahlung)`, the words after the first only matter if they reverse
         // the payment.
-        if let first = words.first, paid.contains(String(first)), !words.dropFirst().contains(where: isUndoing) {
+        if let first = words.first, paid.contains(String(first)), !words.dropFirst().contains(where: isReversal) {
             return .sale
         }
         let rest = words.filter { !negations.contains($0) }
-        if !rest.isEmpty && rest.count < words.count, let denied = meaning(plain: rest.joined(separator: " ")) {
-            return negated(denied, rest.joined(separator: " "))
+        if !rest.isEmpty && rest.count < words.count, let unnegated = meaning(plain: rest.joined(separator: " ")) {
+            return negated(unnegated, rest.joined(separator: " "))
         }
         let plain = words.joined(separator: " ")
         let bytes = Array(plain.utf8)
-        let isReturning = StatusWords.returning.contains { $0.stands(in: bytes) }
-        if isReturning, restoring.contains(where: { $0.stands(in: bytes) }) { return .restored }
-        if isReturning, partly.contains(where: { $0.stands(in: bytes) }) { return .partlyReturned }
+        let hasReturnWord = StatusWords.returnWords.contains { $0.occurs(in: bytes) }
+        if hasReturnWord, reversedRefundWords.contains(where: { $0.occurs(in: bytes) }) { return .refundReversed }
+        if hasReturnWord, partly.contains(where: { $0.occurs(in: bytes) }) { return .partlyReturned }
         // The order still counts if its refund was refused or the shop won the chargeback.
-        if isReturning, refused.contains(where: { $0.stands(in: bytes) }) { return .sale }
+        if hasReturnWord, refused.contains(where: { $0.occurs(in: bytes) }) { return .sale }
         let meaning = meaning(plain: plain)
         // An order that is waiting for shipment has been paid, unless the status also mentions payment.
-        let waits =
-            meaning == .open && parcels.contains { $0.stands(in: bytes) } && !money.contains { $0.stands(in: bytes) }
-        return waits ? .sale : meaning
+        let awaitsShipment =
+            meaning == .open && shippingWords.contains { $0.occurs(in: bytes) }
+            && !paymentWords.contains { $0.occurs(in: bytes) }
+        return awaitsShipment ? .sale : meaning
     }
 
-    static func speaksOfReturn(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.plain(text).utf8)
-        return returning.contains { $0.stands(in: bytes) }
+    static func mentionsReturn(_ text: String) -> Bool {
+        let bytes = Array(ColumnName.normalised(text).utf8)
+        return returnWords.contains { $0.occurs(in: bytes) }
     }
 
-    private static let returning = stems(
+    private static let returnWords = stems(
         "refund, return, cancelation request, cancellation request, chargeback, dispute, erstattung, retoure")
     /// Statuses that have this meaning only if they are the entire text.
-    private static let wholes: [String: OrderStatus] = [
+    private static let exactMatches: [String: OrderStatus] = [
         "fee": .gone, "fees": .gone, "tax": .gone, "adjustment": .gone, "other adjustment": .gone,
         "reserve transaction": .gone,
         "risk reserved funds": .gone, "network cost": .gone, "contribution": .gone, "offerte": .open,
@@ -126,19 +127,19 @@ package enum StatusWords {
 
     /// Returns whether the text starts with a word for "paid".
     static func isPaid(_ text: String) -> Bool {
-        ColumnName.plain(text).split(separator: " ").first.map { paid.contains(String($0)) } == true
+        ColumnName.normalised(text).split(separator: " ").first.map { paid.contains(String($0)) } == true
     }
 
     /// Returns whether the order is open because it is unpaid or a draft, and not only because it has not shipped.
     static func isUnpaid(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.plain(text).utf8)
-        return meaning(text) == .open && (money + drafts).contains { $0.stands(in: bytes) }
+        let bytes = Array(ColumnName.normalised(text).utf8)
+        return meaning(text) == .open && (paymentWords + drafts).contains { $0.occurs(in: bytes) }
     }
 
     private static let drafts = stems("draft, entwurf, brouillon, borrador, rascunho, bozza, quot")
 
     /// Returns whether the text is a word for "sent", which may refer to a parcel or to an invoice.
-    static func isSent(_ text: String) -> Bool { sent.contains(ColumnName.plain(text)) }
+    static func isSent(_ text: String) -> Bool { sent.contains(ColumnName.normalised(text)) }
 
     private static let sent: Set<String> = [
         "sent", "versendet", "verschickt", "versandt", "gesendet", "envoye", "envoyee", "enviada", "enviado", "inviata",
@@ -146,32 +147,36 @@ package enum StatusWords {
         "verzonden", "verstuurd", "skickad", "sendt", "wyslana", "odeslana",
     ]
 
-    private static func isUndoing(_ word: Substring) -> Bool {
+    private static func isReversal(_ word: Substring) -> Bool {
         let bytes = Array(word.utf8)
-        return undoing.contains { $0.stands(in: bytes) }
+        return reversalWords.contains { $0.occurs(in: bytes) }
     }
 
-    private static let undoing = stems(
+    private static let reversalWords = stems(
         """
         refund, return, chargeback, cancel, storn, void, annul, anul, dispute, erstatt, retour, rembours, reembols, rimbors, devuelt, devol, zwroc, \
         terugbet, fail, =not, =no, partial, partly, teilweise
         """)
-    private static let restoring = stems(
+    private static let reversedRefundWords = stems(
         "dispute reversal, dispute reversed, chargeback reversal, chargeback reversed, refund failure")
     private static let partly = stems("partial, partly, teilweise")
     private static let refused = stems(
         "declin, reject, denied, refund failed, return failed, abgelehnt, refus, rechaz, rifiut, =won, gewonnen")
-    private static let money = stems("pay, paid, zahl, paiement, pago, pagam, betal, betaal, 付款, 支付, 入金, 결제, оплат")
+    private static let paymentWords = stems(
+        "pay, paid, zahl, paiement, pago, pagam, betal, betaal, 付款, 支付, 入金, 결제, оплат")
 
     private static func meaning(plain: String) -> OrderStatus? {
         let bytes = Array(plain.utf8)
         for (status, stems) in meanings {
-            guard let (stem, place) = stems.lazy.compactMap({ stem in stem.place(in: bytes).map { (stem, $0) } }).first
+            guard
+                let (stem, index) = stems.lazy.compactMap({ stem in stem.firstIndex(in: bytes).map { (stem, $0) } })
+                    .first
             else { continue }
             // A prefix can negate the word, as in obetald, onbetaald and nezaplaceno.
-            let begin = bytes[..<place].lastIndex(of: 0x20).map { $0 + 1 } ?? 0
-            let isDenied = !stem.isWhole && prefixes.contains(String(decoding: bytes[begin..<place], as: UTF8.self))
-            return isDenied ? negated(status, plain) : status
+            let begin = bytes[..<index].lastIndex(of: 0x20).map { $0 + 1 } ?? 0
+            let isNegated =
+                !stem.isWhole && negatingPrefixes.contains(String(decoding: bytes[begin..<index], as: UTF8.self))
+            return isNegated ? negated(status, plain) : status
         }
         return nil
     }
@@ -181,10 +186,10 @@ package enum StatusWords {
     private static func negated(_ status: OrderStatus, _ plain: String) -> OrderStatus {
         let bytes = Array(plain.utf8)
         switch status {
-        case .sale, .closed: return parcels.contains { $0.stands(in: bytes) } ? .sale : .open
+        case .sale, .closed: return shippingWords.contains { $0.occurs(in: bytes) } ? .sale : .open
         case .gone, .refund, .returned, .partlyReturned: return .sale
         case .open: return .open
-        case .restored: return .restored
+        case .refundReversed: return .refundReversed
         }
     }
 
@@ -193,8 +198,8 @@ package enum StatusWords {
         "ne", "nie", "niet", "geen", "ei",
         "ikke", "ej", "inte", "не", "nem", "degil", "pas", "μη", "δεν", "לא", "غير", "لم", "khong",
     ]
-    private static let prefixes: Set<String> = ["un", "in", "im", "o", "u", "on", "ne", "nie", "не", "未", "미"]
-    private static let parcels = stems(
+    private static let negatingPrefixes: Set<String> = ["un", "in", "im", "o", "u", "on", "ne", "nie", "не", "未", "미"]
+    private static let shippingWords = stems(
         """
         ship, versend, versand, verschick, deliver, gelief, zugestell, fulfil, livre, expedi, enviad, entreg, spedit, consegn, wysl, dorucen, \
         odesl, verzond, skick, lever, sendt, kargo, отправ, достав, 发货, 發貨, 出荷, 発送, 배송, dispatch, pick, prepar
@@ -202,8 +207,8 @@ package enum StatusWords {
 
     /// Returns whether the text contains a word that means "cancelled" in any column.
     static func isCanceled(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.plain(text).utf8)
-        return canceled.contains { $0.stands(in: bytes) }
+        let bytes = Array(ColumnName.normalised(text).utf8)
+        return canceled.contains { $0.occurs(in: bytes) }
     }
 
     private static let canceled = stems(

@@ -4,71 +4,71 @@ import Model
 
 enum WrittenAmount {
     /// The properties of an amount that do not depend on knowing its decimal separator.
-    struct Look: Equatable {
-        var hasValue: Bool
+    struct Shape: Equatable {
+        var isNonzero: Bool
         /// The decimal separator, if the text proves it.
         var decimalSign: UInt8?
         /// Whether the separator could mark either thousands or decimals, as in 1.234 and 1,234.
-        var isUnclear: Bool
+        var isAmbiguous: Bool
     }
 
-    static func look(_ text: UnsafeRawBufferPointer) -> Look? {
+    static func shape(_ text: UnsafeRawBufferPointer) -> Shape? {
         guard text.count <= 40 else { return nil }
-        var (digits, since, before) = (0, 0, 0)
+        var (digits, digitsAfter, digitsBefore) = (0, 0, 0)
         var (points, commas, others) = (0, 0, 0)
         var last: UInt8 = 0
-        var hasValue = false
+        var isNonzero = false
         var startsWithZero = false
         var letters = 0
         /// The separator in an amount such as `59,-`, where the dash means zero cents.
         var beforeDash: UInt8?
-        for (at, byte) in text.enumerated() {
+        for (index, byte) in text.enumerated() {
             switch byte {
             case 0x30...0x39:
                 if digits == 0 { startsWithZero = byte == 0x30 }
-                (digits, since) = (digits + 1, since + 1)
-                if byte != 0x30 { hasValue = true }
+                (digits, digitsAfter) = (digits + 1, digitsAfter + 1)
+                if byte != 0x30 { isNonzero = true }
             case 0x2E, 0x2C:
                 // A point or comma with no digit after it, as in `Fr. 5` or `59,-`, is not counted as a separator.
-                if digits > 0, at + 1 < text.count, text[at + 1] == 0x2D { beforeDash = byte }
-                guard digits > 0, at + 1 < text.count, text[at + 1] &- 0x30 < 10 else { continue }
-                if points + commas + others == 0 { before = digits }
+                if digits > 0, index + 1 < text.count, text[index + 1] == 0x2D { beforeDash = byte }
+                guard digits > 0, index + 1 < text.count, text[index + 1] &- 0x30 < 10 else { continue }
+                if points + commas + others == 0 { digitsBefore = digits }
                 if byte == 0x2E { points += 1 } else { commas += 1 }
-                (last, since) = (byte, 0)
+                (last, digitsAfter) = (byte, 0)
             case 0x27, 0x20:
-                if digits > 0, at + 1 < text.count, text[at + 1] &- 0x30 < 10 {
-                    if points + commas + others == 0 { before = digits }
-                    (others, since) = (others + 1, 0)
+                if digits > 0, index + 1 < text.count, text[index + 1] &- 0x30 < 10 {
+                    if points + commas + others == 0 { digitsBefore = digits }
+                    (others, digitsAfter) = (others + 1, 0)
                 }
             case 0x2D, 0x28, 0x29, 0x2B:
-                if byte == 0x2D && digits > 0 && beforeDash == nil && at + 1 < text.count { return nil }
+                if byte == 0x2D && digits > 0 && beforeDash == nil && index + 1 < text.count { return nil }
             case 0x2F, 0x3A, 0x40, 0x5F, 0x23, 0x25, 0x3D: return nil
             default: letters += 1
             }
         }
         guard digits > 0, letters <= 9 else { return nil }
         if letters > 0, !isMoneyText(text) { return nil }
-        var look = Look(hasValue: hasValue, decimalSign: nil, isUnclear: false)
+        var shape = Shape(isNonzero: isNonzero, decimalSign: nil, isAmbiguous: false)
         if let beforeDash {
-            look.decimalSign = beforeDash
+            shape.decimalSign = beforeDash
         } else if points > 0 && commas > 0 {
-            look.decimalSign = last
+            shape.decimalSign = last
         } else if points + commas > 1 {
-            look.decimalSign = last == 0x2E ? 0x2C : 0x2E
+            shape.decimalSign = last == 0x2E ? 0x2C : 0x2E
         } else if points + commas == 1 {
-            if since != 3 || before > 3 || startsWithZero || others > 0 {
-                look.decimalSign = last
+            if digitsAfter != 3 || digitsBefore > 3 || startsWithZero || others > 0 {
+                shape.decimalSign = last
             } else {
-                look.isUnclear = true
+                shape.isAmbiguous = true
             }
         }
-        return look
+        return shape
     }
 
     /// Returns whether the letters in the text are a currency symbol or code.
     private static func isMoneyText(_ text: UnsafeRawBufferPointer) -> Bool {
-        do throws(AmountText.Problem) { _ = try AmountText(text, decimalSign: 0x2E) } catch {
-            return (try? AmountText(text, decimalSign: 0x2C)) != nil
+        do throws(AmountText.Problem) { _ = try AmountText(text, decimalSeparator: 0x2E) } catch {
+            return (try? AmountText(text, decimalSeparator: 0x2C)) != nil
         }
         return true
     }
@@ -79,14 +79,14 @@ struct DecimalProof {
     private(set) var points = 0
     private(set) var commas = 0
     /// The first ambiguous value, and its row number.
-    private(set) var unclear: (text: String, row: Int)?
+    private(set) var ambiguous: (text: String, row: Int)?
 
     mutating func add(_ row: Row, _ column: Int) {
         if row.isNumber(column) { return }
-        guard let look = WrittenAmount.look(row[column]) else { return }
-        if look.decimalSign == 0x2E { points += 1 }
-        if look.decimalSign == 0x2C { commas += 1 }
-        if look.isUnclear && unclear == nil { unclear = (row.text(column), row.number) }
+        guard let shape = WrittenAmount.shape(row[column]) else { return }
+        if shape.decimalSign == 0x2E { points += 1 }
+        if shape.decimalSign == 0x2C { commas += 1 }
+        if shape.isAmbiguous && ambiguous == nil { ambiguous = (row.text(column), row.number) }
     }
 
     mutating func add(_ other: DecimalProof) { (points, commas) = (points + other.points, commas + other.commas) }

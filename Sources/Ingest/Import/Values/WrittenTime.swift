@@ -14,15 +14,15 @@ struct WrittenTime: Equatable {
     var dayFirst: Int64?
     var monthFirst: Int64?
     /// The time of day in ms since midnight, or nil for a date without a time.
-    var clock: Int64?
+    var timeOfDay: Int64?
     /// The UTC offset in ms, or nil if the text specifies no zone.
     var offset: Int64?
 
     /// Whether the two readings give different valid dates.
-    var isUnclear: Bool { dayFirst != nil && monthFirst != nil && dayFirst != monthFirst }
+    var isAmbiguous: Bool { dayFirst != nil && monthFirst != nil && dayFirst != monthFirst }
 
     func day(_ order: DateOrder?) -> Int64? {
-        guard isUnclear else { return dayFirst ?? monthFirst }
+        guard isAmbiguous else { return dayFirst ?? monthFirst }
         return order == .monthFirst ? monthFirst : order == .dayFirst ? dayFirst : nil
     }
 
@@ -31,10 +31,10 @@ struct WrittenTime: Equatable {
         guard text.count >= 6, text.count <= 48 else { return nil }
         // A run of digits such as 2000011111111111 is an order number.
         if text.count == 15 || text.count == 16, text.allSatisfy({ $0 &- 0x30 < 10 }) { return nil }
-        if let known = TimeText(text) {
+        if let parsed = TimeText(text) {
             let milliseconds: Int64
-            switch known {
-            case .instant(let instant):
+            switch parsed {
+            case .timestamp(let instant):
                 let ahead = WrittenTime.offset(atEndOf: text)
                 (milliseconds, offset) = (instant + ahead, ahead)
             case .local(let local): milliseconds = local
@@ -42,16 +42,16 @@ struct WrittenTime: Equatable {
             }
             let day = CivilTime.floorDivide(milliseconds, CivilTime.millisecondsPerDay)
             (dayFirst, monthFirst) = (day, day)
-            if case .date = known { return }
-            clock = milliseconds - day * CivilTime.millisecondsPerDay
+            if case .date = parsed { return }
+            timeOfDay = milliseconds - day * CivilTime.millisecondsPerDay
             return
         }
-        var reader = TimeReader(text)
+        var reader = TimeScanner(text)
         guard reader.read() else { return nil }
         (dayFirst, monthFirst) = reader.days()
         if dayFirst == nil && monthFirst == nil { return nil }
-        clock = reader.clock
-        offset = reader.clock == nil ? nil : reader.offset
+        timeOfDay = reader.timeOfDay
+        offset = reader.timeOfDay == nil ? nil : reader.offset
     }
 
     /// Returns whether the date uses dots, as in 14.09.2025. Nearly every country that writes dates this way puts the
@@ -73,10 +73,10 @@ struct WrittenTime: Equatable {
     }
 
     /// Parses a time of day such as `19:40:12` or `7:40 PM` into ms since midnight. Returns nil for anything else.
-    static func clock(_ text: UnsafeRawBufferPointer) -> Int64? {
+    static func timeOfDay(_ text: UnsafeRawBufferPointer) -> Int64? {
         guard text.count >= 4, text.count <= 16, text.prefix(3).contains(0x3A) else { return nil }
-        var reader = TimeReader(text)
-        return reader.read() && reader.isClockAlone ? reader.clock : nil
+        var reader = TimeScanner(text)
+        return reader.read() && reader.isTimeOnly ? reader.timeOfDay : nil
     }
 
     /// Parses a numeric time: a spreadsheet's days since 1899-12-30, or seconds or ms since 1970.
@@ -103,66 +103,67 @@ struct WrittenTime: Equatable {
         let day = CivilTime.floorDivide(milliseconds, CivilTime.millisecondsPerDay)
         milliseconds -= day * CivilTime.millisecondsPerDay
         (dayFirst, monthFirst) = (day, day)
-        clock = offset == nil && milliseconds == 0 ? nil : milliseconds
+        timeOfDay = offset == nil && milliseconds == 0 ? nil : milliseconds
     }
 }
 
 /// Scans the numbers and words of a date and time, in any order.
-private struct TimeReader {
+private struct TimeScanner {
     private let text: UnsafeRawBufferPointer
-    private var at = 0
+    private var cursor = 0
     private var numbers: (Int64, Int64, Int64) = (0, 0, 0)
     private var digits: (Int, Int, Int) = (0, 0, 0)
     private var count = 0
     private var month: Int64?
     private var isAfternoon: Bool?
-    private(set) var clock: Int64?
+    private(set) var timeOfDay: Int64?
     private(set) var offset: Int64?
 
     init(_ text: UnsafeRawBufferPointer) { self.text = text }
 
-    var isClockAlone: Bool { count == 0 && month == nil }
+    var isTimeOnly: Bool { count == 0 && month == nil }
 
     mutating func read() -> Bool {
-        while at < text.count {
-            let byte = text[at]
+        while cursor < text.count {
+            let byte = text[cursor]
             let isRead: Bool
             switch byte {
             case 0x30...0x39: isRead = readNumber()
-            case 0x2B where clock != nil, 0x2D where clock != nil && (count == 3 || month != nil): isRead = readOffset()
-            case 0x20, 0x2C, 0x2D, 0x2E, 0x2F, 0x09, 0x28, 0x29, 0x3B, 0x27: (isRead, at) = (true, at + 1)
+            case 0x2B where timeOfDay != nil, 0x2D where timeOfDay != nil && (count == 3 || month != nil):
+                isRead = readOffset()
+            case 0x20, 0x2C, 0x2D, 0x2E, 0x2F, 0x09, 0x28, 0x29, 0x3B, 0x27: (isRead, cursor) = (true, cursor + 1)
             case 0x41...0x5A, 0x61...0x7A, 0x80...: isRead = readWord()
             default: isRead = false
             }
             if !isRead { return false }
         }
-        if let isAfternoon, let written = clock {
+        if let isAfternoon, let written = timeOfDay {
             let hour = written / 3_600_000
             guard hour <= 12 else { return isAfternoon }
-            clock = written + (isAfternoon ? (hour == 12 ? 0 : 12) : hour == 12 ? -12 : 0) * 3_600_000
+            timeOfDay = written + (isAfternoon ? (hour == 12 ? 0 : 12) : hour == 12 ? -12 : 0) * 3_600_000
         }
         return true
     }
 
     private mutating func number() -> (value: Int64, digits: Int) {
-        let start = at
+        let start = cursor
         var value: Int64 = 0
-        while at < text.count, text[at] &- 0x30 < 10, at - start < 9 {
-            value = value * 10 + Int64(text[at] &- 0x30)
-            at += 1
+        while cursor < text.count, text[cursor] &- 0x30 < 10, cursor - start < 9 {
+            value = value * 10 + Int64(text[cursor] &- 0x30)
+            cursor += 1
         }
-        return (value, at - start)
+        return (value, cursor - start)
     }
 
     private mutating func readNumber() -> Bool {
         let (value, width) = number()
-        if at < text.count, text[at] == 0x3A, clock == nil { return readClock(value) }
+        if cursor < text.count, text[cursor] == 0x3A, timeOfDay == nil { return readTimeOfDay(value) }
         // After a complete date, 15.05 and 15h05 are times of day, as in 14/01/2025 15.05.
         let hasDay = count == 3 || month != nil && count == 2
-        if hasDay, clock == nil, at + 2 < text.count, text[at] == 0x2E || text[at] | 0x20 == 0x68,
-            text[at + 1] &- 0x30 < 10, text[at + 2] &- 0x30 < 10
+        if hasDay, timeOfDay == nil, cursor + 2 < text.count, text[cursor] == 0x2E || text[cursor] | 0x20 == 0x68,
+            text[cursor + 1] &- 0x30 < 10, text[cursor + 2] &- 0x30 < 10
         {
-            return readClock(value)
+            return readTimeOfDay(value)
         }
         guard width <= 4, count < 3 else { return false }
         switch count {
@@ -174,68 +175,72 @@ private struct TimeReader {
         return true
     }
 
-    private mutating func readClock(_ hour: Int64) -> Bool {
-        at += 1
+    private mutating func readTimeOfDay(_ hour: Int64) -> Bool {
+        cursor += 1
         let minute = number()
         guard hour <= 24, minute.digits == 2, minute.value <= 59 else { return false }
         var milliseconds = (hour * 60 + minute.value) * 60_000
-        if at < text.count, text[at] == 0x3A {
-            at += 1
+        if cursor < text.count, text[cursor] == 0x3A {
+            cursor += 1
             let second = number()
             guard second.digits == 2, second.value <= 60 else { return false }
             milliseconds += second.value * 1_000
-            if at + 1 < text.count, text[at] == 0x2E || text[at] == 0x2C, text[at + 1] &- 0x30 < 10 {
-                at += 1
+            if cursor + 1 < text.count, text[cursor] == 0x2E || text[cursor] == 0x2C, text[cursor + 1] &- 0x30 < 10 {
+                cursor += 1
                 var fraction = number()
                 while fraction.digits > 3 { fraction = (fraction.value / 10, fraction.digits - 1) }
                 while fraction.digits < 3 { fraction = (fraction.value * 10, fraction.digits + 1) }
                 milliseconds += fraction.value
             }
         }
-        clock = milliseconds
+        timeOfDay = milliseconds
         return true
     }
 
     private mutating func readOffset() -> Bool {
-        let isBehind = text[at] == 0x2D
-        at += 1
+        let isNegative = text[cursor] == 0x2D
+        cursor += 1
         var (value, width) = number()
         guard width > 0 else { return true }
         if width <= 2 {
             value *= 100
-            if at < text.count, text[at] == 0x3A {
-                at += 1
+            if cursor < text.count, text[cursor] == 0x3A {
+                cursor += 1
                 value += number().value
             }
         }
         let milliseconds = (value / 100 * 60 + value % 100) * 60_000
         guard value <= 1_400 else { return false }
-        offset = (offset ?? 0) + (isBehind ? -milliseconds : milliseconds)
+        offset = (offset ?? 0) + (isNegative ? -milliseconds : milliseconds)
         return true
     }
 
     private mutating func readWord() -> Bool {
-        let start = at
-        while at < text.count, text[at] >= 0x80 || (text[at] | 0x20) >= 0x61 && (text[at] | 0x20) <= 0x7A { at += 1 }
-        let word = ColumnName.plain(String(decoding: text[start..<at], as: UTF8.self))
+        let start = cursor
+        while cursor < text.count,
+            text[cursor] >= 0x80 || (text[cursor] | 0x20) >= 0x61 && (text[cursor] | 0x20) <= 0x7A
+        { cursor += 1 }
+        let word = ColumnName.normalised(String(decoding: text[start..<cursor], as: UTF8.self))
         if month == nil, let found = TimeWords.month(word) {
             month = found
-        } else if let half = TimeWords.halves[word] ?? (clock == nil ? nil : TimeWords.halvesBehind[word]) {
-            isAfternoon = half
+        } else if let meridiem = TimeWords.meridiems[word]
+            ?? (timeOfDay == nil ? nil : TimeWords.trailingMeridiems[word])
+        {
+            isAfternoon = meridiem
         } else if word == "a" || word == "p", let end = endOfMeridiem() {
-            (isAfternoon, at) = (word == "p", end)
+            (isAfternoon, cursor) = (word == "p", end)
         } else if let hours = TimeWords.zones[word] {
             offset = Int64(hours * 3_600_000)
         } else {
-            return TimeWords.others.contains(word)
+            return TimeWords.fillerWords.contains(word)
         }
         return true
     }
 
     /// Returns the index after the m in `p.m.` or `p. m.`.
     private func endOfMeridiem() -> Int? {
-        guard at < text.count, text[at] == 0x2E else { return nil }
-        var next = at + 1
+        guard cursor < text.count, text[cursor] == 0x2E else { return nil }
+        var next = cursor + 1
         // A non-breaking space is the two bytes C2 A0.
         while next < text.count, text[next] == 0x20 || text[next] == 0xC2 || text[next] == 0xA0 { next += 1 }
         return next < text.count && text[next] | 0x20 == 0x6D ? next + 1 : nil
@@ -277,7 +282,7 @@ enum TimeWords {
 
     /// Recognises a month name in free text. It accepts `Nov`, `Sept` and `November`, but not `Marketing`.
     static func month(named text: String) -> Int64? {
-        let word = ColumnName.plain(text)
+        let word = ColumnName.normalised(text)
         return word.count >= 3 && (word.count <= 4 || names.contains(word)) ? month(word) : nil
     }
 
@@ -296,19 +301,19 @@ enum TimeWords {
             "sep set wrz eyl сен", "oct okt ott out paz eki окт", "nov lis kas ноя", "dec dez dic des gru ara дек",
         ]
         var months: [String: Int64] = [:]
-        for (place, words) in names.enumerated() {
-            for word in words.split(separator: " ") { months[String(word)] = Int64(place + 1) }
+        for (index, words) in names.enumerated() {
+            for word in words.split(separator: " ") { months[String(word)] = Int64(index + 1) }
         }
         return months
     }()
 
     /// Words for AM and PM. The value is true for PM.
-    fileprivate static let halves: [String: Bool] = [
+    fileprivate static let meridiems: [String: Bool] = [
         "am": false, "pm": true, "上午": false, "下午": true, "午前": false, "午後": true, "오전": false, "오후": true, "晚上": true,
     ]
 
     /// Words that mean AM or PM only after a time. Before one, "Sa" means Saturday.
-    fileprivate static let halvesBehind: [String: Bool] = ["sa": false, "ch": true, "ص": false, "م": true]
+    fileprivate static let trailingMeridiems: [String: Bool] = ["sa": false, "ch": true, "ص": false, "م": true]
 
     /// UTC offsets in hours. CST and IST can each mean three zones, so such a time is treated as having no zone.
     fileprivate static let zones: [String: Int] = [
@@ -319,7 +324,7 @@ enum TimeWords {
         "sgt": 8, "aest": 10, "aedt": 11,
     ]
 
-    fileprivate static let others: Set<String> = [
+    fileprivate static let fillerWords: Set<String> = [
         "t", "at", "hs", "h", "hrs", "ore", "uur", "klo", "kl", "las", "as", "alle", "um", "uhr", "de", "del", "den",
         "le", "of", "th", "st", "nd", "rd", "年", "月", "日", "년", "월", "일",
         "cst", "ist",

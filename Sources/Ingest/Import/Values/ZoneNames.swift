@@ -2,7 +2,7 @@
 
 enum ZoneNames {
     /// Returns the tzdata name for `text`, or `text` itself if it is not in the table.
-    static func known(_ text: String) -> String { names[text] ?? text }
+    static func canonical(_ text: String) -> String { names[text] ?? text }
 
     /// The zone names of Ruby on Rails, which many shops display, and of Windows.
     private static let names: [String: String] = [

@@ -14,10 +14,10 @@ package final class AvroReader {
     /// Appends the JSON for one value, which must occupy all of `bytes`. On failure, any partial output stays in the
     /// buffer.
     package func json(_ bytes: UnsafeRawBufferPointer, into text: ByteBuffer) throws(AvroFailure) {
-        var walk = AvroWalk(schema: schema, bytes: bytes, text: text)
-        try walk.value(schema.root, depth: 1)
-        if walk.at != bytes.count {
-            throw AvroFailure("\(bytes.count - walk.at) bytes remain after the value")
+        var decoder = AvroDecoder(schema: schema, bytes: bytes, text: text)
+        try decoder.value(schema.root, depth: 1)
+        if decoder.cursor != bytes.count {
+            throw AvroFailure("\(bytes.count - decoder.cursor) bytes remain after the value")
         }
     }
 }
@@ -47,51 +47,51 @@ private final class AvroTable {
 }
 
 /// The state of decoding one value.
-private struct AvroWalk {
+private struct AvroDecoder {
     let types: UnsafePointer<AvroSchema.AvroType>
     let parts: UnsafePointer<AvroSchema.Part>
     let names: UnsafePointer<UInt8>
     let bytes: UnsafeRawBufferPointer
     let text: ByteBuffer
-    var at = 0
+    var cursor = 0
     /// The size limit of the output. Without it, array items that occupy no bytes could exhaust memory.
-    private let mostText: Int
+    private let maxOutputBytes: Int
     /// The output bytes allowed per input byte. A one-byte boolean may have a field name of 30 bytes.
-    private static let mostGrowth = 32
+    private static let maxExpansion = 32
 
     /// The caller must keep `schema` alive.
     init(schema: AvroTable, bytes: UnsafeRawBufferPointer, text: ByteBuffer) {
         (types, parts, names) = (UnsafePointer(schema.types), UnsafePointer(schema.parts), UnsafePointer(schema.names))
         (self.bytes, self.text) = (bytes, text)
-        mostText = text.count + Limits.avroTextBytes + AvroWalk.mostGrowth * bytes.count
+        maxOutputBytes = text.count + Limits.avroTextBytes + AvroDecoder.maxExpansion * bytes.count
     }
 
-    mutating func value(_ number: Int, depth: Int) throws(AvroFailure) {
-        let type = types + number
-        if text.count > mostText {
+    mutating func value(_ typeIndex: Int, depth: Int) throws(AvroFailure) {
+        let type = types + typeIndex
+        if text.count > maxOutputBytes {
             throw AvroFailure("the decoded value is too large for \(bytes.count) bytes of input")
         }
         switch type.pointee.form {
         case .null: text.append(contentsOf: "null")
         case .boolean: text.append(contentsOf: try take(1)[0] == 0 ? "false" : "true")
-        case .int, .long: text.appendDecimal(try whole(type))
-        case .float: real(Float(bitPattern: try four()))
-        case .double: real(Double(bitPattern: try eight()))
-        case .bytes: base64(try counted())
-        case .string: try string(try counted())
+        case .int, .long: text.appendDecimal(try readInteger(type))
+        case .float: appendFloat(Float(bitPattern: try readUInt32()))
+        case .double: appendFloat(Double(bitPattern: try readUInt64()))
+        case .bytes: base64(try readLengthPrefixed())
+        case .string: try string(try readLengthPrefixed())
         case .fixed: base64(try take(type.pointee.size))
         case .enumeration: append(parts[try choice(type)].name)
         case .array: try items(type, depth)
         case .map: try entries(type, depth)
         case .union: try value(parts[try choice(type)].type, depth: depth)
         case .record: try record(type, depth)
-        case .date, .timeOfDay, .instant, .localTime: time(try whole(type), type.pointee)
-        case .decimal: decimal(try counted(), type.pointee.scale)
+        case .date, .timeOfDay, .timestamp, .localTime: time(try readInteger(type), type.pointee)
+        case .decimal: decimal(try readLengthPrefixed(), type.pointee.scale)
         case .fixedDecimal: decimal(try take(type.pointee.size), type.pointee.scale)
         case .bigDecimal: try bigDecimal()
         case .variableDecimal:
-            let scale = try whole(types + parts[type.pointee.parts.lowerBound].type)
-            decimal(try counted(), Int(scale))
+            let scale = try readInteger(types + parts[type.pointee.parts.lowerBound].type)
+            decimal(try readLengthPrefixed(), Int(scale))
         case .fixedUUID: uuid(try take(16))
         }
     }
@@ -99,7 +99,7 @@ private struct AvroWalk {
 
 // MARK: Complex types
 
-extension AvroWalk {
+extension AvroDecoder {
     private typealias TypePointer = UnsafePointer<AvroSchema.AvroType>
 
     private func deeper(_ depth: Int) throws(AvroFailure) -> Int {
@@ -111,13 +111,13 @@ extension AvroWalk {
         let inner = try deeper(depth)
         text.append(UInt8(ascii: "{"))
         let fields = type.pointee.parts
-        for place in fields {
-            let field = parts + place
-            if place > fields.lowerBound { text.append(UInt8(ascii: ",")) }
+        for index in fields {
+            let field = parts + index
+            if index > fields.lowerBound { text.append(UInt8(ascii: ",")) }
             append(field.pointee.name)
             text.append(UInt8(ascii: ":"))
             do throws(AvroFailure) { try value(field.pointee.type, depth: inner) } catch {
-                throw error.inside("/" + name(field.pointee.name))
+                throw error.prefixed("/" + name(field.pointee.name))
             }
         }
         text.append(UInt8(ascii: "}"))
@@ -128,7 +128,7 @@ extension AvroWalk {
         let item = parts[type.pointee.parts.lowerBound].type
         text.append(UInt8(ascii: "["))
         var isFirst = true
-        while let count = try block() {
+        while let count = try readBlockCount() {
             for _ in 0..<count {
                 if !isFirst { text.append(UInt8(ascii: ",")) }
                 isFirst = false
@@ -143,11 +143,11 @@ extension AvroWalk {
         let item = parts[type.pointee.parts.lowerBound].type
         text.append(UInt8(ascii: "{"))
         var isFirst = true
-        while let count = try block() {
+        while let count = try readBlockCount() {
             for _ in 0..<count {
                 if !isFirst { text.append(UInt8(ascii: ",")) }
                 isFirst = false
-                try string(try counted())
+                try string(try readLengthPrefixed())
                 text.append(UInt8(ascii: ":"))
                 try value(item, depth: inner)
             }
@@ -157,14 +157,14 @@ extension AvroWalk {
 
     /// Returns the number of items in the next block, or nil after the last block. A negative count is followed by the
     /// block's size in bytes, which is only needed to skip the block.
-    private mutating func block() throws(AvroFailure) -> UInt64? {
-        let count = try long()
-        if count < 0 { _ = try long() }
+    private mutating func readBlockCount() throws(AvroFailure) -> UInt64? {
+        let count = try readLong()
+        if count < 0 { _ = try readLong() }
         return count == 0 ? nil : count.magnitude
     }
 
     private mutating func choice(_ type: TypePointer) throws(AvroFailure) -> Int {
-        let choice = try long()
+        let choice = try readLong()
         let choices = type.pointee.parts
         guard choice >= 0, choice < choices.count else {
             throw AvroFailure("union or enum index \(choice) is out of range for \(choices.count) choices")
@@ -175,29 +175,29 @@ extension AvroWalk {
 
 // MARK: Bytes
 
-extension AvroWalk {
+extension AvroDecoder {
     private mutating func take(_ count: Int) throws(AvroFailure) -> UnsafeRawBufferPointer {
-        guard count <= bytes.count - at else { throw AvroFailure("the value is truncated") }
-        defer { at += count }
-        return UnsafeRawBufferPointer(rebasing: bytes[at..<at + count])
+        guard count <= bytes.count - cursor else { throw AvroFailure("the value is truncated") }
+        defer { cursor += count }
+        return UnsafeRawBufferPointer(rebasing: bytes[cursor..<cursor + count])
     }
 
-    private mutating func counted() throws(AvroFailure) -> UnsafeRawBufferPointer {
-        let count = try long()
+    private mutating func readLengthPrefixed() throws(AvroFailure) -> UnsafeRawBufferPointer {
+        let count = try readLong()
         guard count >= 0 else { throw AvroFailure("its length is negative") }
         return try take(Int(count))
     }
 
-    private mutating func four() throws(AvroFailure) -> UInt32 {
+    private mutating func readUInt32() throws(AvroFailure) -> UInt32 {
         UInt32(littleEndian: try take(4).loadUnaligned(as: UInt32.self))
     }
 
-    private mutating func eight() throws(AvroFailure) -> UInt64 {
+    private mutating func readUInt64() throws(AvroFailure) -> UInt64 {
         UInt64(littleEndian: try take(8).loadUnaligned(as: UInt64.self))
     }
 
-    private mutating func whole(_ type: TypePointer) throws(AvroFailure) -> Int64 {
-        let value = try long()
+    private mutating func readInteger(_ type: TypePointer) throws(AvroFailure) -> Int64 {
+        let value = try readLong()
         guard type.pointee.isLong || Int32(exactly: value) != nil else {
             throw AvroFailure("\(value) does not fit in an int")
         }
@@ -206,18 +206,18 @@ extension AvroWalk {
 
     /// Reads a zigzag varint. Each byte holds seven bits, least significant first, and the lowest bit of the result is
     /// the sign.
-    private mutating func long() throws(AvroFailure) -> Int64 {
+    private mutating func readLong() throws(AvroFailure) -> Int64 {
         // Most values fit in one byte.
-        if at < bytes.count, bytes[at] < 0x80 {
-            let byte = Int64(bytes[at])
-            at += 1
+        if cursor < bytes.count, bytes[cursor] < 0x80 {
+            let byte = Int64(bytes[cursor])
+            cursor += 1
             return byte >> 1 ^ -(byte & 1)
         }
         var value: UInt64 = 0
         var shift: UInt64 = 0
-        while at < bytes.count {
-            let byte = bytes[at]
-            at += 1
+        while cursor < bytes.count {
+            let byte = bytes[cursor]
+            cursor += 1
             if shift == 63 && byte > 1 { throw AvroFailure("a number is longer than 64 bits") }
             value |= UInt64(byte & 0x7F) << shift
             if byte < 0x80 { return Int64(bitPattern: value >> 1) ^ -Int64(bitPattern: value & 1) }
@@ -229,7 +229,7 @@ extension AvroWalk {
 
 // MARK: JSON
 
-extension AvroWalk {
+extension AvroDecoder {
     private func append(_ name: Range<Int>) {
         text.append(contentsOf: UnsafeRawBufferPointer(start: names + name.lowerBound, count: name.count))
     }
@@ -240,28 +240,28 @@ extension AvroWalk {
     }
 
     private func string(_ value: UnsafeRawBufferPointer) throws(AvroFailure) {
-        guard AvroWalk.isASCII(value) || String(validating: value, as: UTF8.self) != nil else {
+        guard AvroDecoder.isASCII(value) || String(validating: value, as: UTF8.self) != nil else {
             throw AvroFailure("the string is not valid UTF-8")
         }
         text.appendJSON(value)
     }
 
     private static func isASCII(_ text: UnsafeRawBufferPointer) -> Bool {
-        var (at, all) = (0, UInt64(0))
-        while at + 8 <= text.count {
-            all |= text.loadUnaligned(fromByteOffset: at, as: UInt64.self)
-            at += 8
+        var (cursor, all) = (0, UInt64(0))
+        while cursor + 8 <= text.count {
+            all |= text.loadUnaligned(fromByteOffset: cursor, as: UInt64.self)
+            cursor += 8
         }
-        while at < text.count {
-            all |= UInt64(text[at])
-            at += 1
+        while cursor < text.count {
+            all |= UInt64(text[cursor])
+            cursor += 1
         }
         return all & 0x8080_8080_8080_8080 == 0
     }
 
     /// Appends the shortest digits that round-trip. NaN and infinity are written as strings, because JSON has no
     /// numbers for them.
-    private func real<Number: BinaryFloatingPoint & LosslessStringConvertible>(_ value: Number) {
+    private func appendFloat<Number: BinaryFloatingPoint & LosslessStringConvertible>(_ value: Number) {
         if value.isFinite { text.append(text: value.description) } else { text.appendJSON(value.description) }
     }
 
@@ -273,20 +273,20 @@ extension AvroWalk {
 
     private func uuid(_ value: UnsafeRawBufferPointer) {
         text.append(UInt8(ascii: "\""))
-        for (place, byte) in value.enumerated() {
-            if [4, 6, 8, 10].contains(place) { text.append(UInt8(ascii: "-")) }
+        for (index, byte) in value.enumerated() {
+            if [4, 6, 8, 10].contains(index) { text.append(UInt8(ascii: "-")) }
             text.appendHexadecimal(byte)
         }
         text.append(UInt8(ascii: "\""))
     }
 
     private mutating func bigDecimal() throws(AvroFailure) {
-        let whole = try counted()
-        let end = at
-        at -= whole.count
-        let number = try counted()
-        let scale = try long()
-        if at != end { throw AvroFailure("its length is wrong") }
+        let encoded = try readLengthPrefixed()
+        let end = cursor
+        cursor -= encoded.count
+        let number = try readLengthPrefixed()
+        let scale = try readLong()
+        if cursor != end { throw AvroFailure("its length is wrong") }
         decimal(number, Int(scale))
     }
 
@@ -301,17 +301,17 @@ extension AvroWalk {
         case .date:
             // The day count is a 32-bit int, so converting it to milliseconds cannot overflow.
             CivilTime.append(value * CivilTime.millisecondsPerDay, to: text)
-            text.cut(to: text.count - "T00:00:00.000Z".utf8.count)
+            text.truncate(to: text.count - "T00:00:00.000Z".utf8.count)
         case .timeOfDay:
-            let seconds = Int64(value.magnitude / UInt64(type.perSecond) % 86_400)
+            let seconds = Int64(value.magnitude / UInt64(type.unitsPerSecond) % 86_400)
             text.appendDecimal(seconds / 3_600, digits: 2)
             text.append(UInt8(ascii: ":"))
             text.appendDecimal(seconds / 60 % 60, digits: 2)
             text.append(UInt8(ascii: ":"))
             text.appendDecimal(seconds % 60, digits: 2)
         default:
-            CivilTime.append(CivilTime.floorDivide(value, type.perSecond / 1_000), to: text)
-            if type.form == .localTime { text.cut(to: text.count - 1) }
+            CivilTime.append(CivilTime.floorDivide(value, type.unitsPerSecond / 1_000), to: text)
+            if type.form == .localTime { text.truncate(to: text.count - 1) }
         }
         text.append(UInt8(ascii: "\""))
     }

@@ -2,10 +2,10 @@
 
 /// Looks up schemas by id. Implementations cache the results.
 package protocol SchemaSource: AnyObject {
-    func schema(_ id: UInt32) -> SchemaAnswer
+    func schema(_ id: UInt32) -> SchemaLookup
 }
 
-package enum SchemaAnswer: Equatable, Sendable {
+package enum SchemaLookup: Equatable, Sendable {
     case schema(RegisteredSchema)
     /// The schema does not exist, so the record is rejected.
     case unknown

@@ -15,27 +15,27 @@ extension FieldReader {
         }
     }
 
-    func currency(_ rule: Rule) throws(Rejection) -> Currency {
+    func currency(_ rule: MappingRule) throws(Rejection) -> Currency {
         for source in rule.sources(.currency) {
             let text: String
             switch source {
             case .at(let path, _):
                 guard let scalar = scalar(path) else { continue }
-                guard scalar.kind == .text else { throw wrong(rule, .currency, "a currency code, such as EUR") }
+                guard scalar.kind == .text else { throw invalid(rule, .currency, "a currency code, such as EUR") }
                 text = String(decoding: scalar.bytes.trimmed, as: UTF8.self)
             case .constant(let constant): text = constant
             default: continue
             }
-            let codes = CurrencySigns.currencies(text) ?? []
+            let codes = CurrencySymbols.currencies(text) ?? []
             guard let code = codes.count == 1 ? codes[0] : codes.first(where: { $0 == money.currency }) else {
-                throw wrong(rule, .currency, "a currency code, such as EUR")
+                throw invalid(rule, .currency, "a currency code, such as EUR")
             }
-            return try known(code)
+            return try knownCurrency(code)
         }
         return Currency()
     }
 
-    private func known(_ code: String) throws(Rejection) -> Currency {
+    private func knownCurrency(_ code: String) throws(Rejection) -> Currency {
         let currency = Currency(code: code)
         if currency.exponent(money) == nil { throw Rejection(unknownCurrency: code, money) }
         return currency
@@ -43,16 +43,16 @@ extension FieldReader {
 
     /// Appends an amount in the format of native events, without a sign, and returns its range. Returns nil if there is
     /// no amount. If the amount's string names a currency, this sets `currency`.
-    func amount(_ rule: Rule, _ field: Field, _ currency: inout Currency) throws(Rejection) -> Range<Int>? {
+    func amount(_ rule: MappingRule, _ field: Field, _ currency: inout Currency) throws(Rejection) -> Range<Int>? {
         for source in rule.sources(field) {
             let amount: Decimal?
             switch source {
-            case .at(let path, let reading):
+            case .at(let path, let options):
                 guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
-                amount = try number(scalar, reading, rule, field, &currency)
+                amount = try number(scalar, options, rule, field, &currency)
             case .constant(let text): amount = try? Decimal(text)
-            case .sum(let paths, let times, let reading):
-                amount = try sum(paths, times, reading, rule, field, &currency)
+            case .sum(let paths, let times, let options):
+                amount = try sum(paths, times, options, rule, field, &currency)
             default: continue
             }
             if let amount { return try append(amount, rule, field, currency) }
@@ -61,67 +61,70 @@ extension FieldReader {
     }
 
     private func append(
-        _ amount: Decimal, _ rule: Rule, _ field: Field, _ currency: Currency
+        _ amount: Decimal, _ rule: MappingRule, _ field: Field, _ currency: Currency
     ) throws(Rejection) -> Range<Int> {
         if amount.coefficient < 0 && field == .amount && rule.kind != .refund {
             throw Rejection(.negativeAmount, field: field.name)
         }
         // A refund's order may have been paid in a currency with more decimal places than the base currency.
-        let isOpen = currency.code == nil && rule.kind == .refund && !money.rates.isEmpty
-        let places = isOpen ? min(max(amount.scale, 0), Decimal.mostPlaces) : currency.exponent(money) ?? 0
-        let start = texts.count
+        let isCurrencyUnknown = currency.code == nil && rule.kind == .refund && !money.rates.isEmpty
+        let decimalPlaces =
+            isCurrencyUnknown ? min(max(amount.scale, 0), Decimal.maxPlaces) : currency.exponent(money) ?? 0
+        let start = buffer.count
         do throws(Decimal.MoneyFailure) {
-            let units = try amount.minorUnits(exponent: places)
+            let units = try amount.minorUnits(exponent: decimalPlaces)
             guard units.magnitude <= UInt64(Limits.amountMinorUnits) else { throw .outOfRange }
-            texts.appendDecimal(abs(units), places: places)
+            buffer.appendDecimal(abs(units), places: decimalPlaces)
         } catch {
             throw Rejection(error == .tooManyDigits ? .tooManyDigits : .amountOutOfRange, field: field.name)
         }
-        return start..<texts.count
+        return start..<buffer.count
     }
 
     /// Returns the amount in major units of the currency.
     private func number(
-        _ scalar: Scalar, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field, _ currency: inout Currency
+        _ scalar: Scalar, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field,
+        _ currency: inout Currency
     ) throws(Rejection) -> Decimal {
         var amount: Decimal
         if scalar.kind == .number {
             do throws(Decimal.Failure) { amount = try Decimal(scalar.bytes) } catch {
                 throw Rejection(.amountOutOfRange, field: field.name)
             }
-        } else if let binary = binary(scalar, reading) {
+        } else if let binary = binary(scalar, options) {
             guard let binary = binary.value else { throw Rejection(.amountOutOfRange, field: field.name) }
             return binary
         } else {
-            amount = try written(scalar.bytes, reading, rule, field, &currency)
+            amount = try written(scalar.bytes, options, rule, field, &currency)
         }
-        amount = amount.withoutNoise
-        if reading.isMinor {
+        amount = amount.withoutFloatNoise
+        if options.isMinor {
             let code = currency.code ?? money.currency
-            amount.scale += reading.digits[code] ?? currency.exponent(money) ?? 0
+            amount.scale += options.digits[code] ?? currency.exponent(money) ?? 0
         }
         return amount
     }
 
     private func written(
-        _ bytes: UnsafeRawBufferPointer, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field,
+        _ bytes: UnsafeRawBufferPointer, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal {
         let text: AmountText
         let named = currency
         do throws(AmountText.Problem) {
-            text = try AmountText(bytes, decimalSign: reading.decimalSign) { digits(named, $0) }
+            text = try AmountText(bytes, decimalSeparator: options.decimalSeparator) { digits(named, $0) }
         } catch {
             let shown = String(decoding: bytes.prefix(32), as: UTF8.self)
             switch error {
             case .noAmount:
                 // Connectors encode decimals as base64, which only a schema could confirm.
                 let hint =
-                    PackedText.bytes(ofBase64: bytes) == nil
+                    EmbeddedDocument.bytes(ofBase64: bytes) == nil
                     ? "" : "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }"
-                throw wrong(rule, field, "an amount such as 12.50, but found '\(shown)'\(hint)")
+                throw invalid(rule, field, "an amount such as 12.50, but found '\(shown)'\(hint)")
             case .ambiguous:
-                throw wrong(rule, field, "an amount, but '\(shown)' is ambiguous: set decimal: \",\" or decimal: \".\"")
+                throw invalid(
+                    rule, field, "an amount, but '\(shown)' is ambiguous: set decimal: \",\" or decimal: \".\"")
             case .tooLarge: throw Rejection(.amountOutOfRange, field: field.name)
             }
         }
@@ -129,37 +132,40 @@ extension FieldReader {
         if currency.code == nil {
             let base = text.currencies.first { $0 == money.currency }
             guard let code = base ?? (text.currencies.count == 1 ? text.currencies[0] : nil) else {
-                throw wrong(rule, field, "an amount whose currency is clear")
+                throw invalid(rule, field, "an amount whose currency is clear")
             }
-            currency = try known(code)
+            currency = try knownCurrency(code)
         } else if let code = currency.code, !text.currencies.contains(code) {
-            throw wrong(rule, field, "an amount in \(code), but found \(text.currencies[0])")
+            throw invalid(rule, field, "an amount in \(code), but found \(text.currencies[0])")
         }
         return text.number
     }
 
     /// Returns the currency's number of decimal places. `candidates` are the currencies that the amount's string may
     /// refer to.
-    private func digits(_ currency: Currency, _ signs: [String]) -> Int? {
-        if currency.code != nil || signs.isEmpty || signs.contains(money.currency) { return currency.exponent(money) }
-        return signs.count == 1 ? Currencies.exponent(signs[0]) : nil
+    private func digits(_ currency: Currency, _ candidates: [String]) -> Int? {
+        if currency.code != nil || candidates.isEmpty || candidates.contains(money.currency) {
+            return currency.exponent(money)
+        }
+        return candidates.count == 1 ? Currencies.exponent(candidates[0]) : nil
     }
 
     /// Decodes a big-endian two's complement integer from base64. Returns nil if the scalar is something else. The
     /// inner value is nil if the number is too large.
-    func binary(_ scalar: Scalar, _ reading: SourceMapping.Reading) -> (value: Decimal?, Void)? {
-        var scale = reading.decimalScale
-        if case .decimal(let written) = scalar.meaning { scale = written }
-        guard let scale, let bytes = PackedText.bytes(ofBase64: scalar.bytes) else { return nil }
+    func binary(_ scalar: Scalar, _ options: SourceMapping.ReadOptions) -> (value: Decimal?, Void)? {
+        var scale = options.decimalScale
+        if case .decimal(let written) = scalar.logicalType { scale = written }
+        guard let scale, let bytes = EmbeddedDocument.bytes(ofBase64: scalar.bytes) else { return nil }
         if bytes.isEmpty { return (Decimal(coefficient: 0, scale: 0), ()) }
         let digits = ByteBuffer()
         guard bytes.withUnsafeBytes({ BinaryDecimal.append($0, scale: scale, to: digits) }) else { return (nil, ()) }
-        return ((try? Decimal(UnsafeRawBufferPointer(digits.bytes)))?.withoutZeros, ())
+        return ((try? Decimal(UnsafeRawBufferPointer(digits.bytes)))?.withoutTrailingZeros, ())
     }
 
     /// Returns the sum over all paths, or nil if none of them has anything to add.
     private func sum(
-        _ paths: [RecordPath], _ times: Name?, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field,
+        _ paths: [RecordPath], _ times: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
+        _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal? {
         var sum: Decimal?
@@ -167,15 +173,15 @@ extension FieldReader {
             let part: Decimal?
             if path.isSingle && times == nil {
                 guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
-                part = try number(scalar, reading, rule, field, &currency)
+                part = try number(scalar, options, rule, field, &currency)
             } else {
-                part = try self.sum(path, times, reading, rule, field, &currency)
+                part = try self.sum(path, times, options, rule, field, &currency)
             }
             guard let part else { continue }
-            guard let whole = (sum ?? Decimal(coefficient: 0, scale: 0)).adding(part) else {
+            guard let total = (sum ?? Decimal(coefficient: 0, scale: 0)).adding(part) else {
                 throw Rejection(.amountOutOfRange, field: field.name)
             }
-            sum = whole
+            sum = total
         }
         return sum
     }
@@ -183,41 +189,42 @@ extension FieldReader {
     /// Returns the sum over one path. The result is nil if there are no elements, and 0 if no element matches the
     /// path's filters.
     private func sum(
-        _ path: RecordPath, _ times: Name?, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field,
+        _ path: RecordPath, _ times: MemberName?, _ options: SourceMapping.ReadOptions, _ rule: MappingRule,
+        _ field: Field,
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal? {
         var sum = Decimal(coefficient: 0, scale: 0)
-        guard let (holders, name) = path.parent else {
+        guard let (parents, name) = path.parent else {
             for found in view.all(path, in: item) {
-                guard let scalar = view.scalar(found) else { throw wrong(rule, field, "a number in every element") }
-                let part = try number(scalar, reading, rule, field, &currency)
-                guard let whole = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
-                sum = whole
+                guard let scalar = view.scalar(found) else { throw invalid(rule, field, "a number in every element") }
+                let part = try number(scalar, options, rule, field, &currency)
+                guard let total = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
+                sum = total
             }
             return sum.coefficient == 0 && !view.hasElements(path, in: item) ? nil : sum
         }
-        let found = view.all(holders, in: item)
-        if found.isEmpty { return view.hasElements(holders, in: item) ? sum : nil }
-        for holder in found {
-            guard let value = view.member(name, of: holder) else {
-                throw wrong(rule, field, "a number in every element")
+        let found = view.all(parents, in: item)
+        if found.isEmpty { return view.hasElements(parents, in: item) ? sum : nil }
+        for parent in found {
+            guard let value = view.member(name, of: parent) else {
+                throw invalid(rule, field, "a number in every element")
             }
             guard let scalar = view.scalar(value) else {
                 if value.node.isNull { continue }
-                throw wrong(rule, field, "a number in every element")
+                throw invalid(rule, field, "a number in every element")
             }
-            var part = try number(scalar, reading, rule, field, &currency)
-            if let times, let count = view.member(times, of: holder).flatMap(view.scalar) {
+            var part = try number(scalar, options, rule, field, &currency)
+            if let times, let count = view.member(times, of: parent).flatMap(view.scalar) {
                 guard let count = try? Decimal(count.bytes) else {
-                    throw wrong(rule, field, "a numeric quantity in every element")
+                    throw invalid(rule, field, "a numeric quantity in every element")
                 }
-                guard let product = part.multiplied(by: count.withoutNoise) else {
+                guard let product = part.multiplied(by: count.withoutFloatNoise) else {
                     throw Rejection(.amountOutOfRange, field: field.name)
                 }
                 part = product
             }
-            guard let whole = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
-            sum = whole
+            guard let total = sum.adding(part) else { throw Rejection(.amountOutOfRange, field: field.name) }
+            sum = total
         }
         // Round to the minor unit. A quarter of a metre may cost a fraction of a cent, but nobody pays that.
         return times == nil ? sum : sum.rounded(to: currency.exponent(money) ?? 0)

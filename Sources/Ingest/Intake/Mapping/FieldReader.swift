@@ -3,7 +3,7 @@ import Codec
 import Model
 
 /// A mapping rule prepared for use, with its sources in an array that is indexed by field.
-struct Rule {
+struct MappingRule {
     let kind: SourceMapping.Kind
     let addsToOrder: Bool
     let when: [[SourceMapping.Condition]]
@@ -15,7 +15,7 @@ struct Rule {
     }
 
     /// True if the event modifies an order that an earlier record created.
-    var isLater: Bool { kind == .refund || addsToOrder }
+    var modifiesOrder: Bool { kind == .refund || addsToOrder }
 
     func sources(_ field: Field) -> [SourceMapping.Source] { sources[field.rawValue] }
 }
@@ -28,16 +28,16 @@ final class FieldReader {
     let money: MoneyRules
     let calendar: ZoneTable
     /// Holds the ids and amounts of the record's events.
-    let texts = ByteBuffer()
+    let buffer = ByteBuffer()
     /// The part of the record that contains the current event.
-    var item: Found
+    var item: TypedNode
 
     init(_ mapping: SourceMapping, _ view: RecordView) {
-        (self.view, item) = (view, view.nothing)
+        (self.view, item) = (view, view.nullValue)
         (money, calendar) = (mapping.money, mapping.calendar)
     }
 
-    func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: texts.bytes[range]) }
+    func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer.bytes[range]) }
 
     /// Returns the first non-empty value at these paths.
     func scalar(_ paths: [RecordPath]) -> Scalar? { first(paths)?.scalar }
@@ -48,89 +48,91 @@ final class FieldReader {
     }
 
     func scalar(_ path: RecordPath) -> Scalar? {
-        if path.isSingle { return view.first(path, in: item).flatMap(something) }
-        for found in view.all(path, in: item) { if let scalar = something(found) { return scalar } }
+        if path.isSingle { return view.first(path, in: item).flatMap(nonBlankScalar) }
+        for found in view.all(path, in: item) { if let scalar = nonBlankScalar(found) { return scalar } }
         return nil
     }
 
-    private func something(_ found: Found) -> Scalar? {
+    private func nonBlankScalar(_ found: TypedNode) -> Scalar? {
         guard let scalar = view.scalar(found), !scalar.bytes.trimmed.isEmpty else { return nil }
         return scalar
     }
 
     // MARK: Conditions
 
-    func holds(_ condition: SourceMapping.Condition) -> Bool {
+    func isMet(_ condition: SourceMapping.Condition) -> Bool {
         if !condition.unlike.isEmpty {
-            guard let own = scalar(condition.places).map({ Array($0.bytes.trimmed) }),
+            guard let own = scalar(condition.paths).map({ Array($0.bytes.trimmed) }),
                 let other = scalar(condition.unlike)
             else { return false }
             return !own.elementsEqual(other.bytes.trimmed)
         }
-        for path in condition.places {
+        for path in condition.paths {
             let values = path.isSingle ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
-            let written = values.filter(view.holdsSomething)
+            let written = values.filter(view.hasContent)
             if written.isEmpty { continue }
             return condition.patterns.contains { pattern in written.contains { view.matches($0, pattern) } }
         }
-        return condition.patterns.contains { $0.isNothing }
+        return condition.patterns.contains { $0.matchesAbsent }
     }
 
-    func status(_ rule: Rule) throws(Rejection) -> String { try statusAndPlace(rule).name }
+    func status(_ rule: MappingRule) throws(Rejection) -> String { try statusAndPath(rule).name }
 
     /// Returns the order status and the path at which it was found. The path is nil if the status comes from the
     /// mapping itself.
-    func statusAndPlace(_ rule: Rule) throws(Rejection) -> (name: String, place: RecordPath?) {
+    func statusAndPath(_ rule: MappingRule) throws(Rejection) -> (name: String, path: RecordPath?) {
         let sources = rule.sources(.status)
         if sources.isEmpty { return ("counts", nil) }
-        var whenNothing: String?
+        var defaultStatus: String?
         // The status value that no list has matched so far, and its path.
-        var unnamed: (text: UnsafeRawBufferPointer, place: RecordPath)?
-        var left: (text: UnsafeRawBufferPointer, place: RecordPath)?
+        var unmatched: (text: UnsafeRawBufferPointer, path: RecordPath)?
+        var deferred: (text: UnsafeRawBufferPointer, path: RecordPath)?
         for source in sources {
             switch source {
-            case .constant(let name): if unnamed == nil { return (name, nil) }
-            case .at(let paths, let reading) where reading.statuses.leavesOthers:
+            case .constant(let name): if unmatched == nil { return (name, nil) }
+            case .at(let paths, let options) where options.statuses.fallsThrough:
                 // Trailing zeros are kept here, because they distinguish the flag 1 from the amount 1.00.
-                let there = paths.compactMap { path in scalar(path).map { (text: $0.bytes, place: path) } }
-                let named = there.map { reading.statuses.name(of: $0.text) }
+                let present = paths.compactMap { path in scalar(path).map { (text: $0.bytes, path: path) } }
+                let named = present.map { options.statuses.name(of: $0.text) }
                 for name in SourceMapping.Statuses.strongestFirst {
-                    if let place = named.firstIndex(of: name) { return (name, there[place].place) }
+                    if let index = named.firstIndex(of: name) { return (name, present[index].path) }
                 }
-                left = left ?? there.first
-            case .at(let paths, let reading):
+                deferred = deferred ?? present.first
+            case .at(let paths, let options):
                 guard let (scalar, path) = first(paths) else {
-                    whenNothing = whenNothing ?? reading.statuses.name(of: \.isNothing)
+                    defaultStatus = defaultStatus ?? options.statuses.name(of: \.matchesAbsent)
                     continue
                 }
                 // With several payments, one may have failed before another succeeded.
-                if !path.isSingle, let name = strongest(path, reading.statuses) { return (name, path) }
-                let text = scalar.bytes.withoutZeros
+                if !path.isSingle, let name = strongest(path, options.statuses) { return (name, path) }
+                let text = scalar.bytes.withoutZeroFraction
                 // A different value at another path does not resolve the unmatched one. The same value may, because an
                 // input can list some statuses and leave the rest to its format.
-                if let unnamed, !unnamed.text.elementsEqual(text) { continue }
-                if let name = reading.statuses.name(of: text) { return (name, path) }
-                unnamed = (text, path)
-            case .sum, .join, .owner, .nobody: continue
+                if let unmatched, !unmatched.text.elementsEqual(text) { continue }
+                if let name = options.statuses.name(of: text) { return (name, path) }
+                unmatched = (text, path)
+            case .sum, .join, .owner, .anonymous: continue
             }
         }
-        if whenNothing == nil { unnamed = unnamed ?? left }
-        if let unnamed {
-            let shown = String(decoding: unnamed.text.prefix(64), as: UTF8.self)
+        if defaultStatus == nil { unmatched = unmatched ?? deferred }
+        if let unmatched {
+            let shown = String(decoding: unmatched.text.prefix(64), as: UTF8.self)
             throw Rejection(
                 .wrongField, field: Field.status.name,
                 expected:
                     "a status that is in 'counts', 'gone' or 'pending', but found '\(shown)': add it to one of them in the input's fields, for example "
-                    + "status: { at: \(unnamed.place.text), counts: ['\(shown)'] }")
+                    + "status: { at: \(unmatched.path.text), counts: ['\(shown)'] }")
         }
-        guard let whenNothing else { throw missing(rule, .status) }
-        return (whenNothing, nil)
+        guard let defaultStatus else { throw missing(rule, .status) }
+        return (defaultStatus, nil)
     }
 
     /// Returns the strongest status among the values at a path: counts, then pending, then gone. Returns nil if any
     /// value is unknown.
     private func strongest(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
-        let names = view.all(path, in: item).compactMap(something).map { statuses.name(of: $0.bytes.withoutZeros) }
+        let names = view.all(path, in: item).compactMap(nonBlankScalar).map {
+            statuses.name(of: $0.bytes.withoutZeroFraction)
+        }
         if names.contains(where: { $0 == nil }) { return nil }
         return ["counts", "pending", "gone"].first(where: names.contains)
     }
@@ -138,50 +140,50 @@ final class FieldReader {
     // MARK: Ids
 
     /// Returns the range of an id in `buffer`, or nil if the id is missing or a placeholder such as `0` or `undefined`.
-    func identifier(_ rule: Rule, _ field: Field) throws(Rejection) -> Range<Int>? {
+    func identifier(_ rule: MappingRule, _ field: Field) throws(Rejection) -> Range<Int>? {
         for source in rule.sources(field) {
-            let start = texts.count
+            let start = buffer.count
             switch source {
-            case .at(let paths, let reading):
-                if let range = try identifier(paths, reading, rule, field) { return range }
+            case .at(let paths, let options):
+                if let range = try identifier(paths, options, rule, field) { return range }
                 continue
-            case .constant(let text): texts.append(text: text)
+            case .constant(let text): buffer.append(text: text)
             case .join(let paths):
-                var isWhole = true
+                var isComplete = true
                 for (index, path) in paths.enumerated() {
-                    if index > 0 { texts.append(UInt8(ascii: "-")) }
-                    let part = texts.count
-                    isWhole = try append(path, .init(), rule, field) && isWhole
+                    if index > 0 { buffer.append(UInt8(ascii: "-")) }
+                    let part = buffer.count
+                    isComplete = try append(path, .init(), rule, field) && isComplete
                     // Joining a shop's name to a placeholder does not make a customer id. In other ids a part may be 0,
                     // such as the id of the first shop.
-                    if field == .customerID && bytes(part..<texts.count).isNobody { isWhole = false }
+                    if field == .customerID && bytes(part..<buffer.count).isPlaceholderID { isComplete = false }
                 }
-                if !isWhole {
-                    texts.cut(to: start)
+                if !isComplete {
+                    buffer.truncate(to: start)
                     continue
                 }
-            case .sum, .owner, .nobody: continue
+            case .sum, .owner, .anonymous: continue
             }
-            let range = start..<texts.count
-            if !bytes(range).isNobody { return range }
-            texts.cut(to: start)
+            let range = start..<buffer.count
+            if !bytes(range).isPlaceholderID { return range }
+            buffer.truncate(to: start)
         }
         return nil
     }
 
     private func identifier(
-        _ paths: [RecordPath], _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field
+        _ paths: [RecordPath], _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Range<Int>? {
         for path in paths {
-            let start = texts.count
-            texts.append(text: reading.prefix)
-            let id = texts.count
-            if try append(path, reading, rule, field), !bytes(id..<texts.count).isNobody,
-                field != .customerID || !isMasked(bytes(id..<texts.count))
+            let start = buffer.count
+            buffer.append(text: options.prefix)
+            let id = buffer.count
+            if try append(path, options, rule, field), !bytes(id..<buffer.count).isPlaceholderID,
+                field != .customerID || !isMasked(bytes(id..<buffer.count))
             {
-                return start..<texts.count
+                return start..<buffer.count
             }
-            texts.cut(to: start)
+            buffer.truncate(to: start)
         }
         return nil
     }
@@ -193,33 +195,33 @@ final class FieldReader {
 
     /// Appends the id at `path` to `buffer`. Returns false if there is none.
     private func append(
-        _ path: RecordPath, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field
+        _ path: RecordPath, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Bool {
         guard let scalar = scalar(path), scalar.kind != .boolean else { return false }
-        var text = scalar.bytes.trimmed.withoutZeros
-        if let sign = reading.idSign, let place = text.lastIndex(of: sign) {
-            text = UnsafeRawBufferPointer(rebasing: text[(place + 1)...])
+        var text = scalar.bytes.trimmed.withoutZeroFraction
+        if let sign = options.idSeparator, let separatorIndex = text.lastIndex(of: sign) {
+            text = UnsafeRawBufferPointer(rebasing: text[(separatorIndex + 1)...])
         }
-        if scalar.kind == .text, case .decimal = scalar.meaning {
+        if scalar.kind == .text, case .decimal = scalar.logicalType {
             // Oracle and other databases store numeric ids as decimals, which arrive as bytes.
-            guard let number = binary(scalar, reading)?.value, let whole = try? number.minorUnits(exponent: 0) else {
-                throw wrong(rule, field, "a string or an integer")
+            guard let number = binary(scalar, options)?.value, let integer = try? number.minorUnits(exponent: 0) else {
+                throw invalid(rule, field, "a string or an integer")
             }
-            texts.appendDecimal(whole)
+            buffer.appendDecimal(integer)
         } else if scalar.kind == .number, text.contains(where: { $0 == 0x2E || $0 | 0x20 == 0x65 }) {
             // A number such as 7.4e12 is an integer too.
-            guard let number = try? Decimal(text), let whole = try? number.minorUnits(exponent: 0) else {
-                throw wrong(rule, field, "a string or an integer")
+            guard let number = try? Decimal(text), let integer = try? number.minorUnits(exponent: 0) else {
+                throw invalid(rule, field, "a string or an integer")
             }
-            texts.appendDecimal(whole)
-        } else if reading.isLowercased {
+            buffer.appendDecimal(integer)
+        } else if options.isLowercased {
             if text.allSatisfy({ $0 < 0x80 }) {
-                for byte in text { texts.append(byte.lowercased) }
+                for byte in text { buffer.append(byte.lowercased) }
             } else {
-                texts.append(text: String(decoding: text, as: UTF8.self).lowercased())
+                buffer.append(text: String(decoding: text, as: UTF8.self).lowercased())
             }
         } else {
-            texts.append(contentsOf: text)
+            buffer.append(contentsOf: text)
         }
         return true
     }
@@ -228,28 +230,28 @@ final class FieldReader {
 
     /// Returns a time in ms since 1970, or nil if there is none. A date without a time of day takes it from a later
     /// path that has a time on the same date.
-    func time(_ rule: Rule, _ field: Field) throws(Rejection) -> Int64? {
+    func time(_ rule: MappingRule, _ field: Field) throws(Rejection) -> Int64? {
         // The date-only value found so far, before its shift is subtracted.
         var day: (instant: Int64, zone: ZoneTable, earlier: Int64)?
         for source in rule.sources(field) {
             switch source {
             case .constant(let text) where day == nil:
                 let written = Array(text.utf8).withUnsafeBytes { TimeText($0) }
-                if let written { return try known(instant(written, .init(), rule, field), field) }
-            case .at(let paths, let reading):
+                if let written { return try inRange(instant(written, .init(), rule, field), field) }
+            case .at(let paths, let options):
                 for path in paths {
                     // Some sources write false for a missing time.
                     guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
                     if let day {
-                        let later = try? time(scalar, reading, rule, field)
+                        let later = try? time(scalar, options, rule, field)
                         if let later, day.zone.day(of: later) == day.zone.day(of: day.instant) {
-                            return later - reading.earlier
+                            return later - options.earlier
                         }
-                    } else if let instant = try time(scalar, reading, rule, field) {
-                        let zone = reading.zone ?? calendar
-                        _ = try known(instant, field)
-                        if zone.local(instant) % CivilTime.millisecondsPerDay != 0 { return instant - reading.earlier }
-                        day = (instant, zone, reading.earlier)
+                    } else if let instant = try time(scalar, options, rule, field) {
+                        let zone = options.zone ?? calendar
+                        _ = try inRange(instant, field)
+                        if zone.local(instant) % CivilTime.millisecondsPerDay != 0 { return instant - options.earlier }
+                        day = (instant, zone, options.earlier)
                     }
                 }
             default: continue
@@ -258,7 +260,7 @@ final class FieldReader {
         return day.map { $0.instant - $0.earlier }
     }
 
-    private func known(_ instant: Int64, _ field: Field) throws(Rejection) -> Int64 {
+    private func inRange(_ instant: Int64, _ field: Field) throws(Rejection) -> Int64 {
         guard instant >= Limits.earliestTime, instant < Limits.latestTime else {
             throw Rejection(.timeOutOfRange, field: field.name)
         }
@@ -269,88 +271,90 @@ final class FieldReader {
 
     /// Parses a time. Returns nil for the zero values that systems write when they have no time.
     private func time(
-        _ scalar: Scalar, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field
+        _ scalar: Scalar, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Int64? {
         let text = scalar.bytes.trimmed
         if text.allSatisfy({ $0 == 0x30 || $0 == 0x2D || $0 == 0x3A || $0 == 0x2E || $0 == 0x20 }) { return nil }
-        var (scale, isLocal) = (reading.scale, reading.isLocal)
-        if reading.hasAnyScale { scale = TimeScale.named(byDigitsOf: text) }
+        var (scale, isLocal) = (options.scale, options.isLocal)
+        if options.infersScale { scale = TimeScale.inferred(fromDigitsOf: text) }
         // 20250901 is a date, even if it is written as a number.
-        if reading.hasAnyScale, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
-            return try instant(day, reading, rule, field)
+        if options.infersScale, text.count == 8, text[0] == 0x32, text[1] == 0x30, let day = TimeText(text) {
+            return try instant(day, options, rule, field)
         }
-        if case .instant(let written, let isWithoutZone) = scalar.meaning {
-            (scale, isLocal) = (written, isWithoutZone && (reading.isLocal || reading.zone != nil))
+        if case .timestamp(let written, let isWithoutZone) = scalar.logicalType {
+            (scale, isLocal) = (written, isWithoutZone && (options.isLocal || options.zone != nil))
         }
         if scalar.kind != .text && scale == nil {
-            throw wrong(rule, field, "a time as a string; for a number, set its unit: { at: …, unit: ms }")
+            throw invalid(rule, field, "a time as a string; for a number, set its unit: { at: …, unit: ms }")
         }
         let day = CivilTime.millisecondsPerDay
-        if reading.isLocalUnlessTold, scalar.meaning == .plain, !view.hasTypes, scale != .seconds { isLocal = true }
-        if let scale, let instant = scale.instant(text) {
+        if options.isLocalUnlessTyped, scalar.logicalType == .plain, !view.hasTypes, scale != .seconds {
+            isLocal = true
+        }
+        if let scale, let instant = scale.timestamp(text) {
             if instant.magnitude <= UInt64(day) { return nil }
             if instant >= 0 && instant < 31 * day {
-                throw wrong(
+                throw invalid(
                     rule, field, "a time in '\(scale.rawValue)', but this would be in January 1970: is its unit right?")
             }
-            guard isLocal, let zone = reading.zone, instant.magnitude < UInt64(Limits.latestTime) else {
+            guard isLocal, let zone = options.zone, instant.magnitude < UInt64(Limits.latestTime) else {
                 return instant
             }
-            return zone.instant(ofLocal: instant)
+            return zone.timestamp(ofLocal: instant)
         }
         guard scalar.kind == .text, let written = TimeText(text) ?? TimeText(dotted: text) else {
             let isNumber = text.allSatisfy { $0 &- 0x30 < 10 }
-            throw wrong(
+            throw invalid(
                 rule, field,
                 "a time such as 2026-11-23T10:00:00Z"
                     + (isNumber ? "; if this is a number since 1970, set its unit: { at: …, unit: s }" : ""))
         }
-        let instant = try instant(written, reading, rule, field)
+        let instant = try instant(written, options, rule, field)
         // The zero values are 1970, 1900, and the year 1 that Go and .NET use.
         let zeros = [0, Limits.earliestTime, FieldReader.yearOne]
         return zeros.contains { (instant - $0).magnitude <= UInt64(day) } ? nil : instant
     }
 
     private func instant(
-        _ time: TimeText, _ reading: SourceMapping.Reading, _ rule: Rule, _ field: Field
+        _ time: TimeText, _ options: SourceMapping.ReadOptions, _ rule: MappingRule, _ field: Field
     ) throws(Rejection) -> Int64 {
         switch time {
-        case .instant(let instant): return instant
-        case .date(let day): return (reading.zone ?? calendar).instant(ofLocal: day)
+        case .timestamp(let instant): return instant
+        case .date(let day): return (options.zone ?? calendar).timestamp(ofLocal: day)
         case .local(let local):
             // Debezium uses this form for columns without a time zone, and treats them as UTC.
-            guard let zone = reading.zone ?? (view.hasSchema ? .utc : nil) else {
-                throw wrong(
+            guard let zone = options.zone ?? (view.hasSchema ? .utc : nil) else {
+                throw invalid(
                     rule, field, "a time with a time zone, or a zone in the mapping, such as zone: Europe/Berlin")
             }
-            return zone.instant(ofLocal: local)
+            return zone.timestamp(ofLocal: local)
         }
     }
 
     // MARK: Rejections
 
-    func missing(_ rule: Rule, _ field: Field) -> Rejection {
-        Rejection(.missingField, field: field.name, expected: "a value\(FieldReader.places(rule, field))")
+    func missing(_ rule: MappingRule, _ field: Field) -> Rejection {
+        Rejection(.missingField, field: field.name, expected: "a value\(FieldReader.pathList(rule, field))")
     }
 
-    func wrong(_ rule: Rule, _ field: Field, _ expected: String) -> Rejection {
-        Rejection(.wrongField, field: field.name, expected: expected + FieldReader.places(rule, field))
+    func invalid(_ rule: MappingRule, _ field: Field, _ expected: String) -> Rejection {
+        Rejection(.wrongField, field: field.name, expected: expected + FieldReader.pathList(rule, field))
     }
 
     /// Lists a field's paths for an error message, as in ` (at /total or /amount)`.
-    private static func places(_ rule: Rule, _ field: Field) -> String {
-        var places: [String] = []
+    private static func pathList(_ rule: MappingRule, _ field: Field) -> String {
+        var pathList: [String] = []
         // An input may repeat a path that its format also has.
-        for place in rule.sources(field).flatMap(\.places).map(\.text) where !places.contains(place) {
-            places.append(place)
+        for path in rule.sources(field).flatMap(\.paths).map(\.text) where !pathList.contains(path) {
+            pathList.append(path)
         }
-        return places.isEmpty ? ", but the mapping has no path for it" : " (at \(places.joined(separator: " or ")))"
+        return pathList.isEmpty ? ", but the mapping has no path for it" : " (at \(pathList.joined(separator: " or ")))"
     }
 }
 
 extension UnsafeRawBufferPointer {
     /// The digits without an all-zero fraction. Programs that store ids as floating point write `17850` as `17850.0`.
-    var withoutZeros: UnsafeRawBufferPointer {
+    var withoutZeroFraction: UnsafeRawBufferPointer {
         guard count > 2, self[count - 1] == 0x30, let point = lastIndex(of: 0x2E), point > 0,
             self[(point + 1)...].allSatisfy({ $0 == 0x30 }), self[..<point].allSatisfy({ $0 &- 0x30 < 10 })
         else { return self }

@@ -7,41 +7,44 @@ extension RecordMapper {
     package static let unknownOrder = "the customer of the order"
 
     /// Appends the placeholder that is stored as the owner of an anonymous order. It is not a valid customer id.
-    func nobody() -> Range<Int> {
-        let start = fields.texts.count
-        fields.texts.append(UInt8(ascii: "-"))
-        return start..<fields.texts.count
+    func anonymousOwner() -> Range<Int> {
+        let start = fields.buffer.count
+        fields.buffer.append(UInt8(ascii: "-"))
+        return start..<fields.buffer.count
     }
 
     /// Returns the first customer that was recorded for an order, if that is still known.
     private func firstOwner(of order: Range<Int>) -> Range<Int>? {
-        let known = ordered.last { fields.bytes($0.order).isSame(as: fields.bytes(order)) }
+        let known = pendingOwners.last { fields.bytes($0.order).isSame(as: fields.bytes(order)) }
         if let known { return known.customer }
         guard let owner = owners.owner(of: fields.bytes(order), source: mapping.shop) else { return nil }
-        let start = fields.texts.count
-        fields.texts.append(contentsOf: owner)
-        return start..<fields.texts.count
+        let start = fields.buffer.count
+        fields.buffer.append(contentsOf: owner)
+        return start..<fields.buffer.count
     }
 
     /// Returns true if an earlier record of the order named a different customer from the current record.
-    func isNamed(by order: Range<Int>, _ rule: Rule, _ customer: Range<Int>) throws(Rejection) -> Bool {
-        guard asksForOwners, firstOwner(of: order) != nil else { return false }
+    func isCustomerOverridden(by order: Range<Int>, _ rule: MappingRule, _ customer: Range<Int>) throws(Rejection)
+        -> Bool
+    {
+        guard tracksOwners, firstOwner(of: order) != nil else { return false }
         guard let own = try fields.identifier(rule, .customerID) else { return true }
         return !fields.bytes(own).isSame(as: fields.bytes(customer))
     }
 
     /// Returns the event's customer. The order's first known owner takes precedence, or a guest who registers later
     /// would appear to have ordered twice. Returns nil if the event is anonymous and the mapping allows that.
-    func customer(_ rule: Rule, _ order: Range<Int>?) throws(Rejection) -> Range<Int>? {
-        let owner = asksForOwners ? order.flatMap(firstOwner) : nil
-        if let owner, !fields.bytes(owner).isNobody { return owner }
+    func customer(_ rule: MappingRule, _ order: Range<Int>?) throws(Rejection) -> Range<Int>? {
+        let owner = tracksOwners ? order.flatMap(firstOwner) : nil
+        if let owner, !fields.bytes(owner).isPlaceholderID { return owner }
         guard let customer = try fields.identifier(rule, .customerID) else {
             if owner != nil { return nil }
             let sources = rule.sources(.customerID)
-            let isOfOwner =
-                sources.contains(where: \.isOwner) && (rule.isLater || !sources.contains(where: \.namesSomebody))
-            if order == nil && isOfOwner { throw fields.missing(rule, .orderID) }
-            if let order, isOfOwner {
+            let needsOwner =
+                sources.contains(where: \.isOwner)
+                && (rule.modifiesOrder || !sources.contains(where: \.readsCustomerID))
+            if order == nil && needsOwner { throw fields.missing(rule, .orderID) }
+            if let order, needsOwner {
                 let name = String(decoding: fields.bytes(order).prefix(64), as: UTF8.self)
                 throw Rejection(
                     .missingField, field: Field.customerID.name,
@@ -49,7 +52,7 @@ extension RecordMapper {
                         "\(RecordMapper.unknownOrder) '\(name)', but that order has not been seen in the inputs of the shop '\(mapping.shop)'"
                 )
             }
-            if sources.contains(where: { if case .nobody = $0 { true } else { false } }) { return nil }
+            if sources.contains(where: { if case .anonymous = $0 { true } else { false } }) { return nil }
             throw fields.missing(rule, .customerID)
         }
         guard customer.count <= Limits.customerIDBytes else {

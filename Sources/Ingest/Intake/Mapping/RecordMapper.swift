@@ -17,7 +17,7 @@ package final class RecordMapper {
         /// The event time, in ms since 1970.
         package var occurredAt: Int64
         /// The zero-based index of the event within its record.
-        package var number: Int
+        package var index: Int
     }
 
     package enum SkipReason: String, CaseIterable, Sendable {
@@ -47,60 +47,60 @@ package final class RecordMapper {
     /// The events of the most recently read record.
     package private(set) var events: [Event] = []
 
-    private struct Made {
+    private struct PendingEvent {
         var customer: Range<Int>
         var json: Range<Int>
         var isBackfill: Bool
         var addsToOrder: Bool
         var occurredAt: Int64
-        var number: Int
+        var index: Int
     }
 
     let mapping: SourceMapping
-    let rules: [Rule]
+    let rules: [MappingRule]
     let owners: any OrderOwners
-    private let values: PrefixedValue
+    private let values: WireFormatDecoder
     /// Nil if the mapping does not use the record key.
-    private let keys: PrefixedValue?
+    private let keys: WireFormatDecoder?
     let view: RecordView
     let fields: FieldReader
-    let asksForOwners: Bool
+    let tracksOwners: Bool
     /// Set this before `read` if `explanations` will be used.
-    package var isExplained = false
+    package var recordsExplanations = false
     /// The indexes of the events whose customer came from the order and differs from the one in the record.
-    var namedByOrder: Set<Int> = []
+    var overriddenCustomers: Set<Int> = []
     private let json = ByteBuffer(capacity: 1_024)
     /// The current record's events, as ranges in `json` and, for customer ids, in the buffer of `fields`.
-    private var made: [Made] = []
+    private var pendingEvents: [PendingEvent] = []
     /// The current record's orders and their customers, as ranges in the buffer of `fields`. They are stored in
     /// `owners` only if the record is not rejected.
-    var ordered: [(order: Range<Int>, customer: Range<Int>)] = []
+    var pendingOwners: [(order: Range<Int>, customer: Range<Int>)] = []
 
     package init(_ mapping: SourceMapping, owners: any OrderOwners, schemas: (any SchemaSource)? = nil) {
         self.mapping = mapping
         self.owners = owners
-        values = PrefixedValue(schemas)
-        keys = mapping.readsKeys ? PrefixedValue(schemas) : nil
-        rules = mapping.events.map(Rule.init)
+        values = WireFormatDecoder(schemas)
+        keys = mapping.readsKeys ? WireFormatDecoder(schemas) : nil
+        rules = mapping.events.map(MappingRule.init)
         view = RecordView(isLoose: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
-        asksForOwners = mapping.asksForOwners
+        tracksOwners = mapping.tracksOwners
     }
 
     package func read(_ record: SourceRecord) -> Outcome {
         events.removeAll(keepingCapacity: true)
-        made.removeAll(keepingCapacity: true)
-        ordered.removeAll(keepingCapacity: true)
-        if isExplained { namedByOrder.removeAll() }
-        fields.texts.removeAll()
+        pendingEvents.removeAll(keepingCapacity: true)
+        pendingOwners.removeAll(keepingCapacity: true)
+        if recordsExplanations { overriddenCustomers.removeAll() }
+        fields.buffer.removeAll()
         json.removeAll()
         view.close()
-        guard var value = record.value ?? RecordMapper.withoutData(record) else { return .skipped(.tombstone) }
-        let hasSchema = SchemaPrefix.isBefore(value)
-        if let outcome = RecordMapper.unpack(&value, values) { return outcome }
+        guard var value = record.value ?? RecordMapper.emptyCloudEventData(record) else { return .skipped(.tombstone) }
+        let hasSchema = SchemaPrefix.isPresent(value)
+        if let outcome = RecordMapper.decodeWireFormat(&value, values) { return outcome }
         var record = record
         if let keys, var key = record.key {
-            if let outcome = RecordMapper.unpack(&key, keys) { return outcome }
+            if let outcome = RecordMapper.decodeWireFormat(&key, keys) { return outcome }
             record.key = key
         }
         do throws(Rejection) {
@@ -109,40 +109,41 @@ package final class RecordMapper {
             }
             var reason: SkipReason?
             let items = items(of: root)
-            for (place, item) in items.enumerated() {
+            for (position, item) in items.enumerated() {
                 fields.item = item
                 do throws(Rejection) {
-                    let skipped = try readEvent(place, of: items.count)
+                    let skipped = try readEvent(position, of: items.count)
                     reason = reason ?? skipped
                 } catch {
                     if items.count == 1 { throw error }
-                    let place = "event \(place + 1) of the record"
+                    let position = "event \(position + 1) of the record"
                     throw Rejection(
-                        error.reason, field: error.field.map { "\(place): \($0)" } ?? place, expected: error.expected)
+                        error.reason, field: error.field.map { "\(position): \($0)" } ?? position,
+                        expected: error.expected)
                 }
             }
-            if view.isTooMuch {
+            if view.exceededDocumentLimit {
                 throw Rejection(
                     .notJSON,
                     expected:
                         "at most \(Limits.documentsPerRecord) strings to parse as embedded documents along the mapping's paths"
                 )
             }
-            for order in ordered {
+            for order in pendingOwners {
                 owners.remember(
                     owner: fields.bytes(order.customer), of: fields.bytes(order.order), source: mapping.shop)
             }
-            if made.isEmpty { return .skipped(reason ?? .unnamed) }
+            if pendingEvents.isEmpty { return .skipped(reason ?? .unnamed) }
         } catch {
             return .rejected(error)
         }
-        for event in made {
+        for event in pendingEvents {
             events.append(
                 Event(
                     customer: fields.bytes(event.customer),
                     json: UnsafeRawBufferPointer(rebasing: json.bytes[event.json]),
                     isBackfill: event.isBackfill, addsToOrder: event.addsToOrder, occurredAt: event.occurredAt,
-                    number: event.number))
+                    index: event.index))
         }
         return .events
     }
@@ -151,7 +152,7 @@ package final class RecordMapper {
 
     /// Returns an empty object for a binary-mode CloudEvent without data, whose attributes are all in headers. Returns
     /// nil for any other record.
-    private static func withoutData(_ record: SourceRecord) -> UnsafeRawBufferPointer? {
+    private static func emptyCloudEventData(_ record: SourceRecord) -> UnsafeRawBufferPointer? {
         let object: StaticString = "{}"
         return record.headers.contains { $0.name.elementsEqual("ce_type".utf8) }
             ? UnsafeRawBufferPointer(start: object.utf8Start, count: object.utf8CodeUnitCount) : nil
@@ -159,7 +160,8 @@ package final class RecordMapper {
 
     /// Replaces a value in the schema registry wire format with JSON. Returns nil on success, and otherwise the
     /// record's outcome.
-    private static func unpack(_ bytes: inout UnsafeRawBufferPointer, _ values: PrefixedValue) -> Outcome? {
+    private static func decodeWireFormat(_ bytes: inout UnsafeRawBufferPointer, _ values: WireFormatDecoder) -> Outcome?
+    {
         switch values.read(bytes) {
         case .json(let json): bytes = json
         case .rejected(let rejection): return .rejected(rejection)
@@ -169,7 +171,7 @@ package final class RecordMapper {
     }
 
     /// Returns the parts of the record that contain events, from the first path in `each` that matches anything.
-    func items(of root: Found) -> [Found] {
+    func items(of root: TypedNode) -> [TypedNode] {
         if mapping.each.isEmpty { return [root] }
         for path in mapping.each {
             let items = view.all(path, in: root)
@@ -178,47 +180,51 @@ package final class RecordMapper {
         return []
     }
 
-    private var isBackfill: Bool { hasHeader("rfm-backfill") || holds(oneOf: mapping.backfills) }
+    private var isBackfill: Bool { hasHeader("rfm-backfill") || matches(anyOf: mapping.backfills) }
 
     private func hasHeader(_ name: String) -> Bool {
         view.record.headers.contains { $0.name.elementsEqual(name.utf8) }
     }
 
-    func holds(oneOf alternatives: [[SourceMapping.Condition]]) -> Bool {
-        alternatives.contains { $0.allSatisfy(fields.holds) }
+    func matches(anyOf alternatives: [[SourceMapping.Condition]]) -> Bool {
+        alternatives.contains { $0.allSatisfy(fields.isMet) }
     }
 
     // MARK: Events
 
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
-    private func readEvent(_ place: Int, of count: Int) throws(Rejection) -> SkipReason? {
-        guard let rule = rules.first(where: { $0.when.isEmpty || holds(oneOf: $0.when) }) else { return .unnamed }
+    private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
+        guard let rule = rules.first(where: { $0.when.isEmpty || matches(anyOf: $0.when) }) else { return .unnamed }
         if rule.kind == .skip { return .asked }
-        if holds(oneOf: mapping.tests) { return .test }
+        if matches(anyOf: mapping.tests) { return .test }
         let status = rule.kind == .order ? try fields.status(rule) : nil
-        do throws(Rejection) { return try write(rule, status, place, of: count) } catch {
+        do throws(Rejection) { return try write(rule, status, index, of: count) } catch {
             // An unpaid basket may lack any field.
             if status == "pending" && error.reason == .missingField { return .pending }
             throw error
         }
     }
 
-    private func write(_ rule: Rule, _ status: String?, _ place: Int, of count: Int) throws(Rejection) -> SkipReason? {
+    private func write(_ rule: MappingRule, _ status: String?, _ index: Int, of count: Int) throws(Rejection)
+        -> SkipReason?
+    {
         let order = rule.kind == .click ? nil : try fields.identifier(rule, .orderID)
         if order == nil && (rule.kind == .refund || rule.kind == .order) { throw fields.missing(rule, .orderID) }
         if let order { _ = try checked(order, .orderID) }
         guard let customer = try customer(rule, order) else {
-            if let order, asksForOwners, rule.kind != .refund { ordered.append((order, nobody())) }
+            if let order, tracksOwners, rule.kind != .refund { pendingOwners.append((order, anonymousOwner())) }
             return .nobody
         }
-        if isExplained, let order, try isNamed(by: order, rule, customer) { namedByOrder.insert(place) }
+        if recordsExplanations, let order, try isCustomerOverridden(by: order, rule, customer) {
+            overriddenCustomers.insert(index)
+        }
         guard let occurredAt = try fields.time(rule, .occurredAt) else { throw fields.missing(rule, .occurredAt) }
         let updatedAt = rule.kind == .order ? try fields.time(rule, .updatedAt) : nil
         let start = json.count
         json.append(contentsOf: "{\"type\":\"")
         json.append(text: rule.kind.rawValue)
         json.append(contentsOf: "\",\"event_id\":")
-        try writeEventID(rule, order, updatedAt, place, of: count)
+        try writeEventID(rule, order, updatedAt, index, of: count)
         json.append(contentsOf: ",\"customer_id\":")
         json.appendJSON(fields.bytes(customer))
         if let order {
@@ -226,7 +232,7 @@ package final class RecordMapper {
             json.appendJSON(try checked(order, .orderID))
         }
         json.append(contentsOf: ",\"occurred_at\":")
-        json.appendInstant(occurredAt)
+        json.appendTimestamp(occurredAt)
         if rule.kind != .click { try writeMoney(rule, status) }
         if let status {
             json.append(contentsOf: ",\"status\":\"")
@@ -235,15 +241,15 @@ package final class RecordMapper {
         }
         if let updatedAt {
             json.append(contentsOf: ",\"updated_at\":")
-            json.appendInstant(updatedAt)
+            json.appendTimestamp(updatedAt)
         }
         json.append(UInt8(ascii: "}"))
-        made.append(
-            Made(
+        pendingEvents.append(
+            PendingEvent(
                 customer: customer, json: start..<json.count, isBackfill: isBackfill,
                 addsToOrder: rule.addsToOrder || rule.kind == .purchase && hasHeader("rfm-adds-to-order"),
-                occurredAt: occurredAt, number: place))
-        if let order, asksForOwners, rule.kind != .refund { ordered.append((order, customer)) }
+                occurredAt: occurredAt, index: index))
+        if let order, tracksOwners, rule.kind != .refund { pendingOwners.append((order, customer)) }
         return nil
     }
 
@@ -257,24 +263,24 @@ package final class RecordMapper {
     /// Writes the event id. If the record has none, the id is derived from values that stay the same when the event is
     /// read again.
     private func writeEventID(
-        _ rule: Rule, _ order: Range<Int>?, _ updatedAt: Int64?, _ place: Int, of count: Int
+        _ rule: MappingRule, _ order: Range<Int>?, _ updatedAt: Int64?, _ index: Int, of count: Int
     ) throws(Rejection) {
         if let id = try fields.identifier(rule, .eventID) { return json.appendJSON(try checked(id, .eventID)) }
-        let start = fields.texts.count
-        if let order, !rule.isLater {
-            fields.texts.appendAgain(order)
+        let start = fields.buffer.count
+        if let order, !rule.modifiesOrder {
+            fields.buffer.appendCopy(order)
             if let updatedAt {
-                fields.texts.append(UInt8(ascii: "@"))
-                fields.texts.appendDecimal(updatedAt)
+                fields.buffer.append(UInt8(ascii: "@"))
+                fields.buffer.appendDecimal(updatedAt)
             }
         } else {
-            fields.texts.append(text: "\(view.record.topic)-\(view.record.partition)-\(view.record.offset)")
-            if count > 1 { fields.texts.append(text: "-\(place)") }
+            fields.buffer.append(text: "\(view.record.topic)-\(view.record.partition)-\(view.record.offset)")
+            if count > 1 { fields.buffer.append(text: "-\(index)") }
         }
-        json.appendJSON(try checked(start..<fields.texts.count, .eventID))
+        json.appendJSON(try checked(start..<fields.buffer.count, .eventID))
     }
 
-    private func writeMoney(_ rule: Rule, _ status: String?) throws(Rejection) {
+    private func writeMoney(_ rule: MappingRule, _ status: String?) throws(Rejection) {
         var currency = try fields.currency(rule)
         let amount = try fields.amount(rule, .amount, &currency)
         if amount == nil && rule.kind != .refund && status != "gone" { throw fields.missing(rule, .amount) }

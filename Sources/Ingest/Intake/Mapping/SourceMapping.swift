@@ -9,47 +9,47 @@ package struct SourceMapping: Sendable {
     /// A condition that a record must meet for a rule to match.
     package struct Condition: Sendable {
         /// The paths to test. Only the first one with a value is used. If it has several values, any of them may match.
-        package var places: [RecordPath]
+        package var paths: [RecordPath]
         /// The value must match one of these patterns.
         package var patterns: [TextPattern]
         /// An alternative to `patterns`. The condition is met if `paths` and these paths both have a value and the
         /// values differ.
         package var unlike: [RecordPath]
 
-        package init(places: [RecordPath], patterns: [TextPattern], unlike: [RecordPath] = []) {
-            (self.places, self.patterns, self.unlike) = (places, patterns, unlike)
+        package init(paths: [RecordPath], patterns: [TextPattern], unlike: [RecordPath] = []) {
+            (self.paths, self.patterns, self.unlike) = (paths, patterns, unlike)
         }
 
         /// Every path that the condition reads.
-        var allPlaces: [RecordPath] { places + unlike }
+        var allPaths: [RecordPath] { paths + unlike }
     }
 
     /// The options for parsing a value.
-    package struct Reading: Sendable {
+    package struct ReadOptions: Sendable {
         /// The unit of a numeric time. Nil means that the time is a string.
         package var scale: TimeScale?
         /// True if the unit is inferred from the number of digits.
-        package var hasAnyScale = false
+        package var infersScale = false
         /// The time zone for times that have none.
         package var zone: ZoneTable?
         /// True if numeric times are also local times in `zone`.
         package var isLocal = false
         /// Like `isLocal`, but only if no schema gives the value's type. Times in seconds are exempt, because programs
         /// that write those mean Unix time.
-        package var isLocalUnlessTold = false
+        package var isLocalUnlessTyped = false
         /// The number of milliseconds to subtract from a time.
         package var earlier: Int64 = 0
         /// The number of decimal places of a binary decimal.
         package var decimalScale: Int?
         /// The decimal separator, if one is configured.
-        package var decimalSign: UInt8?
+        package var decimalSeparator: UInt8?
         /// True if the amount is in the currency's minor unit.
         package var isMinor = false
         /// The number of decimal places of each currency for which the source deviates from ISO 4217.
         package var digits: [String: Int] = [:]
         package var isLowercased = false
         /// If set, the id is the part after the last occurrence of this byte.
-        package var idSign: UInt8?
+        package var idSeparator: UInt8?
         /// A prefix for every id that is found.
         package var prefix = ""
         package var statuses = Statuses.native
@@ -60,31 +60,31 @@ package struct SourceMapping: Sendable {
     /// The origin of a field's value.
     package enum Source: Sendable {
         /// The value at the first path that has one.
-        case at([RecordPath], Reading)
+        case at([RecordPath], ReadOptions)
         case constant(String)
         /// The sum of all amounts at these paths, each multiplied by its sibling member `times`.
-        case sum([RecordPath], times: Name?, Reading)
+        case sum([RecordPath], times: MemberName?, ReadOptions)
         case join([RecordPath])
         /// The customer who placed the order in `order_id`.
         case owner
         /// If no earlier source yields a customer, the event is anonymous. It is skipped, and so are refunds of its
         /// order.
-        case nobody
+        case anonymous
 
         var isOwner: Bool { if case .owner = self { true } else { false } }
 
         /// The paths that the source reads.
-        var places: [RecordPath] {
+        var paths: [RecordPath] {
             switch self {
             case .at(let paths, _), .sum(let paths, _, _), .join(let paths): paths
-            case .constant, .owner, .nobody: []
+            case .constant, .owner, .anonymous: []
             }
         }
 
-        var namesSomebody: Bool {
+        var readsCustomerID: Bool {
             switch self {
             case .at, .constant, .join: true
-            case .sum, .owner, .nobody: false
+            case .sum, .owner, .anonymous: false
             }
         }
     }
@@ -95,7 +95,7 @@ package struct SourceMapping: Sendable {
         package var gone: [TextPattern]
         package var pending: [TextPattern]
         /// True for `else: next`. Every path is checked, and a value that no list matches is left to the next source.
-        package var leavesOthers = false
+        package var fallsThrough = false
 
         package init(counts: [TextPattern], gone: [TextPattern], pending: [TextPattern]) {
             (self.counts, self.gone, self.pending) = (counts, gone, pending)
@@ -107,13 +107,13 @@ package struct SourceMapping: Sendable {
 
         /// Returns the status for a value. The pattern `*` applies only if no other pattern matches.
         func name(of text: UnsafeRawBufferPointer) -> String? {
-            name(of: { !$0.isAnything && $0.matches(text) }) ?? name(of: \.isAnything)
+            name(of: { !$0.matchesAny && $0.matches(text) }) ?? name(of: \.matchesAny)
         }
 
-        func name(of isMeant: (TextPattern) -> Bool) -> String? {
-            if counts.contains(where: isMeant) { return "counts" }
-            if gone.contains(where: isMeant) { return "gone" }
-            return pending.contains(where: isMeant) ? "pending" : nil
+        func name(of isMatch: (TextPattern) -> Bool) -> String? {
+            if counts.contains(where: isMatch) { return "counts" }
+            if gone.contains(where: isMatch) { return "gone" }
+            return pending.contains(where: isMatch) ? "pending" : nil
         }
 
         package static let native = Statuses(
@@ -164,7 +164,7 @@ package struct SourceMapping: Sendable {
     package var readsArrays: Bool { each.contains(where: \.beginsWithElements) }
 
     /// True if another topic of the same shop looks up customers by order, and so may need the orders in this topic.
-    package var isAskedForOwners = false
+    package var providesOwners = false
 
     /// True if refunds or additions to an order may lack a customer id. It then matters which topics contain the shop's
     /// orders.
@@ -176,8 +176,8 @@ package struct SourceMapping: Sendable {
     }
 
     /// True if the customer of each order is stored and looked up by order id.
-    package var asksForOwners: Bool {
-        isAskedForOwners
+    package var tracksOwners: Bool {
+        providesOwners
             || events.contains { event in
                 event.fields.values.contains { $0.contains(where: \.isOwner) }
             }

@@ -9,50 +9,50 @@ package struct TextPattern: Sendable, Equatable {
     /// The digit that also matches `true` or `false`, because many databases store booleans as 1 and 0.
     private let numeral: UInt8?
     /// True if the pattern matches only an absent value.
-    let isNothing: Bool
+    let matchesAbsent: Bool
 
     package init(_ text: String) {
         isASCII = text.utf8.allSatisfy { $0 < 0x80 }
         let plain = UnsafeRawBufferPointer.trimmed(Array(text.lowercased().utf8))
         parts = plain.split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false).map { Array($0) }
-        isNothing = false
+        matchesAbsent = false
         numeral = plain.elementsEqual("true".utf8) ? 0x31 : plain.elementsEqual("false".utf8) ? 0x30 : nil
     }
 
-    private init() { (parts, isASCII, numeral, isNothing) = ([], true, nil, true) }
+    private init() { (parts, isASCII, numeral, matchesAbsent) = ([], true, nil, true) }
 
     /// Matches an absent value: a missing path, null or a blank string.
-    package static let nothing = TextPattern()
+    package static let absent = TextPattern()
 
     /// True if the pattern is `*` alone, which matches any value.
-    var isAnything: Bool { parts.count == 2 && parts[0].isEmpty && parts[1].isEmpty }
+    var matchesAny: Bool { parts.count == 2 && parts[0].isEmpty && parts[1].isEmpty }
 
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
-        if isNothing { return false }
+        if matchesAbsent { return false }
         if let numeral, text.trimmed.elementsEqual([numeral]) { return true }
-        if isASCII || parts.count > 1 && isAnything { return matchesPlain(text.trimmed) }
+        if isASCII || parts.count > 1 && matchesAny { return matchesPlain(text.trimmed) }
         // A non-ASCII pattern needs Unicode case conversion.
         return Array(String(decoding: text.trimmed, as: UTF8.self).lowercased().utf8).withUnsafeBytes(matchesPlain)
     }
 
     private func matchesPlain(_ text: UnsafeRawBufferPointer) -> Bool {
-        if parts.count == 1 { return text.count == parts[0].count && TextPattern.stands(parts[0], in: text, at: 0) }
+        if parts.count == 1 { return text.count == parts[0].count && TextPattern.occurs(parts[0], in: text, at: 0) }
         guard let first = parts.first, let last = parts.last, text.count >= first.count + last.count,
-            TextPattern.stands(first, in: text, at: 0), TextPattern.stands(last, in: text, at: text.count - last.count)
+            TextPattern.occurs(first, in: text, at: 0), TextPattern.occurs(last, in: text, at: text.count - last.count)
         else { return false }
-        var at = first.count
+        var cursor = first.count
         let end = text.count - last.count
         for part in parts.dropFirst().dropLast() {
-            while at + part.count <= end, !TextPattern.stands(part, in: text, at: at) { at += 1 }
-            if at + part.count > end { return false }
-            at += part.count
+            while cursor + part.count <= end, !TextPattern.occurs(part, in: text, at: cursor) { cursor += 1 }
+            if cursor + part.count > end { return false }
+            cursor += part.count
         }
         return true
     }
 
     @inline(__always)
-    private static func stands(_ part: [UInt8], in text: UnsafeRawBufferPointer, at place: Int) -> Bool {
-        for index in part.indices where text[place + index].lowercased != part[index] { return false }
+    private static func occurs(_ part: [UInt8], in text: UnsafeRawBufferPointer, at start: Int) -> Bool {
+        for index in part.indices where text[start + index].lowercased != part[index] { return false }
         return true
     }
 }

@@ -4,12 +4,12 @@ import Codec
 import Model
 
 /// The logical type of a value, which its JSON type does not show.
-enum Meaning: BitwiseCopyable, Equatable {
+enum LogicalType: BitwiseCopyable, Equatable {
     case plain
     /// A base64-encoded integer with `scale` decimal places.
     case decimal(scale: Int)
     /// A time since 1970. With `isLocal`, it is a wall-clock time without a time zone.
-    case instant(TimeScale, isLocal: Bool)
+    case timestamp(TimeScale, isLocal: Bool)
 }
 
 /// The unit of a numeric time.
@@ -22,15 +22,15 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
 
     /// Converts a number in this unit to ms since 1970, dropping any finer precision. Returns nil if it is not a
     /// number.
-    func instant(_ text: UnsafeRawBufferPointer) -> Int64? {
+    func timestamp(_ text: UnsafeRawBufferPointer) -> Int64? {
         switch self {
-        case .seconds: return TimeUnit.seconds.instant(text)
-        case .milliseconds: return TimeUnit.milliseconds.instant(text)
-        case .microseconds: return TimeUnit.microseconds.instant(text)
+        case .seconds: return TimeUnit.seconds.timestamp(text)
+        case .milliseconds: return TimeUnit.milliseconds.timestamp(text)
+        case .microseconds: return TimeUnit.microseconds.timestamp(text)
         case .nanoseconds:
             // Dropping the last three digits of an integer gives microseconds.
             guard text.count > 3, text.allSatisfy({ $0 &- 0x30 < 10 || $0 == 0x2D }) else { return nil }
-            return TimeUnit.microseconds.instant(UnsafeRawBufferPointer(rebasing: text.dropLast(3)))
+            return TimeUnit.microseconds.timestamp(UnsafeRawBufferPointer(rebasing: text.dropLast(3)))
         case .days:
             guard text.count <= 7, let days = Int64(String(decoding: text, as: UTF8.self)) else { return nil }
             return days * CivilTime.millisecondsPerDay
@@ -39,7 +39,7 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
 
     /// Infers the unit from the number of digits, which is distinct for each unit from 1997 onwards. Numbers with 8, 14
     /// or 17 digits are compact dates, such as 20250914161231.
-    static func named(byDigitsOf text: UnsafeRawBufferPointer) -> TimeScale? {
+    static func inferred(fromDigitsOf text: UnsafeRawBufferPointer) -> TimeScale? {
         switch text.prefix(while: { $0 &- 0x30 < 10 }).count {
         case 5: .days
         case 9...10: .seconds
@@ -52,16 +52,16 @@ package enum TimeScale: String, Sendable, CaseIterable, BitwiseCopyable {
 }
 
 /// A JSON value together with its Kafka Connect schema, if the record has one.
-struct Found: BitwiseCopyable {
+struct TypedNode: BitwiseCopyable {
     var node: Node
     var schema: Node?
 
     /// Returns the payload if `node` is a Kafka Connect envelope.
-    static func payload(of node: Node) -> Found? {
+    static func payload(of node: Node) -> TypedNode? {
         guard node.isObject, let schema = node.member("schema"), let payload = node.member("payload"),
             node.children.reduce(0, { count, _ in count + 1 }) == 2, schema.isObject || schema.isNull
         else { return nil }
-        return Found(node: payload, schema: schema.isObject ? schema : nil)
+        return TypedNode(node: payload, schema: schema.isObject ? schema : nil)
     }
 
     /// Returns the schema of a member. `name` is spelled as in the record.
@@ -75,17 +75,17 @@ struct Found: BitwiseCopyable {
 
     var schemaOfElements: Node? { schema?.member("items") ?? schema?.member("values") }
 
-    var meaning: Meaning {
-        guard let name = schema?.member("name"), name.isText else { return .plain }
+    var logicalType: LogicalType {
+        guard let name = schema?.member("name"), name.isString else { return .plain }
         switch String(decoding: name.bytes, as: UTF8.self) {
         case "org.apache.kafka.connect.data.Decimal":
             let scale = schema?.member("parameters")?.member("scale")
             return .decimal(scale: scale.flatMap { Decimal.wholeNumber($0.bytes) }.map { Int(min($0, 127)) } ?? 0)
-        case "org.apache.kafka.connect.data.Timestamp": return .instant(.milliseconds, isLocal: false)
-        case "org.apache.kafka.connect.data.Date", "io.debezium.time.Date": return .instant(.days, isLocal: true)
-        case "io.debezium.time.Timestamp": return .instant(.milliseconds, isLocal: true)
-        case "io.debezium.time.MicroTimestamp": return .instant(.microseconds, isLocal: true)
-        case "io.debezium.time.NanoTimestamp": return .instant(.nanoseconds, isLocal: true)
+        case "org.apache.kafka.connect.data.Timestamp": return .timestamp(.milliseconds, isLocal: false)
+        case "org.apache.kafka.connect.data.Date", "io.debezium.time.Date": return .timestamp(.days, isLocal: true)
+        case "io.debezium.time.Timestamp": return .timestamp(.milliseconds, isLocal: true)
+        case "io.debezium.time.MicroTimestamp": return .timestamp(.microseconds, isLocal: true)
+        case "io.debezium.time.NanoTimestamp": return .timestamp(.nanoseconds, isLocal: true)
         default: return .plain
         }
     }

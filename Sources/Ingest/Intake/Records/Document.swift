@@ -24,7 +24,7 @@ package struct Node: BitwiseCopyable {
     @inline(__always)
     init(_ raw: UnsafePointer<csj_node>) { self.raw = raw }
 
-    package var isText: Bool { raw.pointee.type == CSJ_STRING.rawValue }
+    package var isString: Bool { raw.pointee.type == CSJ_STRING.rawValue }
     package var isNumber: Bool { raw.pointee.type == CSJ_NUMBER.rawValue }
     package var isNull: Bool { raw.pointee.type <= CSJ_NULL.rawValue }
     package var isContainer: Bool { raw.pointee.type == CSJ_CONTAINER.rawValue }
@@ -58,11 +58,11 @@ package struct Node: BitwiseCopyable {
     }
 
     /// Returns a member of an object. If the name occurs twice, the last one wins.
-    func member(_ name: Name, isLoose: Bool) -> Node? {
+    func member(_ name: MemberName, isLoose: Bool) -> Node? {
         guard isObject else { return nil }
         var found: Node?
         for child in children where name.isSame(as: child.key) { found = child }
-        if found == nil && isLoose { for child in children where name.isLike(child.key) { found = child } }
+        if found == nil && isLoose { for child in children where name.matchesLoosely(child.key) { found = child } }
         return found
     }
 
@@ -85,37 +85,37 @@ package struct Node: BitwiseCopyable {
 }
 
 /// A member name from a mapping, prepared for comparison with the keys in records.
-package struct Name: Sendable, Equatable {
+package struct MemberName: Sendable, Equatable {
     private let bytes: [UInt8]
     /// The form for loose matching, in which ORDER_ID, orderId and order-id are equal.
-    private let plain: [UInt8]
+    private let normalised: [UInt8]
     /// The name as an array index, or nil if it is not a number.
     let index: Int?
 
     package init(_ text: some Sequence<UInt8>) {
         bytes = Array(text)
-        plain = bytes.filter { !Name.isSign($0) }.map { $0.lowercased }
+        normalised = bytes.filter { !MemberName.isSeparator($0) }.map { $0.lowercased }
         index = bytes.count <= 9 ? Int(String(decoding: bytes, as: UTF8.self)) : nil
     }
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
-    func isLike(_ other: Name) -> Bool { plain == other.plain }
+    func matchesLoosely(_ other: MemberName) -> Bool { normalised == other.normalised }
 
-    private static func isSign(_ byte: UInt8) -> Bool { byte == 0x5F || byte == 0x2D || byte == 0x20 }
+    private static func isSeparator(_ byte: UInt8) -> Bool { byte == 0x5F || byte == 0x2D || byte == 0x20 }
 
     @inline(__always)
     func isSame(as key: UnsafeRawBufferPointer) -> Bool {
         bytes.count == key.count && bytes.withUnsafeBytes { $0.isSame(as: key) }
     }
 
-    func isLike(_ key: UnsafeRawBufferPointer) -> Bool {
-        guard key.count >= plain.count else { return false }
-        var at = 0
-        for byte in key where !Name.isSign(byte) {
-            if at == plain.count || plain[at] != byte.lowercased { return false }
-            at += 1
+    func matchesLoosely(_ key: UnsafeRawBufferPointer) -> Bool {
+        guard key.count >= normalised.count else { return false }
+        var cursor = 0
+        for byte in key where !MemberName.isSeparator(byte) {
+            if cursor == normalised.count || normalised[cursor] != byte.lowercased { return false }
+            cursor += 1
         }
-        return at == plain.count
+        return cursor == normalised.count
     }
 }
 

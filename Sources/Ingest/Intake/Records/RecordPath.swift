@@ -12,15 +12,15 @@ package struct RecordPath: Sendable, Equatable {
     }
 
     enum Step: Sendable, Equatable {
-        case name(Name)
+        case name(MemberName)
         /// Every element of an array, or every value of an object.
         case every
         /// The array elements that match all filters. Applied to an object, it tests the object itself.
-        case those([Filter])
+        case filtered([Filter])
     }
 
     struct Filter: Sendable, Equatable {
-        var name: Name
+        var name: MemberName
         var pattern: TextPattern
     }
 
@@ -46,12 +46,12 @@ package struct RecordPath: Sendable, Equatable {
     }
 
     /// The path of the containing value and the final member name, or nil if the path does not end in a name.
-    var parent: (path: RecordPath, name: Name)? {
+    var parent: (path: RecordPath, name: MemberName)? {
         guard case .name(let name)? = steps.last else { return nil }
         return (RecordPath(text, root, Array(steps.dropLast())), name)
     }
 
-    var firstName: Name? { if case .name(let name)? = steps.first { name } else { nil } }
+    var firstName: MemberName? { if case .name(let name)? = steps.first { name } else { nil } }
 
     package var endsInName: Bool { parent != nil }
 
@@ -61,7 +61,7 @@ package struct RecordPath: Sendable, Equatable {
     }
 
     /// The steps before the first one that can select several values.
-    var untilMany: RecordPath {
+    var singleValuedPrefix: RecordPath {
         RecordPath(text, root, Array(steps.prefix { if case .name = $0 { true } else { false } }))
     }
 
@@ -74,20 +74,20 @@ package struct RecordPath: Sendable, Equatable {
 extension RecordPath {
     private struct Reader {
         let bytes: [UInt8]
-        var at = 0
+        var cursor = 0
 
         init(_ text: String) { bytes = Array(text.utf8) }
 
         mutating func root() throws(Problem) -> Root {
             if bytes.first == UInt8(ascii: "/") { return .item }
             let end = bytes.firstIndex(of: UInt8(ascii: "/")) ?? bytes.count
-            at = end
+            cursor = end
             switch String(decoding: bytes[..<end], as: UTF8.self) {
             case "record": return .record
             case "key": return .key
             case "timestamp" where end == bytes.count: return .timestamp
             case "header" where end + 1 < bytes.count:
-                at += 1
+                cursor += 1
                 return .header(try name().map(\.lowercased))
             default:
                 let text = String(decoding: bytes, as: UTF8.self)
@@ -101,13 +101,13 @@ extension RecordPath {
 
         mutating func steps() throws(Problem) -> [Step] {
             var steps: [Step] = []
-            while at < bytes.count {
-                at += 1
-                if at < bytes.count, bytes[at] == UInt8(ascii: "[") {
-                    steps.append(.those(try filters()))
+            while cursor < bytes.count {
+                cursor += 1
+                if cursor < bytes.count, bytes[cursor] == UInt8(ascii: "[") {
+                    steps.append(.filtered(try filters()))
                     continue
                 }
-                let start = at
+                let start = cursor
                 let name = try name()
                 if name == [UInt8(ascii: "*")] {
                     steps.append(.every)
@@ -117,7 +117,7 @@ extension RecordPath {
                     throw Problem(
                         offset: start + bracket, message: "a condition is a step of its own: write '/' before its '['")
                 } else {
-                    steps.append(.name(Name(name)))
+                    steps.append(.name(MemberName(name)))
                 }
             }
             return steps
@@ -126,16 +126,17 @@ extension RecordPath {
         /// Reads a name up to the next '/', unescaping `~0` and `~1` as in RFC 6901.
         private mutating func name() throws(Problem) -> [UInt8] {
             var name: [UInt8] = []
-            while at < bytes.count, bytes[at] != UInt8(ascii: "/") {
-                if bytes[at] == UInt8(ascii: "~") {
-                    guard at + 1 < bytes.count, bytes[at + 1] == 0x30 || bytes[at + 1] == 0x31 else {
-                        throw Problem(offset: at, message: "'~' is written '~0', and a '/' in a name '~1' (RFC 6901)")
+            while cursor < bytes.count, bytes[cursor] != UInt8(ascii: "/") {
+                if bytes[cursor] == UInt8(ascii: "~") {
+                    guard cursor + 1 < bytes.count, bytes[cursor + 1] == 0x30 || bytes[cursor + 1] == 0x31 else {
+                        throw Problem(
+                            offset: cursor, message: "'~' is written '~0', and a '/' in a name '~1' (RFC 6901)")
                     }
-                    name.append(bytes[at + 1] == 0x30 ? 0x7E : 0x2F)
-                    at += 2
+                    name.append(bytes[cursor + 1] == 0x30 ? 0x7E : 0x2F)
+                    cursor += 2
                 } else {
-                    name.append(bytes[at])
-                    at += 1
+                    name.append(bytes[cursor])
+                    cursor += 1
                 }
             }
             return name
@@ -144,22 +145,23 @@ extension RecordPath {
         /// Reads a sequence of filters, such as `[kind=refund][status=success]`.
         private mutating func filters() throws(Problem) -> [Filter] {
             var filters: [Filter] = []
-            while at < bytes.count, bytes[at] == UInt8(ascii: "[") {
-                guard let end = bytes[at...].firstIndex(of: UInt8(ascii: "]")),
-                    let sign = bytes[at..<end].firstIndex(of: UInt8(ascii: "=")), sign > at + 1
-                else { throw Problem(offset: at, message: "expected a condition such as [kind=refund]") }
-                if let slash = bytes[at..<sign].firstIndex(of: UInt8(ascii: "/")) {
+            while cursor < bytes.count, bytes[cursor] == UInt8(ascii: "[") {
+                guard let end = bytes[cursor...].firstIndex(of: UInt8(ascii: "]")),
+                    let equalsIndex = bytes[cursor..<end].firstIndex(of: UInt8(ascii: "=")), equalsIndex > cursor + 1
+                else { throw Problem(offset: cursor, message: "expected a condition such as [kind=refund]") }
+                if let slash = bytes[cursor..<equalsIndex].firstIndex(of: UInt8(ascii: "/")) {
                     throw Problem(
                         offset: slash, message: "a condition must test a direct member: use a name without '/'")
                 }
-                let value = String(decoding: bytes[(sign + 1)..<end], as: UTF8.self)
+                let value = String(decoding: bytes[(equalsIndex + 1)..<end], as: UTF8.self)
                 filters.append(
                     Filter(
-                        name: Name(bytes[(at + 1)..<sign]), pattern: value == "null" ? .nothing : TextPattern(value)))
-                at = end + 1
+                        name: MemberName(bytes[(cursor + 1)..<equalsIndex]),
+                        pattern: value == "null" ? .absent : TextPattern(value)))
+                cursor = end + 1
             }
-            if at < bytes.count, bytes[at] != UInt8(ascii: "/") {
-                throw Problem(offset: at, message: "expected '/' after the condition")
+            if cursor < bytes.count, bytes[cursor] != UInt8(ascii: "/") {
+                throw Problem(offset: cursor, message: "expected '/' after the condition")
             }
             return filters
         }

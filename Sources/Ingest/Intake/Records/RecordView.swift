@@ -9,7 +9,7 @@ struct Scalar: BitwiseCopyable {
 
     var bytes: UnsafeRawBufferPointer
     var kind: Kind
-    var meaning = Meaning.plain
+    var logicalType = LogicalType.plain
 }
 
 /// Evaluates paths against the current record. Everything that it returns is valid until the next record is opened.
@@ -19,48 +19,48 @@ final class RecordView {
     /// True if the value was in the schema registry wire format.
     private(set) var hasSchema = false
     /// The record's value, or nil if it is not a JSON document.
-    private(set) var root: Found?
+    private(set) var root: TypedNode?
     /// The payload, if the value is a Kafka Connect envelope.
-    private var payload: Found?
+    private var payload: TypedNode?
     /// True if a schema gives the types of the record's values.
     var hasTypes: Bool { hasSchema || payload?.schema != nil }
     private var documents: [Document] = []
     private var documentsUsed = 0
     /// The strings that have already been parsed, identified by address, with the document that each contains.
-    private var texts: [(text: UnsafeRawBufferPointer, held: Node?)] = []
+    private var parsedStrings: [(text: UnsafeRawBufferPointer, embedded: Node?)] = []
     /// The buffers of embedded documents that had to be decoded before parsing.
-    private var unpacked: [UnsafeMutableRawBufferPointer] = []
+    private var decodedBuffers: [UnsafeMutableRawBufferPointer] = []
     /// The nodes for values that are not part of any document: headers, the key and the timestamp.
-    private let loose: UnsafeMutablePointer<csj_node>
-    private var looseUsed = 0
+    private let scratchNodes: UnsafeMutablePointer<csj_node>
+    private var scratchNodesUsed = 0
     private let timestamp = ByteBuffer(capacity: 24)
-    private static let looseValues = 64
+    private static let scratchCapacity = 64
     /// True if some strings were not parsed because the record exceeded `Limits.documentsPerRecord`.
-    private(set) var isTooMuch = false
-    private static let payloadName = Name("payload".utf8)
+    private(set) var exceededDocumentLimit = false
+    private static let payloadName = MemberName("payload".utf8)
     /// The limit on strings nested in strings. No real source nests them more deeply.
-    private static let deepestText = 4
+    private static let maxStringDepth = 4
 
     init(isLoose: Bool) {
         self.isLoose = isLoose
         record = SourceRecord(topic: "", partition: 0, offset: 0, timestamp: 0, key: nil, value: nil)
-        loose = .allocate(capacity: 1 + RecordView.looseValues)
-        loose.initialize(repeating: csj_node(), count: 1 + RecordView.looseValues)
+        scratchNodes = .allocate(capacity: 1 + RecordView.scratchCapacity)
+        scratchNodes.initialize(repeating: csj_node(), count: 1 + RecordView.scratchCapacity)
     }
 
     deinit {
-        forget()
-        loose.deallocate()
+        reset()
+        scratchNodes.deallocate()
     }
 
     /// A null value.
-    var nothing: Found { Found(node: Node(loose), schema: nil) }
+    var nullValue: TypedNode { TypedNode(node: Node(scratchNodes), schema: nil) }
 
-    private func forget() {
-        for bytes in unpacked { bytes.deallocate() }
-        unpacked.removeAll(keepingCapacity: true)
-        texts.removeAll(keepingCapacity: true)
-        (documentsUsed, looseUsed, isTooMuch) = (0, 0, false)
+    private func reset() {
+        for bytes in decodedBuffers { bytes.deallocate() }
+        decodedBuffers.removeAll(keepingCapacity: true)
+        parsedStrings.removeAll(keepingCapacity: true)
+        (documentsUsed, scratchNodesUsed, exceededDocumentLimit) = (0, 0, false)
     }
 
     /// Closes the current record. No value is available until the next record is opened.
@@ -68,19 +68,19 @@ final class RecordView {
 
     /// Opens a record whose value, converted to JSON, is `value`. Returns false if that is not a JSON object or array.
     func open(_ record: SourceRecord, _ value: UnsafeRawBufferPointer, hasSchema: Bool) -> Bool {
-        forget()
+        reset()
         self.hasSchema = hasSchema
         self.record = record
         let node = document(in: value).flatMap { $0.isContainer ? $0 : nil }
-        root = node.map { Found(node: $0, schema: nil) }
-        payload = node.flatMap(Found.payload)
+        root = node.map { TypedNode(node: $0, schema: nil) }
+        payload = node.flatMap(TypedNode.payload)
         return root != nil
     }
 
     // MARK: Paths
 
     /// Returns the first non-null value at a path.
-    func first(_ path: RecordPath, in item: Found) -> Found? {
+    func first(_ path: RecordPath, in item: TypedNode) -> TypedNode? {
         guard let start = start(of: path, in: item) else { return nil }
         if !path.isSingle { return all(path, in: item).first }
         var found = start
@@ -92,22 +92,22 @@ final class RecordView {
     }
 
     /// Returns all non-null values at a path.
-    func all(_ path: RecordPath, in item: Found) -> [Found] {
+    func all(_ path: RecordPath, in item: TypedNode) -> [TypedNode] {
         guard let start = start(of: path, in: item) else { return [] }
         var found = [start]
         for step in path.steps {
             switch step {
             case .name(let name): found = found.compactMap { member(name, of: $0) }
             case .every: found = found.flatMap { elements(of: $0) }
-            case .those(let filters):
+            case .filtered(let filters):
                 found = found.flatMap { opened($0).node.isArray ? elements(of: $0) : [opened($0)] }
-                    .filter { element in filters.allSatisfy { holds($0, in: element) } }
+                    .filter { element in filters.allSatisfy { satisfies($0, in: element) } }
             }
         }
         return found.filter { !$0.node.isNull }
     }
 
-    private func start(of path: RecordPath, in item: Found) -> Found? {
+    private func start(of path: RecordPath, in item: TypedNode) -> TypedNode? {
         switch path.root {
         case .item: return item
         case .record: return root
@@ -115,54 +115,56 @@ final class RecordView {
         case .timestamp:
             timestamp.removeAll()
             timestamp.appendDecimal(record.timestamp)
-            return Found(node: add(timestamp.bytes, CSJ_NUMBER), schema: nil)
+            return TypedNode(node: add(timestamp.bytes, CSJ_NUMBER), schema: nil)
         case .header(let name):
             // If a header occurs twice, the last one wins.
             let header = record.headers.last { header in
                 header.name.count == name.count && zip(header.name, name).allSatisfy { $0.lowercased == $1 }
             }
-            guard let value = header?.value, isText(value) else { return nil }
-            return Found(node: add(value, CSJ_STRING), schema: nil)
+            guard let value = header?.value, isUTF8(value) else { return nil }
+            return TypedNode(node: add(value, CSJ_STRING), schema: nil)
         }
     }
 
     /// Parses a key, which may be plain text or JSON, such as a quoted string or an object.
-    private func keyDocument(_ key: UnsafeRawBufferPointer) -> Found? {
-        guard isText(key) else { return nil }
-        if let node = document(in: key) { return Found.payload(of: node) ?? Found(node: node, schema: nil) }
-        return Found(node: add(key, CSJ_STRING), schema: nil)
+    private func keyDocument(_ key: UnsafeRawBufferPointer) -> TypedNode? {
+        guard isUTF8(key) else { return nil }
+        if let node = document(in: key) { return TypedNode.payload(of: node) ?? TypedNode(node: node, schema: nil) }
+        return TypedNode(node: add(key, CSJ_STRING), schema: nil)
     }
 
-    private func isText(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    private func isUTF8(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.allSatisfy { $0 < 0x80 } || String(validating: bytes, as: UTF8.self) != nil
     }
 
     private func add(_ bytes: UnsafeRawBufferPointer, _ type: csj_type) -> Node {
-        let place = loose + 1 + looseUsed % RecordView.looseValues
-        looseUsed += 1
-        place.pointee = csj_node(
+        let slot = scratchNodes + 1 + scratchNodesUsed % RecordView.scratchCapacity
+        scratchNodesUsed += 1
+        slot.pointee = csj_node(
             bytes: bytes.baseAddress?.assumingMemoryBound(to: CChar.self), key: nil, length: UInt32(bytes.count),
             key_length: 0, span: 1, type: UInt8(type.rawValue), is_array: false)
-        return Node(place)
+        return Node(slot)
     }
 
-    func member(_ name: Name, of found: Found) -> Found? {
+    func member(_ name: MemberName, of found: TypedNode) -> TypedNode? {
         let found = opened(found)
         if found.node.isArray {
-            return name.index.flatMap { found.node.element($0) }.map { Found(node: $0, schema: found.schemaOfElements) }
+            return name.index.flatMap { found.node.element($0) }.map {
+                TypedNode(node: $0, schema: found.schemaOfElements)
+            }
         }
         if let payload, found.node.raw == root?.node.raw {
             // A path into a Kafka Connect envelope may start with `payload` or omit it.
             return name == RecordView.payloadName ? payload : member(name, of: payload)
         }
-        return found.node.member(name, isLoose: isLoose).map { Found(node: $0, schema: found.schema(of: $0.key)) }
+        return found.node.member(name, isLoose: isLoose).map { TypedNode(node: $0, schema: found.schema(of: $0.key)) }
     }
 
     /// Returns the first scalar member whose name contains `part`, ignoring case.
-    func value(named part: String, of found: Found) -> (name: String, value: String)? {
+    func value(named part: String, of found: TypedNode) -> (name: String, value: String)? {
         for child in opened(found).node.children {
             let name = String(decoding: child.key, as: UTF8.self)
-            guard name.lowercased().contains(part), let scalar = scalar(Found(node: child, schema: nil)) else {
+            guard name.lowercased().contains(part), let scalar = scalar(TypedNode(node: child, schema: nil)) else {
                 continue
             }
             return (name, String(decoding: scalar.bytes, as: UTF8.self))
@@ -171,73 +173,74 @@ final class RecordView {
     }
 
     /// Returns the names of all non-null scalar members.
-    func names(in found: Found) -> [String] {
-        opened(found).node.children.filter { scalar(Found(node: $0, schema: nil)) != nil }
+    func names(in found: TypedNode) -> [String] {
+        opened(found).node.children.filter { scalar(TypedNode(node: $0, schema: nil)) != nil }
             .map { String(decoding: $0.key, as: UTF8.self) }
     }
 
-    private func elements(of found: Found) -> [Found] {
+    private func elements(of found: TypedNode) -> [TypedNode] {
         let found = opened(found)
-        return found.node.children.map { Found(node: $0, schema: found.schemaOfElements) }
+        return found.node.children.map { TypedNode(node: $0, schema: found.schemaOfElements) }
     }
 
     /// Returns true if the first array or object that the path iterates over is not empty, regardless of the filters
     /// and steps that follow.
-    func hasElements(_ path: RecordPath, in item: Found) -> Bool {
-        all(path.untilMany, in: item).contains { !opened($0).node.children.isEmpty }
+    func hasElements(_ path: RecordPath, in item: TypedNode) -> Bool {
+        all(path.singleValuedPrefix, in: item).contains { !opened($0).node.children.isEmpty }
     }
 
-    private func holds(_ filter: RecordPath.Filter, in element: Found) -> Bool {
-        let member = member(filter.name, of: element).flatMap { holdsSomething($0) ? $0 : nil }
-        return member.map { matches($0, filter.pattern) } ?? filter.pattern.isNothing
+    private func satisfies(_ filter: RecordPath.Filter, in element: TypedNode) -> Bool {
+        let member = member(filter.name, of: element).flatMap { hasContent($0) ? $0 : nil }
+        return member.map { matches($0, filter.pattern) } ?? filter.pattern.matchesAbsent
     }
 
     // MARK: Comparisons
 
-    func holdsSomething(_ found: Found) -> Bool {
+    func hasContent(_ found: TypedNode) -> Bool {
         if let scalar = scalar(found) { return !scalar.bytes.trimmed.isEmpty }
         return !found.node.children.isEmpty
     }
 
-    func matches(_ found: Found, _ pattern: TextPattern) -> Bool {
-        guard let scalar = scalar(found) else { return pattern.isAnything }
-        return pattern.matches(scalar.kind == .number ? scalar.bytes.withoutZeros : scalar.bytes)
+    func matches(_ found: TypedNode, _ pattern: TextPattern) -> Bool {
+        guard let scalar = scalar(found) else { return pattern.matchesAny }
+        return pattern.matches(scalar.kind == .number ? scalar.bytes.withoutZeroFraction : scalar.bytes)
     }
 
     // MARK: Embedded documents
 
     /// Returns the document that is embedded in a string. Any other value is returned unchanged.
-    private func opened(_ found: Found) -> Found {
-        guard found.node.isText, let held = document(in: found.node.bytes) else { return found }
-        return Found.payload(of: held) ?? Found(node: held, schema: nil)
+    private func opened(_ found: TypedNode) -> TypedNode {
+        guard found.node.isString, let embedded = document(in: found.node.bytes) else { return found }
+        return TypedNode.payload(of: embedded) ?? TypedNode(node: embedded, schema: nil)
     }
 
     private func document(in text: UnsafeRawBufferPointer) -> Node? {
-        for known in texts where known.text.baseAddress == text.baseAddress && known.text.count == text.count {
-            return known.held
+        for cached in parsedStrings where cached.text.baseAddress == text.baseAddress && cached.text.count == text.count
+        {
+            return cached.embedded
         }
-        if texts.count == Limits.documentsPerRecord {
-            isTooMuch = true
+        if parsedStrings.count == Limits.documentsPerRecord {
+            exceededDocumentLimit = true
             return nil
         }
-        var held = read(text)
+        var embedded = read(text)
         // A quoted string may itself contain an encoded document.
         var depth = 1
-        while let node = held, node.isText, depth < RecordView.deepestText {
-            held = read(node.bytes) ?? node
-            if held?.raw == node.raw { break }
+        while let node = embedded, node.isString, depth < RecordView.maxStringDepth {
+            embedded = read(node.bytes) ?? node
+            if embedded?.raw == node.raw { break }
             depth += 1
         }
-        texts.append((text, held))
-        return held
+        parsedStrings.append((text, embedded))
+        return embedded
     }
 
     private func read(_ text: UnsafeRawBufferPointer) -> Node? {
-        if let json = PackedText.json(in: text) { return parse(json) }
-        guard let bytes = PackedText.unpacked(text) else { return nil }
+        if let json = EmbeddedDocument.json(in: text) { return parse(json) }
+        guard let bytes = EmbeddedDocument.decoded(text) else { return nil }
         let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: 1)
         copy.copyBytes(from: bytes)
-        unpacked.append(copy)
+        decodedBuffers.append(copy)
         return parse(UnsafeRawBufferPointer(copy))
     }
 
@@ -250,23 +253,23 @@ final class RecordView {
     // MARK: Values
 
     /// Returns the value as a scalar if it is one, or if it is an object that wraps one.
-    func scalar(_ found: Found) -> Scalar? {
+    func scalar(_ found: TypedNode) -> Scalar? {
         let node = found.node
-        if node.isText { return Scalar(bytes: node.bytes, kind: .text, meaning: found.meaning) }
-        if node.isNumber { return Scalar(bytes: node.bytes, kind: .number, meaning: found.meaning) }
+        if node.isString { return Scalar(bytes: node.bytes, kind: .text, logicalType: found.logicalType) }
+        if node.isNumber { return Scalar(bytes: node.bytes, kind: .number, logicalType: found.logicalType) }
         if node.isNull { return nil }
         if !node.isContainer { return Scalar(bytes: node.bytes, kind: .boolean) }
-        return node.isObject ? single(node) : nil
+        return node.isObject ? unwrapScalar(node) : nil
     }
 
     /// Unwraps MongoDB's extended JSON, such as `{"$numberDecimal": "59.90"}`, and Debezium's variable-scale decimals.
-    private func single(_ node: Node) -> Scalar? {
+    private func unwrapScalar(_ node: Node) -> Scalar? {
         var children = node.children
         guard let first = children.next() else { return nil }
         if first.key.first == UInt8(ascii: "$"), children.next() == nil {
-            guard var value = scalar(Found(node: first, schema: nil)) else { return nil }
+            guard var value = scalar(TypedNode(node: first, schema: nil)) else { return nil }
             if first.key.elementsEqual("$date".utf8), value.kind == .number || first.isContainer {
-                value.meaning = .instant(.milliseconds, isLocal: false)
+                value.logicalType = .timestamp(.milliseconds, isLocal: false)
             } else if first.key.elementsEqual("$oid".utf8) || first.key.elementsEqual("$date".utf8) {
                 value.kind = .text
             } else if first.key.starts(with: "$number".utf8) {
@@ -274,10 +277,11 @@ final class RecordView {
             }
             return value
         }
-        if let scale = node.member("scale"), scale.isNumber, let value = node.member("value"), value.isText,
-            let places = Int(String(decoding: scale.bytes, as: UTF8.self))
+        if let scale = node.member("scale"), scale.isNumber, let value = node.member("value"), value.isString,
+            let decimalPlaces = Int(String(decoding: scale.bytes, as: UTF8.self))
         {
-            return Scalar(bytes: value.bytes, kind: .text, meaning: .decimal(scale: max(-100, min(places, 100))))
+            return Scalar(
+                bytes: value.bytes, kind: .text, logicalType: .decimal(scale: max(-100, min(decimalPlaces, 100))))
         }
         return nil
     }
@@ -287,5 +291,5 @@ final class RecordView {
 enum SchemaPrefix {
     static let bytes = 5
 
-    static func isBefore(_ value: UnsafeRawBufferPointer) -> Bool { value.count > bytes && value[0] == 0 }
+    static func isPresent(_ value: UnsafeRawBufferPointer) -> Bool { value.count > bytes && value[0] == 0 }
 }

@@ -17,18 +17,19 @@ package struct AmountText: Equatable {
     /// Parses an amount. `decimalSeparator` is the configured separator, if there is one. `digits` receives the
     /// currencies that the text may refer to, and returns the number of decimal places that applies.
     package init(
-        _ text: UnsafeRawBufferPointer, decimalSign: UInt8?, digits: (_ currencies: [String]) -> Int? = { _ in nil }
+        _ text: UnsafeRawBufferPointer, decimalSeparator: UInt8?,
+        digits: (_ currencies: [String]) -> Int? = { _ in nil }
     ) throws(Problem) {
         let text = text.trimmed
-        if decimalSign != UInt8(ascii: ","), let number = try AmountText.plain(text) {
+        if decimalSeparator != UInt8(ascii: ","), let number = try AmountText.plain(text) {
             self.init(number: number)
             return
         }
-        guard text.count <= AmountText.longest else { throw .noAmount }
-        try self.init(written: Array(String(decoding: text, as: UTF8.self).unicodeScalars), decimalSign, digits)
+        guard text.count <= AmountText.maxBytes else { throw .noAmount }
+        try self.init(written: Array(String(decoding: text, as: UTF8.self).unicodeScalars), decimalSeparator, digits)
     }
 
-    private static let longest = 64
+    private static let maxBytes = 64
 
     private init(number: Decimal) { self.number = number }
 
@@ -41,7 +42,7 @@ package struct AmountText: Equatable {
     }
 
     private init(
-        written text: [Unicode.Scalar], _ decimalSign: UInt8?, _ places: ([String]) -> Int?
+        written text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: ([String]) -> Int?
     ) throws(Problem) {
         guard let first = text.firstIndex(where: AmountText.isDigit),
             let last = text.lastIndex(where: AmountText.isDigit)
@@ -63,11 +64,11 @@ package struct AmountText: Equatable {
             words.removeAll { ",.\u{2013}\u{2014}".contains($0) }
         }
         if !words.isEmpty {
-            guard let meant = CurrencySigns.currencies(words) else { throw .noAmount }
-            currencies = meant
+            guard let candidates = CurrencySymbols.currencies(words) else { throw .noAmount }
+            currencies = candidates
         }
         let digits = try AmountText.withoutGroups(
-            Array(text[first...last]), decimalSign, places(currencies), isByHand: !words.isEmpty)
+            Array(text[first...last]), decimalSeparator, decimalPlaces(currencies), isHumanFormatted: !words.isEmpty)
         do throws(Decimal.Failure) { number = try Decimal(digits) } catch {
             throw error == .tooLarge ? .tooLarge : .noAmount
         }
@@ -79,25 +80,25 @@ package struct AmountText: Equatable {
     /// Removes the grouping separators and returns digits with at most one decimal point. `isHumanFormatted` is true if
     /// the number came with a currency, which is not how programs serialise numbers.
     private static func withoutGroups(
-        _ text: [Unicode.Scalar], _ decimalSign: UInt8?, _ places: Int?, isByHand: Bool
+        _ text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: Int?, isHumanFormatted: Bool
     ) throws(Problem) -> String {
         let marks = text.indices.filter { !isDigit(text[$0]) }
         var point = marks.last { text[$0] == "," || text[$0] == "." }
-        if let decimalSign {
-            point = marks.last { text[$0].value == UInt32(decimalSign) }
+        if let decimalSeparator {
+            point = marks.last { text[$0].value == UInt32(decimalSeparator) }
         } else if let last = point, marks.filter({ text[$0] == text[last] }).count > 1 {
             // A repeated separator, as in 1.234.567, groups thousands.
             point = nil
         } else if let last = point, marks.count == 1, text.count - last == 4, last <= 3, text[0] != "0" {
-            if places == 0 {
+            if decimalPlaces == 0 {
                 point = nil
-            } else if text[last] == "," || isByHand && places ?? 2 < 3 {
+            } else if text[last] == "," || isHumanFormatted && decimalPlaces ?? 2 < 3 {
                 throw .ambiguous
             }
         }
-        let whole = text[..<(point ?? text.count)]
-        let groups = whole.split(omittingEmptySubsequences: false) { !isDigit($0) }
-        let separators = Set(whole.filter { !isDigit($0) })
+        let integerPart = text[..<(point ?? text.count)]
+        let groups = integerPart.split(omittingEmptySubsequences: false) { !isDigit($0) }
+        let separators = Set(integerPart.filter { !isDigit($0) })
         // Groups of two digits are allowed for the Indian format, as in 1,23,456.
         let areGroups =
             groups.count == 1
@@ -121,19 +122,19 @@ package struct AmountText: Equatable {
 }
 
 /// The currency symbols and names that appear next to amounts.
-package enum CurrencySigns {
+package enum CurrencySymbols {
     /// Returns the currencies that a symbol or code may stand for, or nil if `text` is neither.
     package static func currencies(_ text: String) -> [String]? {
-        if let known = signs[text.lowercased()] { return known }
+        if let known = symbols[text.lowercased()] { return known }
         let code = text.uppercased()
         if Currencies.exponent(code) != nil { return [code] }
         // A symbol may be followed by its code, as in `€EUR` and `US$USD`.
         let end = String(code.suffix(3))
-        return Currencies.exponent(end) != nil && signs[String(text.dropLast(3)).lowercased()]?.contains(end) == true
+        return Currencies.exponent(end) != nil && symbols[String(text.dropLast(3)).lowercased()]?.contains(end) == true
             ? [end] : nil
     }
 
-    private static let signs: [String: [String]] = [
+    private static let symbols: [String: [String]] = [
         "€": ["EUR"], "£": ["GBP"], "₹": ["INR"], "₩": ["KRW"], "₽": ["RUB"], "₺": ["TRY"], "₫": ["VND"], "฿": ["THB"],
         "₪": ["ILS"], "₱": ["PHP"], "₴": ["UAH"], "₦": ["NGN"], "zł": ["PLN"], "kč": ["CZK"], "ft": ["HUF"],
         "lei": ["RON"],

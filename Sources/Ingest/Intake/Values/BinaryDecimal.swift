@@ -4,15 +4,15 @@ import Model
 
 enum BinaryDecimal {
     /// The size limit of a number. 64 bytes hold 153 digits, so anything longer is not money.
-    private static let mostBytes = 64
-    private static let mostScale = 200
+    private static let maxBytes = 64
+    private static let maxScale = 200
     /// The largest scale for which trailing zeros are kept. Columns that declare a scale do not have a larger one.
-    private static let mostKept = 18
+    private static let maxPaddedScale = 18
 
     /// Appends a number such as `-129.90`, with `scale` decimal places. Returns false and appends nothing if the number
     /// is empty or longer than any database column allows.
     static func append(_ number: UnsafeRawBufferPointer, scale: Int, to text: ByteBuffer) -> Bool {
-        guard let first = number.first, number.count <= mostBytes, (-mostScale...mostScale).contains(scale) else {
+        guard let first = number.first, number.count <= maxBytes, (-maxScale...maxScale).contains(scale) else {
             return false
         }
         let isNegative = first >= 0x80
@@ -30,7 +30,7 @@ enum BinaryDecimal {
             text.append(contentsOf: Array(padded[..<(padded.count - scale)]))
             var fraction = padded[(padded.count - scale)...]
             // Oracle's NUMBER without a precision arrives with 127 decimal places, nearly all of them zeros.
-            if scale > mostKept { while fraction.last == 0x30 { fraction.removeLast() } }
+            if scale > maxPaddedScale { while fraction.last == 0x30 { fraction.removeLast() } }
             if !fraction.isEmpty { text.append(UInt8(ascii: ".")) }
             text.append(contentsOf: Array(fraction))
         } else {
@@ -44,10 +44,10 @@ enum BinaryDecimal {
     private static func magnitude(_ number: UnsafeRawBufferPointer, _ isNegative: Bool) -> [UInt32] {
         var words = [UInt32](repeating: 0, count: (number.count + 3) / 4)
         var carry: UInt32 = isNegative ? 1 : 0
-        for (place, byte) in number.reversed().enumerated() {
+        for (index, byte) in number.reversed().enumerated() {
             let sum = UInt32(isNegative ? ~byte : byte) + carry
             carry = sum >> 8
-            words[words.count - 1 - place / 4] |= (sum & 0xFF) << (8 * UInt32(place % 4))
+            words[words.count - 1 - index / 4] |= (sum & 0xFF) << (8 * UInt32(index % 4))
         }
         return words
     }
@@ -56,15 +56,15 @@ enum BinaryDecimal {
     private static func digits(of number: [UInt32]) -> [UInt8] {
         var (rest, digits) = (number, [UInt8]())
         while rest.contains(where: { $0 != 0 }) {
-            var left: UInt64 = 0
-            for place in rest.indices {
-                let part = left << 32 | UInt64(rest[place])
-                rest[place] = UInt32(part / 1_000_000_000)
-                left = part % 1_000_000_000
+            var remainder: UInt64 = 0
+            for index in rest.indices {
+                let part = remainder << 32 | UInt64(rest[index])
+                rest[index] = UInt32(part / 1_000_000_000)
+                remainder = part % 1_000_000_000
             }
             for _ in 0..<9 {
-                digits.append(0x30 + UInt8(left % 10))
-                left /= 10
+                digits.append(0x30 + UInt8(remainder % 10))
+                remainder /= 10
             }
         }
         while digits.last == 0x30 { digits.removeLast() }

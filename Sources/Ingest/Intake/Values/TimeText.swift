@@ -2,7 +2,7 @@
 import Model
 
 package enum TimeText {
-    case instant(Int64)
+    case timestamp(Int64)
     /// A wall-clock time, in ms since 1970 as if it were UTC.
     case local(Int64)
     /// A date without a time of day, represented by its midnight.
@@ -10,10 +10,10 @@ package enum TimeText {
 
     /// Returns nil if `text` is not a time.
     package init?(_ text: UnsafeRawBufferPointer) {
-        if let instant = CivilTime.parse(text.trimmed) {
-            self = .instant(instant)
+        if let timestamp = CivilTime.parse(text.trimmed) {
+            self = .timestamp(timestamp)
         } else {
-            self.init(TimeText.withoutRegion(text.trimmed)) { $0.date() ?? $0.mailedDay() }
+            self.init(TimeText.withoutRegion(text.trimmed)) { $0.date() ?? $0.rfc5322Date() }
         }
     }
 
@@ -25,7 +25,7 @@ package enum TimeText {
     }
 
     /// Parses a time such as `14.09.2025 10:12`. Every country that writes dates with dots puts the day first.
-    package init?(dotted text: UnsafeRawBufferPointer) { self.init(text) { $0.dottedDay() } }
+    package init?(dotted text: UnsafeRawBufferPointer) { self.init(text) { $0.dottedDate() } }
 
     private init?(_ text: UnsafeRawBufferPointer, _ date: (inout Reader) -> Int64?) {
         var reader = Reader(bytes: text.trimmed)
@@ -37,34 +37,34 @@ package enum TimeText {
         guard let time = reader.time(), let offset = reader.offset() else { return nil }
         switch offset {
         case .none: self = .local(day + time)
-        case .some(let offset): self = .instant(day + time - offset)
+        case .some(let offset): self = .timestamp(day + time - offset)
         }
     }
 
     private struct Reader {
         let bytes: UnsafeRawBufferPointer
-        var at = 0
+        var cursor = 0
         /// True if the time has no separators, as in 20250914161231.
         var isCompact = false
 
-        var isAtEnd: Bool { at == bytes.count }
+        var isAtEnd: Bool { cursor == bytes.count }
 
         init(bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
         private mutating func number(_ digits: ClosedRange<Int>) -> Int64? {
-            let start = at
+            let start = cursor
             var value: Int64 = 0
-            while at < bytes.count, at - start < digits.upperBound, bytes[at] &- 0x30 < 10 {
-                value = value * 10 + Int64(bytes[at] &- 0x30)
-                at += 1
+            while cursor < bytes.count, cursor - start < digits.upperBound, bytes[cursor] &- 0x30 < 10 {
+                value = value * 10 + Int64(bytes[cursor] &- 0x30)
+                cursor += 1
             }
-            return at - start >= digits.lowerBound ? value : nil
+            return cursor - start >= digits.lowerBound ? value : nil
         }
 
         private mutating func take(_ letters: StaticString) -> Bool {
-            guard at < bytes.count else { return false }
-            for index in 0..<letters.utf8CodeUnitCount where letters.utf8Start[index] == bytes[at] {
-                at += 1
+            guard cursor < bytes.count else { return false }
+            for index in 0..<letters.utf8CodeUnitCount where letters.utf8Start[index] == bytes[cursor] {
+                cursor += 1
                 return true
             }
             return false
@@ -73,44 +73,45 @@ package enum TimeText {
         /// Reads a date that starts with the year, and returns its midnight in ms since 1970.
         mutating func date() -> Int64? {
             guard let year = number(4...4) else { return nil }
-            let separator = at < bytes.count ? bytes[at] : 0
+            let separator = cursor < bytes.count ? bytes[cursor] : 0
             isCompact = separator &- 0x30 < 10
             if !isCompact && !take("-/") { return nil }
-            guard let month = number(isCompact ? 2...2 : 1...2), isCompact || at < bytes.count && bytes[at] == separator
+            guard let month = number(isCompact ? 2...2 : 1...2),
+                isCompact || cursor < bytes.count && bytes[cursor] == separator
             else { return nil }
-            if !isCompact { at += 1 }
-            return number(isCompact ? 2...2 : 1...2).flatMap { Reader.beginning(year, month, $0) }
+            if !isCompact { cursor += 1 }
+            return number(isCompact ? 2...2 : 1...2).flatMap { Reader.startOfDay(year, month, $0) }
         }
 
         /// Reads a date such as `Sun, 14 Sep 2025`, as used in email and HTTP (RFC 5322). It restarts at the beginning
         /// of the text.
-        mutating func mailedDay() -> Int64? {
-            at = 0
-            if let comma = bytes.firstIndex(of: UInt8(ascii: ",")), comma <= 9 { at = comma + 1 }
+        mutating func rfc5322Date() -> Int64? {
+            cursor = 0
+            if let comma = bytes.firstIndex(of: UInt8(ascii: ",")), comma <= 9 { cursor = comma + 1 }
             while take(" ") {}
             guard let day = number(1...2), take(" "), let month = monthName(), take(" "), let year = number(4...4)
             else {
                 return nil
             }
-            return Reader.beginning(year, month, day)
+            return Reader.startOfDay(year, month, day)
         }
 
         private mutating func monthName() -> Int64? {
-            guard at + 3 <= bytes.count else { return nil }
-            let name = String(decoding: bytes[at..<at + 3], as: UTF8.self).lowercased()
+            guard cursor + 3 <= bytes.count else { return nil }
+            let name = String(decoding: bytes[cursor..<cursor + 3], as: UTF8.self).lowercased()
             let months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
-            guard let place = months.firstIndex(of: name) else { return nil }
-            at += 3
-            return Int64(place) + 1
+            guard let index = months.firstIndex(of: name) else { return nil }
+            cursor += 3
+            return Int64(index) + 1
         }
 
-        mutating func dottedDay() -> Int64? {
+        mutating func dottedDate() -> Int64? {
             guard let day = number(1...2), take("."), let month = number(1...2), take("."), let year = number(4...4)
             else { return nil }
-            return Reader.beginning(year, month, day)
+            return Reader.startOfDay(year, month, day)
         }
 
-        private static func beginning(_ year: Int64, _ month: Int64, _ day: Int64) -> Int64? {
+        private static func startOfDay(_ year: Int64, _ month: Int64, _ day: Int64) -> Int64? {
             guard (1...12).contains(month), day >= 1, day <= CivilTime.daysInMonth(year: year, month: month) else {
                 return nil
             }
@@ -119,22 +120,24 @@ package enum TimeText {
 
         /// Reads a time of day, in ms since midnight.
         mutating func time() -> Int64? {
-            let hasSign = take("Tt ")
-            guard hasSign || isCompact, let hour = number(isCompact && !hasSign ? 2...2 : 1...2) else { return nil }
-            let hasColons = at < bytes.count && bytes[at] == UInt8(ascii: ":")
-            if hasColons { at += 1 }
+            let hasSeparator = take("Tt ")
+            guard hasSeparator || isCompact, let hour = number(isCompact && !hasSeparator ? 2...2 : 1...2) else {
+                return nil
+            }
+            let hasColons = cursor < bytes.count && bytes[cursor] == UInt8(ascii: ":")
+            if hasColons { cursor += 1 }
             guard let minute = number(2...2) else { return nil }
             var second: Int64 = 0
-            if hasColons ? take(":") : at < bytes.count && bytes[at] &- 0x30 < 10 {
+            if hasColons ? take(":") : cursor < bytes.count && bytes[cursor] &- 0x30 < 10 {
                 guard let written = number(2...2) else { return nil }
                 second = written
             }
             var milliseconds: Int64 = 0
             if take(".,") {
                 var unit: Int64 = 100
-                let start = at
+                let start = cursor
                 while let digit = number(1...1) { (milliseconds, unit) = (milliseconds + digit * unit, unit / 10) }
-                if at == start { return nil }
+                if cursor == start { return nil }
             }
             guard hour <= 23, minute <= 59, second <= 60 else { return nil }
             return ((hour * 60 + minute) * 60 + second) * 1_000 + milliseconds
@@ -145,14 +148,14 @@ package enum TimeText {
         mutating func offset() -> Int64?? {
             while take(" ") {}
             if isAtEnd { return .some(nil) }
-            let rest = String(decoding: bytes[at...], as: UTF8.self)
+            let rest = String(decoding: bytes[cursor...], as: UTF8.self)
             if ["Z", "UTC", "GMT", "z", "+0000 UTC"].contains(rest) { return 0 }
-            let isBehind = bytes[at] == UInt8(ascii: "-")
+            let isNegative = bytes[cursor] == UInt8(ascii: "-")
             guard take("+-"), let hours = number(2...2) else { return nil }
             _ = take(":")
             let minutes = isAtEnd ? 0 : number(2...2)
             guard let minutes, isAtEnd, hours <= 23, minutes <= 59 else { return nil }
-            return (isBehind ? -1 : 1) * (hours * 60 + minutes) * 60_000
+            return (isNegative ? -1 : 1) * (hours * 60 + minutes) * 60_000
         }
     }
 }

@@ -17,53 +17,53 @@ package final class JournalTrimmer: Housekeeper {
     private struct State {
         /// The latest request for each shard.
         var requests: [Int32: Request] = [:]
-        var stops = false
+        var isStopping = false
     }
 
     private let options: ClientOptions
-    private let vault: any SnapshotStorage
+    private let storage: any SnapshotStorage
     private let isCurrent: @Sendable (SnapshotIdentity, Digest) -> Bool
     private let onFailure: @Sendable (String) -> Void
     private let state = Mutex(State())
-    private let bell = Wakeup()
+    private let wakeup = Wakeup()
 
     /// `isCurrent` returns whether a snapshot belongs to the genesis with the given id. `onFailure` is called when the
     /// journal cannot be trimmed. The trim is retried after the next snapshot.
     package init(
-        _ options: ClientOptions, vault: any SnapshotStorage,
+        _ options: ClientOptions, storage: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
         onFailure: @escaping @Sendable (String) -> Void
     ) {
         self.options = options
-        self.vault = vault
+        self.storage = storage
         self.isCurrent = isCurrent
         self.onFailure = onFailure
         SystemThread.detached("trimmer") { [self] in run() }
     }
 
-    package func tidy(
+    package func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
     ) {
         let request = Request(
             group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
         state.withLock { $0.requests[shard] = request }
-        bell.ring()
+        wakeup.signal()
     }
 
     /// Stops the thread. Requests that have not started are dropped, and the next snapshot's clean-up covers them.
     package func stop() {
-        state.withLock { $0.stops = true }
-        bell.ring()
+        state.withLock { $0.isStopping = true }
+        wakeup.signal()
     }
 
     private func run() {
         while true {
-            bell.wait(timeout: 60_000)
-            let (requests, stops) = state.withLock { state in
+            wakeup.wait(timeout: 60_000)
+            let (requests, isStopping) = state.withLock { state in
                 defer { state.requests = [:] }
-                return (state.requests, state.stops)
+                return (state.requests, state.isStopping)
             }
-            if stops { return }
+            if isStopping { return }
             if requests.isEmpty { continue }
             do throws(TransportFailure) {
                 let admin = try KafkaAdmin(options)
@@ -77,7 +77,7 @@ package final class JournalTrimmer: Housekeeper {
     }
 
     private func tidy(_ request: Request, _ admin: KafkaAdmin) throws(TransportFailure) {
-        let oldest = vault.prune(group: request.group, shard: request.shard, keep: request.keep) {
+        let oldest = storage.prune(group: request.group, shard: request.shard, keep: request.keep) {
             isCurrent($0, request.genesis)
         }
         guard let oldest, let offset = request.offsets[oldest] else { return }

@@ -25,9 +25,9 @@ package final class KafkaAdmin: @unchecked Sendable {
     /// that.
     package init(_ options: ClientOptions, onNoBroker: ((String) -> Void)? = nil) throws(TransportFailure) {
         client = try Client(options, .admin, clientID: "rfmd-\(options.instance)-admin")
-        var last: String?
+        var lastError: String?
         client.callbacks.onError = { code, text in
-            if code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN { onNoBroker?(last ?? text) } else { last = text }
+            if code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN { onNoBroker?(lastError ?? text) } else { lastError = text }
         }
     }
 
@@ -48,7 +48,7 @@ package final class KafkaAdmin: @unchecked Sendable {
     package func topics() throws(TransportFailure) -> [String: Int32] { try describe { $0.partition_cnt } }
 
     /// Returns, for each topic, the lowest replica count among its partitions.
-    package func fewestReplicas() throws(TransportFailure) -> [String: Int32] {
+    package func minReplicaCounts() throws(TransportFailure) -> [String: Int32] {
         try describe { topic in
             UnsafeBufferPointer(start: topic.partitions, count: Int(topic.partition_cnt)).map(\.replica_cnt).min() ?? 0
         }
@@ -119,7 +119,7 @@ package final class KafkaAdmin: @unchecked Sendable {
                 let new = rd_kafka_NewTopic_new(
                     topic.name, topic.partitions, topic.replicas ?? -1, &text, text.count)
             else {
-                throw .fatal("topic \(topic.name): \(cText(text))")
+                throw .fatal("topic \(topic.name): \(stringFromCBuffer(text))")
             }
             for (name, value) in topic.configuration { rd_kafka_NewTopic_set_config(new, name, value) }
             list.append(new)
@@ -179,9 +179,9 @@ package final class KafkaAdmin: @unchecked Sendable {
     }
 
     /// Deletes the records below the given offset in each partition.
-    package func deleteRecords(before positions: [(TopicPartition, Int64)]) throws(TransportFailure) {
-        if positions.isEmpty { return }
-        let list = PartitionList(positions)
+    package func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws(TransportFailure) {
+        if offsets.isEmpty { return }
+        let list = PartitionList(offsets)
         var deletion: OpaquePointer? = rd_kafka_DeleteRecords_new(list.pointer)
         defer { rd_kafka_DeleteRecords_destroy(deletion) }
         try request("trim", RD_KAFKA_ADMIN_OP_DELETERECORDS) { options, queue in
@@ -197,7 +197,7 @@ package final class KafkaAdmin: @unchecked Sendable {
     }
 
     private func request<Result>(
-        _ what: String, _ operation: rd_kafka_admin_op_t, _ send: (OpaquePointer?, OpaquePointer?) -> Void,
+        _ description: String, _ operation: rd_kafka_admin_op_t, _ send: (OpaquePointer?, OpaquePointer?) -> Void,
         read: (OpaquePointer) throws(TransportFailure) -> Result
     ) throws(TransportFailure) -> Result {
         let queue = rd_kafka_queue_new(client.pointer)
@@ -208,12 +208,12 @@ package final class KafkaAdmin: @unchecked Sendable {
         rd_kafka_AdminOptions_set_request_timeout(options, KafkaAdmin.timeout, &text, text.count)
         send(options, queue)
         guard let event = rd_kafka_queue_poll(queue, KafkaAdmin.timeout + 5_000) else {
-            throw .retriable("\(what): no response")
+            throw .retriable("\(description): no response")
         }
         defer { rd_kafka_event_destroy(event) }
         let error = rd_kafka_event_error(event)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR {
-            throw TransportFailure(error, "\(what): \(String(cString: rd_kafka_event_error_string(event)))")
+            throw TransportFailure(error, "\(description): \(String(cString: rd_kafka_event_error_string(event)))")
         }
         return try read(event)
     }

@@ -13,20 +13,20 @@ enum PartitionWatermarks: Int64 {
     case end = -1
 
     /// Returns this offset for one partition. Blocks for at most `timeout` ms.
-    func ask(_ client: OpaquePointer, _ partition: TopicPartition, timeout: Int32) -> Result<Int64, KafkaCode> {
-        ask(client, [partition], timeout: timeout).map { $0[partition] ?? 0 }
+    func query(_ client: OpaquePointer, _ partition: TopicPartition, timeout: Int32) -> Result<Int64, KafkaError> {
+        query(client, [partition], timeout: timeout).map { $0[partition] ?? 0 }
     }
 
     /// Returns this offset for several partitions at once. Fails if the query fails for any of them.
-    func ask(
+    func query(
         _ client: OpaquePointer, _ partitions: [TopicPartition], timeout: Int32
-    ) -> Result<[TopicPartition: Int64], KafkaCode> {
+    ) -> Result<[TopicPartition: Int64], KafkaError> {
         let list = PartitionList(partitions.map { ($0, rawValue) })
         let error = rd_kafka_offsets_for_times(client, list.pointer, timeout)
-        if error != RD_KAFKA_RESP_ERR_NO_ERROR { return .failure(KafkaCode(error)) }
+        if error != RD_KAFKA_RESP_ERR_NO_ERROR { return .failure(KafkaError(error)) }
         var offsets: [TopicPartition: Int64] = [:]
         for (partition, offset, failure) in PartitionList.elements(list.pointer) {
-            if failure != RD_KAFKA_RESP_ERR_NO_ERROR { return .failure(KafkaCode(failure)) }
+            if failure != RD_KAFKA_RESP_ERR_NO_ERROR { return .failure(KafkaError(failure)) }
             offsets[partition] = offset
         }
         return .success(offsets)
@@ -56,11 +56,11 @@ extension PartitionWatermarks {
 }
 
 /// A librdkafka error code as a Swift error.
-struct KafkaCode: Error {
+struct KafkaError: Error {
     let code: rd_kafka_resp_err_t
 
     init(_ code: rd_kafka_resp_err_t) { self.code = code }
 
     /// Whether a broker returned this error, which shows that it is reachable. False for local errors and timeouts.
-    var isAnswer: Bool { code.rawValue > 0 && code != RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT }
+    var isFromBroker: Bool { code.rawValue > 0 && code != RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT }
 }

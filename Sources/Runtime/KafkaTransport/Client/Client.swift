@@ -12,9 +12,9 @@ final class ClientCallbacks {
     var onError: ((rd_kafka_resp_err_t, String) -> Void)?
     var onDelivery: ((UnsafePointer<rd_kafka_message_t>) -> Void)?
     /// Used only by consumers.
-    let returned = ReturnedRecords()
+    let freeQueue = DeferredFreeQueue()
     /// Used only by producers.
-    let unreported = UnreportedRuns()
+    let inFlight = InFlightBuffers()
 
     init(onLog: (@Sendable (Int32, String, String) -> Void)?) { self.onLog = onLog }
 
@@ -26,7 +26,7 @@ final class ClientCallbacks {
 /// Owns a librdkafka client handle and its callbacks, and destroys the handle exactly once.
 final class Client {
     enum Kind {
-        case consumer(FetchAhead)
+        case consumer(PrefetchLimits)
         case reader
         /// The producer is not transactional if `transactionalID` is nil.
         case producer(transactionalID: String?)
@@ -49,20 +49,20 @@ final class Client {
             var text = [CChar](repeating: 0, count: 512)
             if rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
                 rd_kafka_conf_destroy(conf)
-                throw .fatal("\(name): \(cText(text))")
+                throw .fatal("\(name): \(stringFromCBuffer(text))")
             }
         }
         rd_kafka_conf_set_opaque(conf, Unmanaged.passUnretained(callbacks).toOpaque())
-        rd_kafka_conf_set_log_cb(conf, Client.logged)
-        rd_kafka_conf_set_error_cb(conf, Client.failed)
+        rd_kafka_conf_set_log_cb(conf, Client.logCallback)
+        rd_kafka_conf_set_error_cb(conf, Client.errorCallback)
         var isConsumer = false
         switch kind {
         case .consumer:
-            rd_kafka_conf_set_rebalance_cb(conf, Client.rebalanced)
-            callbacks.returned.attach(to: conf)
+            rd_kafka_conf_set_rebalance_cb(conf, Client.rebalanceCallback)
+            callbacks.freeQueue.attach(to: conf)
             isConsumer = true
         case .reader: isConsumer = true
-        case .producer: rd_kafka_conf_set_dr_msg_cb(conf, Client.delivered)
+        case .producer: rd_kafka_conf_set_dr_msg_cb(conf, Client.deliveryCallback)
         case .admin: break
         }
         var text = [CChar](repeating: 0, count: 512)
@@ -71,8 +71,8 @@ final class Client {
             // If `rd_kafka_new` fails after calling the interceptors, it has already freed the configuration's
             // interceptors. Before librdkafka 2.13, `rd_kafka_conf_destroy` would free them again (librdkafka's issue
             // 4142), so we leak the small remainder of the configuration instead.
-            if !callbacks.returned.hasClient { rd_kafka_conf_destroy(conf) }
-            throw .fatal(cText(text))
+            if !callbacks.freeQueue.wasInterceptorCalled { rd_kafka_conf_destroy(conf) }
+            throw .fatal(stringFromCBuffer(text))
         }
         rd_kafka_set_log_queue(pointer, nil)
         if isConsumer { rd_kafka_poll_set_consumer(pointer) }
@@ -82,7 +82,7 @@ final class Client {
 
     /// Creates a client for querying high watermarks. It must be `read_uncommitted`, because a `read_committed` client
     /// gets the last stable offset instead.
-    static func ofHighWatermarks(_ options: ClientOptions, clientID: String) throws(TransportFailure) -> Client {
+    static func forHighWatermarks(_ options: ClientOptions, clientID: String) throws(TransportFailure) -> Client {
         try Client(options, .reader, clientID: clientID, extra: [("isolation.level", "read_uncommitted")])
     }
 
@@ -101,11 +101,11 @@ final class Client {
                 [
                     ("fetch.message.max.bytes", "1048576"), ("fetch.max.bytes", "67108864"),
                     ("fetch.error.backoff.ms", "100"),
-                ] + FetchAhead.soonAgain
-            if case .consumer(let ahead) = kind {
+                ] + PrefetchLimits.queueBackoffProperties
+            if case .consumer(let prefetch) = kind {
                 settings += [
-                    ("queued.min.messages", String(ahead.records)),
-                    ("queued.max.messages.kbytes", String(ahead.kilobytes)), ("fetch.wait.max.ms", "50"),
+                    ("queued.min.messages", String(prefetch.records)),
+                    ("queued.max.messages.kbytes", String(prefetch.kilobytes)), ("fetch.wait.max.ms", "50"),
                 ]
             } else {
                 // This client reads one partition after another to its end. A broker holds a fetch at the end of a
@@ -125,7 +125,7 @@ final class Client {
             settings += [
                 ("linger.ms", "50"), ("retry.backoff.ms", "10"), ("compression.codec", "lz4"),
                 ("queue.buffering.max.messages", "1000000"),
-                ("transaction.timeout.ms", String(ClientOptions.transactionTimeout)),
+                ("transaction.timeout.ms", String(ClientOptions.defaultTransactionTimeout)),
             ]
         case .admin: break
         }
@@ -142,7 +142,7 @@ final class Client {
                 ("isolation.level", "read_committed"),
                 ("auto.offset.reset", "error"), ("enable.partition.eof", "true"), ("check.crcs", "true"),
                 ("partition.assignment.strategy", "range"), ("allow.auto.create.topics", "false"),
-                ("receive.message.max.bytes", String(options.answerBytes)),
+                ("receive.message.max.bytes", String(options.maxResponseBytes)),
             ]
         case .producer(let transactionalID?): settings += [("transactional.id", transactionalID)]
         case .producer(nil): break
@@ -156,14 +156,14 @@ final class Client {
         let list = PartitionList(partitions)
         let error = rd_kafka_committed(pointer, list.pointer, 5_000)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "committed offsets") }
-        var positions: [TopicPartition: Int64] = [:]
+        var offsets: [TopicPartition: Int64] = [:]
         for (partition, offset, error) in PartitionList.elements(list.pointer) {
             if error != RD_KAFKA_RESP_ERR_NO_ERROR {
                 throw TransportFailure(error, "committed offset of \(partition)")
             }
-            if offset >= 0 { positions[partition] = offset }
+            if offset >= 0 { offsets[partition] = offset }
         }
-        return positions
+        return offsets
     }
 
     /// Destroys the client without leaving the group or waiting for in-flight requests.
@@ -174,17 +174,17 @@ final class Client {
     func destroy() {
         if isDestroyed { return }
         isDestroyed = true
-        let end = End(pointer, callbacks)
-        SystemThread.detached("client-end") { end.run() }
-        let until = TrustedClock.monotonic() + Client.mostDestroyMilliseconds
-        while !end.hasEnded && TrustedClock.monotonic() < until { usleep(500) }
-        hasEnded = end.hasEnded
+        let destruction = Destruction(pointer, callbacks)
+        SystemThread.detached("client-end") { destruction.run() }
+        let deadline = TrustedClock.monotonic() + Client.destroyTimeoutMilliseconds
+        while !destruction.hasEnded && TrustedClock.monotonic() < deadline { usleep(500) }
+        hasEnded = destruction.hasEnded
     }
 
-    private static let mostDestroyMilliseconds: Int64 = 3_000
+    private static let destroyTimeoutMilliseconds: Int64 = 3_000
 
     /// Destroys a client handle, and keeps the callback state alive until that has finished.
-    private final class End: Sendable {
+    private final class Destruction: Sendable {
         private nonisolated(unsafe) let pointer: OpaquePointer
         private nonisolated(unsafe) let callbacks: ClientCallbacks
         private let ended = Atomic(false)
@@ -207,11 +207,11 @@ final class Client {
     /// Calls `body` with the metadata of each topic, including topics that currently have no leader. It does not
     /// auto-create topics. With `localTopicsOnly`, it requests only the topics for which this client has a handle.
     /// `timeout` is in ms.
-    func describeTopics(ofItsOwn: Bool = false, within timeout: Int32, _ body: (rd_kafka_metadata_topic) -> Void)
+    func describeTopics(localTopicsOnly: Bool = false, within timeout: Int32, _ body: (rd_kafka_metadata_topic) -> Void)
         throws(TransportFailure)
     {
         var metadata: UnsafePointer<rd_kafka_metadata>?
-        let error = rd_kafka_metadata(pointer, ofItsOwn ? 0 : 1, nil, &metadata, timeout)
+        let error = rd_kafka_metadata(pointer, localTopicsOnly ? 0 : 1, nil, &metadata, timeout)
         guard error == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata else { throw TransportFailure(error, "topics") }
         defer { rd_kafka_metadata_destroy(metadata) }
         for index in 0..<Int(metadata.pointee.topic_cnt) { body(metadata.pointee.topics[index]) }
@@ -231,7 +231,7 @@ final class Client {
 
     /// Refreshes a topic's metadata. For a topic that it does not consume, librdkafka keeps the cached leaders even
     /// when they are stale.
-    func refresh(_ name: String) {
+    func refreshMetadata(_ name: String) {
         guard let topic = rd_kafka_topic_new(pointer, name, nil) else { return }
         defer { rd_kafka_topic_destroy(topic) }
         var metadata: UnsafePointer<rd_kafka_metadata>?
@@ -241,7 +241,7 @@ final class Client {
     }
 
     /// Drains the queue of a consumer that has no assignment. Only errors arrive there, and librdkafka also logs them.
-    func serveErrors() {
+    func drainErrors() {
         while let message = rd_kafka_consumer_poll(pointer, 0) { rd_kafka_message_destroy(message) }
     }
 
@@ -254,37 +254,37 @@ final class Client {
         return metadata.pointee.broker_cnt > 0 ? metadata.pointee.brokers[0].id : nil
     }
 
-    private static let logged:
+    private static let logCallback:
         @convention(c) (OpaquePointer?, Int32, UnsafePointer<CChar>?, UnsafePointer<CChar>?) -> Void = {
             client, level, facility, text in
             guard let opaque = rd_kafka_opaque(client), let facility, let text else { return }
-            let words = String(cString: text)
+            let line = String(cString: text)
             // The user's properties go to both consumers and producers, so each warns about those meant for the other.
-            if words.contains("property and will be ignored by this") { return }
-            ClientCallbacks.of(opaque).onLog?(Client.level(level, of: words), String(cString: facility), words)
+            if line.contains("property and will be ignored by this") { return }
+            ClientCallbacks.of(opaque).onLog?(Client.level(level, of: line), String(cString: facility), line)
         }
 
     /// Suffixes of the warnings that librdkafka logs during a normal start, while the coordinator is still finishing
     /// the previous producer's transaction or has only just started. librdkafka retries these errors itself.
-    private static let ordinary = [
+    private static let expectedWarnings = [
         RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS, RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS,
         RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE, RD_KAFKA_RESP_ERR_NOT_COORDINATOR,
     ].map { "\(String(cString: rd_kafka_err2str($0))): retrying" }
 
     /// Returns the syslog level for a librdkafka log line. Expected warnings are lowered to info.
-    package static func level(_ level: Int32, of words: String) -> Int32 {
+    package static func level(_ level: Int32, of line: String) -> Int32 {
         // Fencing is the normal result of a takeover. The fenced worker logs the consequences itself.
-        let isOrdinary = ordinary.contains { words.hasSuffix($0) } || words.contains("fenced by a newer instance")
-        return isOrdinary ? max(level, LOG_INFO) : level
+        let isExpected = expectedWarnings.contains { line.hasSuffix($0) } || line.contains("fenced by a newer instance")
+        return isExpected ? max(level, LOG_INFO) : level
     }
 
-    private static let failed:
+    private static let errorCallback:
         @convention(c) (OpaquePointer?, Int32, UnsafePointer<CChar>?, UnsafeMutableRawPointer?) -> Void = {
             _, code, text, opaque in
             ClientCallbacks.of(opaque).onError?(rd_kafka_resp_err_t(code), text.map { String(cString: $0) } ?? "")
         }
 
-    private static let rebalanced:
+    private static let rebalanceCallback:
         @convention(c) (
             OpaquePointer?, rd_kafka_resp_err_t, UnsafeMutablePointer<rd_kafka_topic_partition_list_t>?,
             UnsafeMutableRawPointer?
@@ -292,7 +292,7 @@ final class Client {
             ClientCallbacks.of(opaque).onRebalance?(error, client, partitions)
         }
 
-    private static let delivered:
+    private static let deliveryCallback:
         @convention(c) (OpaquePointer?, UnsafePointer<rd_kafka_message_t>?, UnsafeMutableRawPointer?) -> Void = {
             _, message, opaque in
             if let message { ClientCallbacks.of(opaque).onDelivery?(message) }
@@ -300,6 +300,6 @@ final class Client {
 }
 
 /// Returns the NUL-terminated string that librdkafka wrote into `buffer`.
-func cText(_ buffer: [CChar]) -> String {
+func stringFromCBuffer(_ buffer: [CChar]) -> String {
     String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
 }

@@ -13,7 +13,7 @@ package struct ClientOptions: Sendable {
     /// The size of the largest record that the consumed topics allow, in bytes. A fetch response can be this large.
     package var largestRecord = 0
     /// The highest value that librdkafka accepts for `message.max.bytes`.
-    package static let mostMessageBytes = 1_000_000_000
+    package static let maxMessageBytes = 1_000_000_000
     /// The size of the largest record batch that every output topic accepts, in bytes.
     package var largestBatch = 1_000_000
     /// Receives librdkafka's log lines (syslog level, facility and message) on the thread that polls the client.
@@ -61,13 +61,13 @@ package struct ClientOptions: Sendable {
             if let reason = protected[name] { return (name, "cannot be set: \(reason)") }
             var text = [CChar](repeating: 0, count: 512)
             if rd_kafka_conf_set(conf, name, value, &text, text.count) == RD_KAFKA_CONF_OK { return nil }
-            return (name, cText(text))
+            return (name, stringFromCBuffer(text))
         }
     }
 
     /// Creates and destroys a consumer and a producer with these properties, and returns the error if that fails. This
     /// finds conflicting properties and unreadable certificates without contacting a broker.
-    package static func trial(_ properties: [(name: String, value: String)]) -> String? {
+    package static func clientCreationError(_ properties: [(name: String, value: String)]) -> String? {
         // Skip the check for Kerberos, the default SASL mechanism, because creating a client would run kinit.
         let mechanism =
             properties.last { $0.name == "sasl.mechanism" || $0.name == "sasl.mechanisms" }?.value ?? "GSSAPI"
@@ -79,7 +79,7 @@ package struct ClientOptions: Sendable {
         }
         let options = ClientOptions(bootstrap: "", group: "trial", instance: "trial", properties: properties)
         do throws(TransportFailure) {
-            for kind in [Client.Kind.consumer(FetchAhead(partitions: 1)), .producer(transactionalID: "trial")] {
+            for kind in [Client.Kind.consumer(PrefetchLimits(partitions: 1)), .producer(transactionalID: "trial")] {
                 try Client(options, kind, clientID: "trial").destroy()
             }
         } catch { return error.text }
@@ -88,16 +88,17 @@ package struct ClientOptions: Sendable {
 
     /// The consumer's `receive.message.max.bytes`. On a larger response, librdkafka disconnects and retries the fetch
     /// forever. Its default is too small for topics that allow records of 100 MB.
-    var answerBytes: Int {
-        let own = properties.last { $0.name == "receive.message.max.bytes" }.flatMap { Int($0.value) } ?? 100_000_000
-        return min(max(own, largestRecord + ClientOptions.answerMargin), Int(Int32.max))
+    var maxResponseBytes: Int {
+        let configured =
+            properties.last { $0.name == "receive.message.max.bytes" }.flatMap { Int($0.value) } ?? 100_000_000
+        return min(max(configured, largestRecord + ClientOptions.responseMargin), Int(Int32.max))
     }
 
     /// Returns the producer's `queue.buffering.max.kbytes`. The queue must hold the `largest` message (in bytes), or
     /// that message could never be enqueued.
     func producerKilobytes(largest: Int) -> Int {
-        let own = properties.last { $0.name == "queue.buffering.max.kbytes" }.flatMap { Int($0.value) }
-        return max(own ?? Limits.unconfirmedKilobytes, largest / 1_024 + 1)
+        let configured = properties.last { $0.name == "queue.buffering.max.kbytes" }.flatMap { Int($0.value) }
+        return max(configured ?? Limits.unconfirmedKilobytes, largest / 1_024 + 1)
     }
 
     /// The producer's initial `batch.size`.
@@ -106,12 +107,12 @@ package struct ClientOptions: Sendable {
     }
 
     /// Extra space for the rest of a fetch response, including the data of other partitions.
-    private static let answerMargin = 1 << 20
+    private static let responseMargin = 1 << 20
 
     /// The effective `transaction.timeout.ms`, after which the coordinator aborts an open transaction.
-    package var transactionMilliseconds: Int64 {
+    package var transactionTimeoutMilliseconds: Int64 {
         properties.last { $0.name == "transaction.timeout.ms" }.flatMap { Int64($0.value) }
-            ?? ClientOptions.transactionTimeout
+            ?? ClientOptions.defaultTransactionTimeout
     }
 
     /// The effective `heartbeat.interval.ms`.
@@ -122,40 +123,40 @@ package struct ClientOptions: Sendable {
 
     /// rfmd's default for `transaction.timeout.ms`. It equals the default `session.timeout.ms`, for which the group
     /// waits for a dead member anyway. Most broker restarts take less time (docs/development/decisions/0010).
-    package static let transactionTimeout: Int64 = 45_000
+    package static let defaultTransactionTimeout: Int64 = 45_000
 
     /// Returns a warning for each property that is allowed, but weakens a guarantee or cannot work.
-    package static func doubts(_ properties: [(name: String, value: String)]) -> [(name: String, message: String)] {
+    package static func warnings(_ properties: [(name: String, value: String)]) -> [(name: String, message: String)] {
         properties.compactMap { name, value in
             switch name {
-            case "transaction.timeout.ms": (shortTransaction(value) ?? longTransaction(value)).map { (name, $0) }
+            case "transaction.timeout.ms": (shortTimeoutWarning(value) ?? longTimeoutWarning(value)).map { (name, $0) }
             case "statistics.interval.ms" where Int(value) != 0:
                 (name, "has no effect: rfmd does not read librdkafka's statistics")
-            case "sasl.mechanism", "sasl.mechanisms": oldSCRAM(value).map { (name, $0) }
+            case "sasl.mechanism", "sasl.mechanisms": scramWarning(value).map { (name, $0) }
             default: nil
             }
         }
     }
 
-    private static func shortTransaction(_ value: String) -> String? {
-        guard let limit = Int(value), limit < transactionTimeout else { return nil }
+    private static func shortTimeoutWarning(_ value: String) -> String? {
+        guard let limit = Int(value), limit < defaultTransactionTimeout else { return nil }
         return
-            "less than \(transactionTimeout): a transaction may time out while a broker restarts, and events in topics with one replica "
+            "less than \(defaultTransactionTimeout): a transaction may time out while a broker restarts, and events in topics with one replica "
             + "may then be duplicated (docs/operating.md)"
     }
 
     /// Kafka's default for `transaction.max.timeout.ms`. Brokers reject a longer timeout with a fatal error.
-    private static let brokersTransactionTimeout = 900_000
+    private static let defaultMaxTransactionTimeout = 900_000
 
-    private static func longTransaction(_ value: String) -> String? {
-        guard let limit = Int(value), limit > brokersTransactionTimeout else { return nil }
+    private static func longTimeoutWarning(_ value: String) -> String? {
+        guard let limit = Int(value), limit > defaultMaxTransactionTimeout else { return nil }
         return
-            "more than \(brokersTransactionTimeout): brokers reject it unless their transaction.max.timeout.ms was raised"
+            "more than \(defaultMaxTransactionTimeout): brokers reject it unless their transaction.max.timeout.ms was raised"
     }
 
     /// Before 2.6.1, librdkafka sends a wrong SCRAM nonce. Older brokers do not check it, but Kafka 4 does
     /// (confluentinc/librdkafka #4895).
-    private static func oldSCRAM(_ value: String) -> String? {
+    private static func scramWarning(_ value: String) -> String? {
         guard value.hasPrefix("SCRAM"), rd_kafka_version() < 0x0206_01FF else { return nil }
         return
             "Kafka 4 rejects SCRAM logins from librdkafka \(String(cString: rd_kafka_version_str())) as invalid credentials, even with the right password: use "

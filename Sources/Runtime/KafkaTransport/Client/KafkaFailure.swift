@@ -7,7 +7,7 @@ extension TransportFailure {
         RD_KAFKA_RESP_ERR__FENCED.rawValue, RD_KAFKA_RESP_ERR_PRODUCER_FENCED.rawValue,
         RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID.rawValue,
     ]
-    private static let passing: Set<Int32> = [
+    private static let transient: Set<Int32> = [
         RD_KAFKA_RESP_ERR__TIMED_OUT.rawValue, RD_KAFKA_RESP_ERR__TRANSPORT.rawValue,
         RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN.rawValue,
         RD_KAFKA_RESP_ERR__RESOLVE.rawValue, RD_KAFKA_RESP_ERR__WAIT_COORD.rawValue,
@@ -18,11 +18,11 @@ extension TransportFailure {
         RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS.rawValue, RD_KAFKA_RESP_ERR_NOT_CONTROLLER.rawValue,
         RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT.rawValue,
         RD_KAFKA_RESP_ERR_NETWORK_EXCEPTION.rawValue, RD_KAFKA_RESP_ERR_BROKER_NOT_AVAILABLE.rawValue,
-        brokerForgotten,
+        brokerDestroyed,
     ]
     /// `RD_KAFKA_RESP_ERR__DESTROY_BROKER`, which only newer versions of librdkafka define. The request went to a
     /// broker that has since been removed from the client's list of brokers.
-    private static let brokerForgotten: Int32 = -137
+    private static let brokerDestroyed: Int32 = -137
 
     private static let missing: Set<Int32> = [
         RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION.rawValue, RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC.rawValue,
@@ -41,11 +41,11 @@ extension TransportFailure {
     }
 
     /// Classifies an error code. `operation` describes the call that failed.
-    init(_ code: rd_kafka_resp_err_t, _ what: String) {
-        let text = "\(what): \(String(cString: rd_kafka_err2str(code)))\(TransportFailure.hint(code))"
+    init(_ code: rd_kafka_resp_err_t, _ operation: String) {
+        let text = "\(operation): \(String(cString: rd_kafka_err2str(code)))\(TransportFailure.hint(code))"
         if TransportFailure.fencing.contains(code.rawValue) {
             self = .fenced(text)
-        } else if TransportFailure.passing.contains(code.rawValue) {
+        } else if TransportFailure.transient.contains(code.rawValue) {
             self = .retriable(text)
         } else if TransportFailure.missing.contains(code.rawValue) {
             self = .missing(text)
@@ -56,10 +56,10 @@ extension TransportFailure {
 
     /// Classifies the error object of a transactional call, and destroys it. An error that is neither retriable nor
     /// abortable counts as fatal, as librdkafka's documentation requires.
-    init(taking error: OpaquePointer, _ what: String) {
+    init(taking error: OpaquePointer, _ operation: String) {
         defer { rd_kafka_error_destroy(error) }
         let code = rd_kafka_error_code(error)
-        let text = "\(what): \(String(cString: rd_kafka_error_string(error)))\(TransportFailure.hint(code))"
+        let text = "\(operation): \(String(cString: rd_kafka_error_string(error)))\(TransportFailure.hint(code))"
         if TransportFailure.fencing.contains(code.rawValue) || code == RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH {
             self = .fenced(text)
         } else if rd_kafka_error_is_fatal(error) == 1 {

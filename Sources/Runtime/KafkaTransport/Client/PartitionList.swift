@@ -10,9 +10,9 @@ final class PartitionList {
         for partition in partitions { rd_kafka_topic_partition_list_add(pointer, partition.topic, partition.partition) }
     }
 
-    init(_ positions: [(TopicPartition, Int64)]) {
-        pointer = rd_kafka_topic_partition_list_new(Int32(positions.count))
-        for (partition, offset) in positions {
+    init(_ offsets: [(TopicPartition, Int64)]) {
+        pointer = rd_kafka_topic_partition_list_new(Int32(offsets.count))
+        for (partition, offset) in offsets {
             rd_kafka_topic_partition_list_add(pointer, partition.topic, partition.partition).pointee.offset = offset
         }
     }

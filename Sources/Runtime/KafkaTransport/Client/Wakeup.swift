@@ -2,9 +2,9 @@
 import Glibc
 
 final class Wakeup: Sendable {
-    private let output: Int32
+    private let readDescriptor: Int32
     /// Writing a byte to this file descriptor wakes the waiting thread.
-    let input: Int32
+    let writeDescriptor: Int32
 
     init() {
         var ends: [Int32] = [0, 0]
@@ -13,25 +13,25 @@ final class Wakeup: Sendable {
             _ = fcntl(end, F_SETFL, O_NONBLOCK)
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
         }
-        (output, input) = (ends[0], ends[1])
+        (readDescriptor, writeDescriptor) = (ends[0], ends[1])
     }
 
     deinit {
-        close(output)
-        close(input)
+        close(readDescriptor)
+        close(writeDescriptor)
     }
 
     /// Wakes the waiting thread. A write to a full pipe fails, which is harmless because the pipe is already readable.
-    func ring() {
+    func signal() {
         var one: UInt8 = 1
-        _ = write(input, &one, 1)
+        _ = write(writeDescriptor, &one, 1)
     }
 
     /// Waits at most `timeout` ms for a signal. Returns at once if one has arrived since the last wait.
     func wait(timeout: Int32) {
-        var descriptor = pollfd(fd: output, events: Int16(POLLIN), revents: 0)
+        var descriptor = pollfd(fd: readDescriptor, events: Int16(POLLIN), revents: 0)
         guard poll(&descriptor, 1, timeout) > 0 else { return }
         var bytes: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
-        while read(output, &bytes, 32) == 32 {}
+        while read(readDescriptor, &bytes, 32) == 32 {}
     }
 }

@@ -18,19 +18,19 @@ final class ConsumerMembership: Membership, @unchecked Sendable {
 /// queue is full.
 package final class GroupConsumer: RecordSource {
     let client: Client
-    let returned: ReturnedRecords
-    private let prober: EndProber
+    let freeQueue: DeferredFreeQueue
+    private let prober: EndOffsetProber
     /// librdkafka signals this when a queue goes from empty to non-empty.
-    private let bell: Wakeup
+    private let wakeup: Wakeup
     private let groupQueue: OpaquePointer
     private var events: [GroupEvent] = []
     private var queues: [TopicPartition: Queue] = [:]
     private var isClosed = false
     /// The prober's success count at the time when all brokers went down, or nil while brokers are reachable. A higher
     /// count shows that they are back. A record does not show that, because it may have been prefetched.
-    private var answersWhenDown: Int?
+    private var successCountWhenDown: Int?
     /// The last connection error for an individual broker. librdkafka's "all brokers down" error gives no cause.
-    private var lastReason: (code: rd_kafka_resp_err_t, text: String)?
+    private var lastConnectionError: (code: rd_kafka_resp_err_t, text: String)?
     private var batch = [UnsafeMutablePointer<rd_kafka_message_t>?](repeating: nil, count: 4_096)
 
     private struct Queue {
@@ -42,32 +42,33 @@ package final class GroupConsumer: RecordSource {
     /// `worker` is the zero-based worker index. `now` returns the trusted wall-clock time, in ms. `prefetch` limits how
     /// much librdkafka queues for each partition.
     package convenience init(
-        _ options: ClientOptions, worker: Int, topics: [String], ahead: FetchAhead, intake: IntakeInput? = nil,
+        _ options: ClientOptions, worker: Int, topics: [String], prefetch: PrefetchLimits, intake: IntakeInput? = nil,
         now: @escaping @Sendable () -> Int64
     ) throws(TransportFailure) {
         try self.init(
-            options, name: "\(options.instance)-\(worker)", topics: topics, ahead: ahead, intake: intake, now: now)
+            options, name: "\(options.instance)-\(worker)", topics: topics, prefetch: prefetch, intake: intake, now: now
+        )
     }
 
     /// `name` identifies the group member. If `topics` is nil, the consumer joins no group and reads only the
     /// partitions that are passed to `assign`.
     package init(
-        _ options: ClientOptions, name: String, topics: [String]?, ahead: FetchAhead, intake: IntakeInput? = nil,
+        _ options: ClientOptions, name: String, topics: [String]?, prefetch: PrefetchLimits, intake: IntakeInput? = nil,
         now: @escaping @Sendable () -> Int64
     ) throws(TransportFailure) {
         client = try Client(
-            options, .consumer(ahead), clientID: "rfmd-\(name)",
-            extra: topics.map { [("group.instance.id", GroupConsumer.member(name, $0))] } ?? [])
-        returned = client.callbacks.returned
-        bell = Wakeup()
+            options, .consumer(prefetch), clientID: "rfmd-\(name)",
+            extra: topics.map { [("group.instance.id", GroupConsumer.groupInstanceID(name, $0))] } ?? [])
+        freeQueue = client.callbacks.freeQueue
+        wakeup = Wakeup()
         groupQueue = rd_kafka_queue_get_consumer(client.pointer)
-        prober = EndProber(client.pointer, intake: intake, now: now)
+        prober = EndOffsetProber(client.pointer, intake: intake, now: now)
         var one: UInt8 = 1
-        rd_kafka_queue_io_event_enable(groupQueue, bell.input, &one, 1)
+        rd_kafka_queue_io_event_enable(groupQueue, wakeup.writeDescriptor, &one, 1)
         client.callbacks.onRebalance = { [unowned self] error, client, partitions in
-            rebalanced(error, client, partitions)
+            handleRebalance(error, client, partitions)
         }
-        client.callbacks.onError = { [unowned self] code, text in failed(code, text) }
+        client.callbacks.onError = { [unowned self] code, text in handleError(code, text) }
         guard let topics else { return }
         let list = PartitionList(topics.map { TopicPartition(topic: $0, partition: RD_KAFKA_PARTITION_UA) })
         let error = rd_kafka_subscribe(client.pointer, list.pointer)
@@ -76,7 +77,7 @@ package final class GroupConsumer: RecordSource {
 
     deinit { close() }
 
-    private func rebalanced(
+    private func handleRebalance(
         _ error: rd_kafka_resp_err_t, _ client: OpaquePointer?,
         _ partitions: UnsafeMutablePointer<rd_kafka_topic_partition_list_t>?
     ) {
@@ -90,16 +91,18 @@ package final class GroupConsumer: RecordSource {
         }
     }
 
-    private func failed(_ code: rd_kafka_resp_err_t, _ text: String) {
+    private func handleError(_ code: rd_kafka_resp_err_t, _ text: String) {
         switch code {
         case RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN:
-            answersWhenDown = prober.answerCount
-            events.append(.connection(problem: lastReason?.text ?? text))
+            successCountWhenDown = prober.successCount
+            events.append(.connection(problem: lastConnectionError?.text ?? text))
         case RD_KAFKA_RESP_ERR__FATAL: events.append(.failed(fatalFailure()))
         case RD_KAFKA_RESP_ERR__AUTHENTICATION, RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR__RESOLVE,
             RD_KAFKA_RESP_ERR__SSL:
-            if answersWhenDown != nil && lastReason?.code != code { events.append(.connection(problem: text)) }
-            lastReason = (code, text)
+            if successCountWhenDown != nil && lastConnectionError?.code != code {
+                events.append(.connection(problem: text))
+            }
+            lastConnectionError = (code, text)
         default: break
         }
     }
@@ -109,7 +112,7 @@ package final class GroupConsumer: RecordSource {
     private func fatalFailure() -> TransportFailure {
         var reason = [CChar](repeating: 0, count: 512)
         let code = rd_kafka_fatal_error(client.pointer, &reason, reason.count)
-        return TransportFailure(code, cText(reason))
+        return TransportFailure(code, stringFromCBuffer(reason))
     }
 
     package func poll(timeout: Int32) -> GroupEvent? {
@@ -128,8 +131,8 @@ package final class GroupConsumer: RecordSource {
             }
             rd_kafka_message_destroy(message)
         }
-        if let answers = answersWhenDown, prober.answerCount > answers {
-            answersWhenDown = nil
+        if let countWhenDown = successCountWhenDown, prober.successCount > countWhenDown {
+            successCountWhenDown = nil
             events.append(.connection(problem: nil))
         }
         return events.isEmpty ? nil : events.removeFirst()
@@ -144,7 +147,7 @@ package final class GroupConsumer: RecordSource {
             // Stop forwarding before the assignment. Otherwise the first records would go to the main consumer queue,
             // where they would be discarded.
             rd_kafka_queue_forward(queue, nil)
-            rd_kafka_queue_io_event_enable(queue, bell.input, &one, 1)
+            rd_kafka_queue_io_event_enable(queue, wakeup.writeDescriptor, &one, 1)
             queues[partition] = Queue(pointer: queue, next: offset)
         }
         let list = PartitionList(positions.map { ($0.key, $0.value) })
@@ -156,7 +159,7 @@ package final class GroupConsumer: RecordSource {
     /// Returns the `group.instance.id`. It includes a digest of the subscribed topics, because a static member that
     /// rejoins with a different subscription gets its old assignment back without a rebalance
     /// (docs/development/decisions/0007).
-    private static func member(_ name: String, _ topics: [String]) -> String {
+    private static func groupInstanceID(_ name: String, _ topics: [String]) -> String {
         "\(name)-\(Digest(of: Array(topics.sorted().joined(separator: ",").utf8)).short)"
     }
 
@@ -168,7 +171,7 @@ package final class GroupConsumer: RecordSource {
         }
         queues = [:]
         rd_kafka_assign(client.pointer, nil)
-        returned.freeAll()
+        freeQueue.freeAll()
     }
 
     package func close() {
@@ -183,9 +186,9 @@ package final class GroupConsumer: RecordSource {
         client.destroy()
     }
 
-    package func wait(timeout: Int32) { bell.wait(timeout: timeout) }
+    package func wait(timeout: Int32) { wakeup.wait(timeout: timeout) }
 
-    package var wake: @Sendable () -> Void { { [bell] in bell.ring() } }
+    package var wake: @Sendable () -> Void { { [wakeup] in wakeup.signal() } }
 
     package func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) throws(TransportFailure)
         -> Int64?
@@ -245,8 +248,8 @@ package final class GroupConsumer: RecordSource {
     }
 
     package func release(_ records: ArraySlice<RawRecord>) {
-        returned.add(records)
-        if isClosed { returned.freeAll() }
+        freeQueue.add(records)
+        if isClosed { freeQueue.freeAll() }
     }
 
     package func headers(of record: RawRecord) -> [RecordHeader] { GroupConsumer.headers(of: record) }
@@ -271,11 +274,11 @@ package final class GroupConsumer: RecordSource {
         return headers
     }
 
-    package func end(of partition: TopicPartition) -> EndAnswer? { prober.answer(partition) }
+    package func endOffset(of partition: TopicPartition) -> EndOffsetSample? { prober.endOffset(partition) }
 
     package func isBeingWritten(_ partition: TopicPartition) -> Bool { prober.isBeingWritten(partition) }
 
-    package func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+    package func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try client.committed(partitions)
     }
 }

@@ -5,26 +5,26 @@ import Worker
 
 package final class PartitionReader: LogReader {
     private let client: Client
-    private let uncommitted: Client
+    private let uncommittedClient: Client
     /// In ms. `range` makes two requests, and both must finish before the service manager's watchdog expects to hear
     /// from the worker (20 s).
-    private static let questionTimeout: Int32 = 4_000
+    private static let requestTimeout: Int32 = 4_000
     /// How many one-second polls to wait for the next record. This bounds the wait for an open transaction.
-    private static let mostIdlePolls = 180
+    private static let maxIdlePolls = 180
 
     package init(_ options: ClientOptions, name: String) throws(TransportFailure) {
         client = try Client(options, .reader, clientID: "rfmd-\(name)")
-        uncommitted = try Client.ofHighWatermarks(options, clientID: "rfmd-\(name)-end")
+        uncommittedClient = try Client.forHighWatermarks(options, clientID: "rfmd-\(name)-end")
     }
 
     package func close() {
         client.destroy()
-        uncommitted.destroy()
+        uncommittedClient.destroy()
     }
 
-    package func serve() {
-        client.serveErrors()
-        uncommitted.serveErrors()
+    package func serveCallbacks() {
+        client.drainErrors()
+        uncommittedClient.drainErrors()
     }
 
     /// Returns the group's committed offsets. Partitions without a committed offset are omitted.
@@ -33,23 +33,24 @@ package final class PartitionReader: LogReader {
     }
 
     package func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
-        (try ask(.first, partition), try ask(.end, partition))
+        (try queryOffset(.first, partition), try queryOffset(.end, partition))
     }
 
     /// Returns the last stable offsets. Every transaction below them has ended, so a `read_committed` consumer can read
     /// that far.
-    package func stableEnds(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
-        try ends(of: partitions, client)
+    package func lastStableOffsets(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
+    {
+        try endOffsets(of: partitions, client)
     }
 
     /// Returns the high watermarks, which also count the records of open transactions.
     package func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
-        try ends(of: partitions, uncommitted)
+        try endOffsets(of: partitions, uncommittedClient)
     }
 
     package func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition] {
         var known: Set<String> = []
-        try uncommitted.describeTopics(within: PartitionReader.questionTimeout) {
+        try uncommittedClient.describeTopics(within: PartitionReader.requestTimeout) {
             known.insert(String(cString: $0.topic))
         }
         // If asked for the end offset of a topic that does not exist, librdkafka would wait for the topic to be
@@ -59,25 +60,28 @@ package final class PartitionReader: LogReader {
         }
         // Query the high watermarks first. In the opposite order, a transaction that ends between the two queries would
         // appear to be open.
-        let ends = try self.ends(of: partitions, uncommitted)
-        let stable = try self.ends(of: partitions, client)
-        return partitions.filter { ends[$0, default: 0] > stable[$0, default: 0] }
+        let endOffsets = try self.endOffsets(of: partitions, uncommittedClient)
+        let stable = try self.endOffsets(of: partitions, client)
+        return partitions.filter { endOffsets[$0, default: 0] > stable[$0, default: 0] }
     }
 
-    private func ends(of partitions: [TopicPartition], _ client: Client) throws(TransportFailure) -> [TopicPartition:
+    private func endOffsets(of partitions: [TopicPartition], _ client: Client) throws(TransportFailure)
+        -> [TopicPartition:
         Int64]
     {
-        switch PartitionWatermarks.end.ask(client.pointer, partitions, timeout: PartitionReader.questionTimeout) {
+        switch PartitionWatermarks.end.query(client.pointer, partitions, timeout: PartitionReader.requestTimeout) {
         case .success(let offsets): return offsets
         case .failure(let error): throw TransportFailure(error.code, "end offsets of \(partitions.count) partitions")
         }
     }
 
-    private func ask(_ edge: PartitionWatermarks, _ partition: TopicPartition) throws(TransportFailure) -> Int64 {
-        switch edge.ask(uncommitted.pointer, partition, timeout: PartitionReader.questionTimeout) {
+    private func queryOffset(_ watermark: PartitionWatermarks, _ partition: TopicPartition) throws(TransportFailure)
+        -> Int64
+    {
+        switch watermark.query(uncommittedClient.pointer, partition, timeout: PartitionReader.requestTimeout) {
         case .success(let offset): return offset
         case .failure(let error):
-            uncommitted.refresh(partition.topic)
+            uncommittedClient.refreshMetadata(partition.topic)
             throw TransportFailure(error.code, "offsets of \(partition)")
         }
     }
@@ -97,7 +101,7 @@ package final class PartitionReader: LogReader {
             try progress()
             guard let message = rd_kafka_consumer_poll(client.pointer, 1_000) else {
                 idle += 1
-                if idle > PartitionReader.mostIdlePolls {
+                if idle > PartitionReader.maxIdlePolls {
                     throw .retriable("timed out reading \(partition) at offset \(position)")
                 }
                 continue

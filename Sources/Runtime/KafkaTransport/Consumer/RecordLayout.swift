@@ -5,7 +5,7 @@
 /// lengths and the count are zigzag varints. Source: https://kafka.apache.org/documentation/#record
 enum RecordLayout {
     /// The maximum length of a 32-bit varint.
-    private static let mostVarintBytes = 5
+    private static let maxVarintBytes = 5
 
     /// Returns true only if the record certainly has no headers.
     ///
@@ -16,11 +16,13 @@ enum RecordLayout {
     @inline(__always)
     static func hasNoHeaders(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> Bool {
         guard let key, let value, let keyStart = key.baseAddress, let start = value.baseAddress else { return false }
-        let between = start - (keyStart + key.count)
-        guard between >= 1, between <= mostVarintBytes else { return false }
+        let gap = start - (keyStart + key.count)
+        guard gap >= 1, gap <= maxVarintBytes else { return false }
         var zigzag = UInt64(value.count) << 1
-        for place in -between ..< -1 {
-            guard start.load(fromByteOffset: place, as: UInt8.self) == UInt8(zigzag & 0x7F) | 0x80 else { return false }
+        for offset in -gap ..< -1 {
+            guard start.load(fromByteOffset: offset, as: UInt8.self) == UInt8(zigzag & 0x7F) | 0x80 else {
+                return false
+            }
             zigzag >>= 7
         }
         guard UInt64(start.load(fromByteOffset: -1, as: UInt8.self)) == zigzag, zigzag < 0x80 else { return false }

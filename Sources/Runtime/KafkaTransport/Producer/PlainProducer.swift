@@ -8,17 +8,20 @@ package final class PlainProducer {
     private let client: Client
     private var topics: [String: OpaquePointer] = [:]
     /// The first delivery failure.
-    private var undelivered: TransportFailure?
+    private var deliveryFailure: TransportFailure?
     /// The producer's `message.timeout.ms`.
-    private static let patience: Int32 = 60_000
+    private static let messageTimeoutMilliseconds: Int32 = 60_000
 
     package init(_ options: ClientOptions, name: String) throws(TransportFailure) {
         client = try Client(
             options, .producer(transactionalID: nil), clientID: "rfmd-\(name)",
-            extra: [("enable.idempotence", "true"), ("message.timeout.ms", String(PlainProducer.patience))])
+            extra: [
+                ("enable.idempotence", "true"),
+                ("message.timeout.ms", String(PlainProducer.messageTimeoutMilliseconds)),
+            ])
         client.callbacks.onDelivery = { [unowned self] message in
-            let delivery = Delivery(message)
-            if !delivery.isStored && undelivered == nil { undelivered = delivery.failure }
+            let delivery = DeliveryReport(message)
+            if !delivery.isStored && deliveryFailure == nil { deliveryFailure = delivery.failure }
         }
     }
 
@@ -37,7 +40,7 @@ package final class PlainProducer {
     ) throws(TransportFailure) {
         let topic = try topic(partition.topic)
         while true {
-            if let undelivered { throw undelivered }
+            if let deliveryFailure { throw deliveryFailure }
             let headers: OpaquePointer = rd_kafka_headers_new(1)
             if let header { rd_kafka_header_add(headers, header.name, -1, header.value, header.value.utf8.count) }
             let error = key.withUnsafeBytes { key in
@@ -55,7 +58,7 @@ package final class PlainProducer {
     }
 
     private func topic(_ name: String) throws(TransportFailure) -> OpaquePointer {
-        if let known = topics[name] { return known }
+        if let cached = topics[name] { return cached }
         guard let topic = rd_kafka_topic_new(client.pointer, name, nil) else {
             throw TransportFailure(rd_kafka_last_error(), "topic \(name)")
         }
@@ -65,8 +68,8 @@ package final class PlainProducer {
 
     /// Waits until all messages are delivered, and throws if any was not.
     package func flush() throws(TransportFailure) {
-        let error = rd_kafka_flush(client.pointer, PlainProducer.patience + 10_000)
-        if let undelivered { throw undelivered }
+        let error = rd_kafka_flush(client.pointer, PlainProducer.messageTimeoutMilliseconds + 10_000)
+        if let deliveryFailure { throw deliveryFailure }
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "flush") }
     }
 }

@@ -9,13 +9,13 @@ package final class TransactionalProducer: TransactionSink {
     /// Set when the client was destroyed with its transaction still open. The next transaction creates a new client
     /// with the same `transactional.id`, which aborts the old transaction.
     private var needsClient = false
-    private let makeClient: (MessageRoom) throws(TransportFailure) -> Client
-    private var room: MessageRoom
-    private let denials: [Int32: String]
-    private var isGivenUp: () -> Bool = { false }
+    private let makeClient: (ProducerSizeLimits) throws(TransportFailure) -> Client
+    private var sizeLimits: ProducerSizeLimits
+    private let adviceByErrorCode: [Int32: String]
+    private var isCancelled: () -> Bool = { false }
     /// The librdkafka handles of the topics that have been produced to.
     private var topics: [String: OpaquePointer] = [:]
-    private var open: OpenTransaction?
+    private var transaction: OpenTransaction?
 
     /// The state of the open transaction.
     private struct OpenTransaction {
@@ -24,16 +24,16 @@ package final class TransactionalProducer: TransactionSink {
         var messages = 0
         /// The offsets of tracked messages, by message index. An offset is -1 until the message is delivered.
         var offsets: [Int: Int64] = [:]
-        var tooLarge: [MessageRoom.Refused] = []
+        var tooLarge: [ProducerSizeLimits.RejectedMessage] = []
         /// A description of the first delivery failure.
-        var undelivered: String?
+        var deliveryFailure: String?
         /// Set when librdkafka reported a message as delivered without an offset. The message may be lost, and
         /// librdkafka would commit without it.
-        var hasGap = false
+        var hasUnacknowledgedMessage = false
         /// Set when librdkafka stops accepting messages because the transaction has already failed. Later messages are
         /// skipped, and `commit` or `abort` reports the cause. The client is never reused after this, so it does not
         /// matter that the skipped messages get no delivery report.
-        var refusal: TransportFailure?
+        var produceFailure: TransportFailure?
     }
 
     /// `worker` is the zero-based worker index. `messageBytes` is the largest expected message size, including headers.
@@ -43,58 +43,60 @@ package final class TransactionalProducer: TransactionSink {
 
     /// The `transactional.id` is `GROUP/NAME`, so a later producer with the same group and name fences this one.
     package init(_ options: ClientOptions, name: String, messageBytes: Int) throws(TransportFailure) {
-        denials = TransactionalProducer.denials(options)
-        makeClient = { (room) throws(TransportFailure) in
+        adviceByErrorCode = TransactionalProducer.adviceByErrorCode(options)
+        makeClient = { (sizeLimits) throws(TransportFailure) in
             try Client(
                 options, .producer(transactionalID: "\(options.group)/\(name)"), clientID: "rfmd-\(name)",
                 extra: [
-                    ("message.max.bytes", String(room.messageBytes)), ("batch.size", String(room.batchBytes)),
-                    ("queue.buffering.max.kbytes", String(options.producerKilobytes(largest: room.messageBytes))),
+                    ("message.max.bytes", String(sizeLimits.messageBytes)),
+                    ("batch.size", String(sizeLimits.batchBytes)),
+                    ("queue.buffering.max.kbytes", String(options.producerKilobytes(largest: sizeLimits.messageBytes))),
                 ])
         }
-        room = MessageRoom(messageBytes: messageBytes, batchBytes: options.batchBytes)
-        client = try makeClient(room)
-        listen()
+        sizeLimits = ProducerSizeLimits(messageBytes: messageBytes, batchBytes: options.batchBytes)
+        client = try makeClient(sizeLimits)
+        installDeliveryCallback()
     }
 
-    private func listen() {
-        let unreported = client.callbacks.unreported
+    private func installDeliveryCallback() {
+        let inFlight = client.callbacks.inFlight
         client.callbacks.onDelivery = { [unowned self] message in
-            let mark = Mark(message.pointee._private)
-            unreported.forget(mark.block)
-            let delivery = Delivery(message)
+            let opaque = MessageOpaque(message.pointee._private)
+            inFlight.release(opaque.block)
+            let delivery = DeliveryReport(message)
             if delivery.isStored {
-                if mark.isTracked { open?.offsets[mark.number] = message.pointee.offset }
+                if opaque.isTracked { transaction?.offsets[opaque.index] = message.pointee.offset }
                 return
             }
-            if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR { open?.hasGap = true }
+            if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR { transaction?.hasUnacknowledgedMessage = true }
             switch message.pointee.err {
             case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
-                open?.tooLarge.append(.init(number: mark.number, bytes: message.pointee.len + message.pointee.key_len))
+                transaction?.tooLarge.append(
+                    .init(index: opaque.index, bytes: message.pointee.len + message.pointee.key_len))
             case RD_KAFKA_RESP_ERR__PURGE_QUEUE, RD_KAFKA_RESP_ERR__PURGE_INFLIGHT: break
-            default: if open?.undelivered == nil { open?.undelivered = delivery.failure.text }
+            default: if transaction?.deliveryFailure == nil { transaction?.deliveryFailure = delivery.failure.text }
             }
         }
     }
 
     /// The per-message opaque that comes back in the delivery report. It packs the message's index in the transaction,
     /// the memory block that holds the message, and whether its offset is tracked.
-    private struct Mark {
-        var number: Int
+    private struct MessageOpaque {
+        var index: Int
         var block: Int
         var isTracked: Bool
 
-        init(number: Int, block: Int, isTracked: Bool) {
-            (self.number, self.block, self.isTracked) = (number, block, isTracked)
+        init(index: Int, block: Int, isTracked: Bool) {
+            (self.index, self.block, self.isTracked) = (index, block, isTracked)
         }
 
         init(_ pointer: UnsafeMutableRawPointer?) {
             let bits = UInt(bitPattern: pointer)
-            self.init(number: Int(bits >> 24), block: Int(bits >> 1 & 0x7F_FFFF), isTracked: bits & 1 == 1)
+            self.init(index: Int(bits >> 24), block: Int(bits >> 1 & 0x7F_FFFF), isTracked: bits & 1 == 1)
         }
 
         var pointer: UnsafeMutableRawPointer? {
-            UnsafeMutableRawPointer(bitPattern: UInt(number) << 24 | UInt(block) << 1 | (isTracked ? 1 : 0))
+            UnsafeMutableRawPointer(bitPattern: UInt(index) << 24 | UInt(block) << 1 | (isTracked ? 1 : 0))
         }
     }
 
@@ -107,7 +109,7 @@ package final class TransactionalProducer: TransactionSink {
     }
 
     private func topic(_ name: String) throws(TransportFailure) -> OpaquePointer {
-        if let known = topics[name] { return known }
+        if let cached = topics[name] { return cached }
         guard let topic = rd_kafka_topic_new(client.pointer, name, nil) else {
             throw TransportFailure(rd_kafka_last_error(), "topic \(name)").asAbort
         }
@@ -116,16 +118,16 @@ package final class TransactionalProducer: TransactionSink {
     }
 
     package func initialize(cancelled: @escaping () -> Bool) throws(TransportFailure) {
-        isGivenUp = cancelled
-        try beginToProduce(cancelled: cancelled)
+        isCancelled = cancelled
+        try initTransactions(cancelled: cancelled)
     }
 
-    private func beginToProduce(cancelled: () -> Bool) throws(TransportFailure) {
+    private func initTransactions(cancelled: () -> Bool) throws(TransportFailure) {
         while true {
             guard let error = rd_kafka_init_transactions(client.pointer, 2_000) else { return }
-            let denial = denials[rd_kafka_error_code(error).rawValue] ?? fatalDenial
+            let advice = adviceByErrorCode[rd_kafka_error_code(error).rawValue] ?? fatalErrorAdvice
             let failure = TransportFailure(taking: error, "initialise transactions")
-            if let denial { throw .denied("\(failure.text). \(denial)") }
+            if let advice { throw .denied("\(failure.text). \(advice)") }
             guard case .retriable = failure, !cancelled() else { throw failure }
             rd_kafka_poll(client.pointer, 0)
         }
@@ -133,16 +135,16 @@ package final class TransactionalProducer: TransactionSink {
 
     /// The advice for the cause of a fatal error, if there is any. A failed call may return only the generic fatal
     /// code.
-    private var fatalDenial: String? {
+    private var fatalErrorAdvice: String? {
         var text = [CChar](repeating: 0, count: 512)
-        return denials[rd_kafka_fatal_error(client.pointer, &text, text.count).rawValue]
+        return adviceByErrorCode[rd_kafka_fatal_error(client.pointer, &text, text.count).rawValue]
     }
 
     /// Returns advice for the operator, keyed by the error codes with which brokers permanently reject a producer.
-    private static func denials(_ options: ClientOptions) -> [Int32: String] {
+    private static func adviceByErrorCode(_ options: ClientOptions) -> [Int32: String] {
         [
             RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT.rawValue:
-                "transaction.timeout.ms (\(options.transactionMilliseconds)) is higher than the brokers allow. Lower it in kafka.properties, or raise their "
+                "transaction.timeout.ms (\(options.transactionTimeoutMilliseconds)) is higher than the brokers allow. Lower it in kafka.properties, or raise their "
                 + "transaction.max.timeout.ms",
             RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED.rawValue:
                 "The user that rfmd logs in as needs WRITE and DESCRIBE on transactional ids that begin with '\(options.group)/'",
@@ -150,42 +152,42 @@ package final class TransactionalProducer: TransactionSink {
     }
 
     private func begin() throws(TransportFailure) {
-        if open != nil { return }
+        if transaction != nil { return }
         if needsClient { try replaceClient() }
         if let error = rd_kafka_begin_transaction(client.pointer) {
             throw TransportFailure(taking: error, "begin").asAbort
         }
-        open = OpenTransaction()
+        transaction = OpenTransaction()
     }
 
     package func produce(_ run: MessageRun) throws(TransportFailure) {
         try begin()
-        open?.topics = run.topics
+        transaction?.topics = run.topics
         let headers = run.headers.map { $0.isEmpty ? nil : TransactionalProducer.headers($0) }
         defer { for list in headers { if let list { rd_kafka_headers_destroy(list) } } }
         var handles: [OpaquePointer] = []
         for name in run.topics { handles.append(try topic(name)) }
-        if run.messages.isEmpty || open?.refusal != nil { return }
-        let first = open?.messages ?? 0
-        open?.messages += run.messages.count
-        let (block, bytes) = client.callbacks.unreported.keep(run.bytes, messages: run.messages.count)
-        for (place, message) in run.messages.enumerated() {
-            if open?.refusal != nil { return }
-            let mark = Mark(number: first + place, block: block, isTracked: message.isTracked)
-            try produce(message, mark, bytes, handles[message.topic], headers[message.headers])
+        if run.messages.isEmpty || transaction?.produceFailure != nil { return }
+        let first = transaction?.messages ?? 0
+        transaction?.messages += run.messages.count
+        let (block, bytes) = client.callbacks.inFlight.store(run.bytes, messages: run.messages.count)
+        for (index, message) in run.messages.enumerated() {
+            if transaction?.produceFailure != nil { return }
+            let opaque = MessageOpaque(index: first + index, block: block, isTracked: message.isTracked)
+            try produce(message, opaque, bytes, handles[message.topic], headers[message.headers])
         }
     }
 
-    package func commit(_ inputs: InputPositions) throws(TransportFailure) -> CommitOutcome {
+    package func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
         try begin()
-        if hasTooLarge { return giveUp() }
+        if hasTooLarge { return abandonTransaction() }
         do throws(TransportFailure) {
-            try sendPositions(inputs)
-            if let refusal = open?.refusal { throw refusal }
+            try sendOffsets(inputs)
+            if let produceFailure = transaction?.produceFailure { throw produceFailure }
             // The commit would also flush, but the delivery reports must be checked before it starts. The wait is
             // bounded, because messages time out with their transaction.
             rd_kafka_flush(client.pointer, -1)
-            if open?.hasGap == true {
+            if transaction?.hasUnacknowledgedMessage == true {
                 throw .abort("the transaction was not committed because a message may be missing")
             }
             if let error = rd_kafka_commit_transaction(client.pointer, -1) {
@@ -196,49 +198,49 @@ package final class TransactionalProducer: TransactionSink {
             // shows that cause.
             if !hasTooLarge { rd_kafka_poll(client.pointer, 100) }
             if case .fenced = error { throw error }
-            guard hasTooLarge else { throw explained(error) }
-            return giveUp()
+            guard hasTooLarge else { throw addingDetail(error) }
+            return abandonTransaction()
         }
-        defer { open = nil }
-        let offsets = open?.offsets ?? [:]
+        defer { transaction = nil }
+        let offsets = transaction?.offsets ?? [:]
         return .committed(offsets: offsets.sorted { $0.key < $1.key }.map(\.value))
     }
 
     /// Sleeps briefly after a commit. The coordinator writes the transaction markers after it has responded to the
     /// commit. A transaction that starts before then gets CONCURRENT_TRANSACTIONS, and librdkafka waits 20 ms to retry
     /// (docs/development/decisions/0018).
-    package func rest() { usleep(TransactionalProducer.markerMicroseconds) }
+    package func waitForMarkers() { usleep(TransactionalProducer.markerMicroseconds) }
 
     private static let markerMicroseconds: useconds_t = 4_000
 
-    package func serve() { rd_kafka_poll(client.pointer, 0) }
+    package func serveCallbacks() { rd_kafka_poll(client.pointer, 0) }
 
-    package func abort(_ inputs: InputPositions) throws(TransportFailure) {
+    package func abort(_ inputs: InputOffsets) throws(TransportFailure) {
         try begin()
-        try sendPositions(inputs)
+        try sendOffsets(inputs)
         // Flush first, because an abort purges the messages that have not been sent yet.
         let flushed = rd_kafka_flush(client.pointer, TransactionalProducer.flushMilliseconds)
         if let error = rd_kafka_abort_transaction(client.pointer, -1) {
             throw TransportFailure(taking: error, "abort").asAbort
         }
-        defer { open = nil }
-        if let refusal = open?.refusal { throw refusal }
-        if let undelivered = open?.undelivered { throw .abort(undelivered) }
+        defer { transaction = nil }
+        if let produceFailure = transaction?.produceFailure { throw produceFailure }
+        if let deliveryFailure = transaction?.deliveryFailure { throw .abort(deliveryFailure) }
         if flushed != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(flushed, "flush").asAbort }
     }
 
     private static let flushMilliseconds: Int32 = 30_000
 
-    private var hasTooLarge: Bool { open?.tooLarge.isEmpty == false }
+    private var hasTooLarge: Bool { transaction?.tooLarge.isEmpty == false }
 
     /// Adds detail to librdkafka's terse error: the first delivery failure, and any topic that no longer exists.
-    private func explained(_ failure: TransportFailure) -> TransportFailure {
+    private func addingDetail(_ failure: TransportFailure) -> TransportFailure {
         var text = failure.text
-        if let undelivered = open?.undelivered { text += "; \(undelivered)" }
+        if let deliveryFailure = transaction?.deliveryFailure { text += "; \(deliveryFailure)" }
         var known: Set<String> = []
         do throws(TransportFailure) {
             try client.describeTopics(within: 2_000) { known.insert(String(cString: $0.topic)) }
-            for topic in open?.topics ?? [] where !known.contains(topic) {
+            for topic in transaction?.topics ?? [] where !known.contains(topic) {
                 text += "; the topic '\(topic)' no longer exists: restart rfmd to create it"
             }
         } catch {
@@ -252,9 +254,9 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    private func sendPositions(_ inputs: InputPositions) throws(TransportFailure) {
-        if inputs.positions.isEmpty { return }
-        let list = PartitionList(inputs.positions)
+    private func sendOffsets(_ inputs: InputOffsets) throws(TransportFailure) {
+        if inputs.offsets.isEmpty { return }
+        let list = PartitionList(inputs.offsets)
         guard let membership = inputs.membership as? ConsumerMembership else {
             throw .fatal("cannot send offsets without Kafka consumer group metadata")
         }
@@ -271,26 +273,26 @@ package final class TransactionalProducer: TransactionSink {
 
     /// Destroys the client and leaves the open transaction for the next client to abort. After a rejected message, this
     /// client's sequence numbers no longer match the broker's.
-    private func giveUp() -> CommitOutcome {
-        let refused = room.learn(from: open?.tooLarge ?? [])
-        open = nil
+    private func abandonTransaction() -> CommitOutcome {
+        let oversized = sizeLimits.adjust(after: transaction?.tooLarge ?? [])
+        transaction = nil
         close()
         needsClient = true
-        return refused.isEmpty ? .again : .refused(tooLarge: refused.sorted())
+        return oversized.isEmpty ? .retry : .refused(tooLarge: oversized.sorted())
     }
 
     /// Aborts an abandoned transaction. Call this when no further transaction follows, because the open one blocks
     /// `read_committed` consumers.
-    package func abortGivenUp() throws(TransportFailure) { if needsClient { try replaceClient() } }
+    package func abortAbandonedTransaction() throws(TransportFailure) { if needsClient { try replaceClient() } }
 
     private func replaceClient() throws(TransportFailure) {
-        if isGivenUp() { throw .abort("cancelled") }
-        client = try makeClient(room)
+        if isCancelled() { throw .abort("cancelled") }
+        client = try makeClient(sizeLimits)
         needsClient = false
-        listen()
-        let until = TrustedClock.monotonic() + TransactionalProducer.replaceMilliseconds
+        installDeliveryCallback()
+        let deadline = TrustedClock.monotonic() + TransactionalProducer.replaceMilliseconds
         do throws(TransportFailure) {
-            try beginToProduce { isGivenUp() || TrustedClock.monotonic() > until }
+            try initTransactions { isCancelled() || TrustedClock.monotonic() > deadline }
         } catch {
             throw error.asAbort
         }
@@ -299,17 +301,17 @@ package final class TransactionalProducer: TransactionSink {
     private static let replaceMilliseconds: Int64 = 30_000
 
     private func produce(
-        _ message: OutputMessage, _ mark: Mark, _ bytes: UnsafeRawBufferPointer, _ topic: OpaquePointer,
+        _ message: OutputMessage, _ opaque: MessageOpaque, _ bytes: UnsafeRawBufferPointer, _ topic: OpaquePointer,
         _ headers: OpaquePointer?
     ) throws(TransportFailure) {
-        if mark.isTracked { open?.offsets[mark.number] = -1 }
+        if opaque.isTracked { transaction?.offsets[opaque.index] = -1 }
         let base = bytes.baseAddress
         while true {
             let list = headers.flatMap { rd_kafka_headers_copy($0) }
             let error = rfmd_produce_to(
                 client.pointer, topic, message.partition, 0, message.key.flatMap { base?.advanced(by: $0.lowerBound) },
                 message.key?.count ?? 0, message.value.flatMap { base?.advanced(by: $0.lowerBound) },
-                message.value?.count ?? 0, list, message.timestamp ?? 0, mark.pointer)
+                message.value?.count ?? 0, list, message.timestamp ?? 0, opaque.pointer)
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             if let list { rd_kafka_headers_destroy(list) }
             switch error {
@@ -318,29 +320,29 @@ package final class TransactionalProducer: TransactionSink {
             case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
                 let bytes =
                     (message.key?.count ?? 0) + (message.value?.count ?? 0) + TransactionalProducer.bytes(of: headers)
-                open?.tooLarge.append(.init(number: mark.number, bytes: bytes, byClient: true))
-                client.callbacks.unreported.forget(mark.block)
+                transaction?.tooLarge.append(.init(index: opaque.index, bytes: bytes, byClient: true))
+                client.callbacks.inFlight.release(opaque.block)
                 return
             case RD_KAFKA_RESP_ERR__STATE, RD_KAFKA_RESP_ERR__FATAL:
-                open?.refusal = TransactionalProducer.refused(error, topic)
+                transaction?.produceFailure = TransactionalProducer.produceError(error, topic)
                 return
-            default: throw TransactionalProducer.refused(error, topic)
+            default: throw TransactionalProducer.produceError(error, topic)
             }
         }
     }
 
-    private static func refused(_ error: rd_kafka_resp_err_t, _ topic: OpaquePointer) -> TransportFailure {
+    private static func produceError(_ error: rd_kafka_resp_err_t, _ topic: OpaquePointer) -> TransportFailure {
         TransportFailure(error, "produce to \(String(cString: rd_kafka_topic_name(topic)))").asAbort
     }
 
     /// Returns an upper bound on the encoded size of the headers.
     private static func bytes(of headers: OpaquePointer?) -> Int {
-        var (sum, place) = (0, 0)
+        var (sum, index) = (0, 0)
         var (name, value, length) = (nil as UnsafePointer<CChar>?, nil as UnsafeRawPointer?, 0)
-        while let headers, rd_kafka_header_get_all(headers, place, &name, &value, &length) == RD_KAFKA_RESP_ERR_NO_ERROR
+        while let headers, rd_kafka_header_get_all(headers, index, &name, &value, &length) == RD_KAFKA_RESP_ERR_NO_ERROR
         {
             sum += 16 + (name.map { strlen($0) } ?? 0) + length
-            place += 1
+            index += 1
         }
         return sum
     }

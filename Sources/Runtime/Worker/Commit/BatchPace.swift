@@ -8,27 +8,27 @@ struct BatchPace {
     private let bounds: BatchBounds
     /// When the batch's first slice was cut, in ms, or nil if it has no slice yet.
     private var startedAt: Int64?
-    private var recordsInRound = 0
+    private var recordsInIteration = 0
     /// The first batch never lingers, so that any problem with committing shows up early.
-    private var isFirst = true
+    private var isFirstBatch = true
 
     init(_ bounds: BatchBounds) { self.bounds = bounds }
 
-    mutating func beginRound() { recordsInRound = 0 }
+    mutating func beginIteration() { recordsInIteration = 0 }
 
     /// Notes that a slice is about to be applied.
     mutating func noteSlice(at now: Int64) { startedAt = startedAt ?? now }
 
-    mutating func noteRecords(_ count: Int) { recordsInRound += count }
+    mutating func noteRecords(_ count: Int) { recordsInIteration += count }
 
-    mutating func noteHandedOver() { (isFirst, startedAt) = (false, nil) }
+    mutating func noteSubmitted() { (isFirstBatch, startedAt) = (false, nil) }
 
     /// Returns true if the batch is too old to take more slices. This only happens while the previous batch is still
     /// being committed.
-    func isOld(at now: Int64) -> Bool { startedAt.map { now - $0 >= bounds.milliseconds } ?? false }
+    func hasReachedMaxAge(at now: Int64) -> Bool { startedAt.map { now - $0 >= bounds.milliseconds } ?? false }
 
-    func letsGrow(at now: Int64) -> Bool {
-        guard !isFirst, recordsInRound >= bounds.recordsOfFullRound, let startedAt else { return false }
-        return now - startedAt < bounds.growMilliseconds
+    func shouldLinger(at now: Int64) -> Bool {
+        guard !isFirstBatch, recordsInIteration >= bounds.recordsPerFullIteration, let startedAt else { return false }
+        return now - startedAt < bounds.lingerMilliseconds
     }
 }

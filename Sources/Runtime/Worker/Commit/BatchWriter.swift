@@ -6,28 +6,28 @@ final class BatchWriter: TransactionWriter {
     private let topics: OutputTopics
     private let format: EventEncoder.Format
     private let run: RunWriter
-    private let letterWriter: DeadLetterWriter
+    private let deadLetterWriter: DeadLetterWriter
     private(set) var events = 0
     private var sent = SentCounts()
-    var letters: Int { letterWriter.count }
-    var truncated: Int { letterWriter.truncated }
+    var deadLetters: Int { deadLetterWriter.count }
+    var truncated: Int { deadLetterWriter.truncated }
 
-    private static let structured = [
+    private static let structuredHeaders = [
         RecordHeader(name: "content-type", value: Array("application/cloudevents+json; charset=UTF-8".utf8))
     ]
     /// The index of `structuredHeaders` among the header lists of every run.
-    private static let structuredNumber = 1
+    private static let structuredHeadersIndex = 1
 
     init(_ sink: any TransactionSink, topics: OutputTopics, format: EventEncoder.Format) {
         self.topics = topics
         self.format = format
-        run = RunWriter(sink, shared: [BatchWriter.structured])
-        letterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
+        run = RunWriter(sink, shared: [BatchWriter.structuredHeaders])
+        deadLetterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
     }
 
-    func send(_ batch: SealedBatch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport {
-        let offsets = try commit(batch, isGivenUp: isGivenUp)
-        var report = CommitReport(events: events, letters: letters, truncated: truncated, sent: sent)
+    func send(_ batch: SealedBatch, isCancelled: () -> Bool) throws(TransportFailure) -> CommitReport {
+        let offsets = try commit(batch, isCancelled: isCancelled)
+        var report = CommitReport(events: events, deadLetters: deadLetters, truncated: truncated, sent: sent)
         // Only journal records are tracked, and each part has exactly one, so the offsets line up with the parts.
         for (part, offset) in zip(batch.parts, offsets) { report.journalOffsets[part.shard] = offset }
         return report
@@ -38,25 +38,25 @@ final class BatchWriter: TransactionWriter {
     /// If a message is too large, the largest dead letters are truncated and the batch is written again in a new
     /// transaction, until the broker accepts all of it. The retries stop once `isCancelled` returns true, because
     /// another attempt would fence the owner's next producer.
-    func commit(_ batch: SealedBatch, isGivenUp: () -> Bool = { false }) throws(TransportFailure) -> [Int64] {
-        letterWriter.forget()
+    func commit(_ batch: SealedBatch, isCancelled: () -> Bool = { false }) throws(TransportFailure) -> [Int64] {
+        deadLetterWriter.beginBatch()
         while true {
             try write(batch)
-            let positions = batch.parts.flatMap(\.positions)
-            switch try run.commit(InputPositions(positions: positions, membership: batch.membership)) {
+            let inputOffsets = batch.parts.flatMap(\.offsets)
+            switch try run.commit(InputOffsets(offsets: inputOffsets, membership: batch.membership)) {
             case .committed(let offsets): return offsets
             case .refused(let messages):
-                guard letterWriter.shorten(messages) else {
+                guard deadLetterWriter.truncateLargest(messages) else {
                     throw .fatal(
                         "the broker rejected an event or a journal record as too large: raise max.message.bytes")
                 }
-            case .again: break
+            case .retry: break
             }
-            if isGivenUp() { throw .abort("cancelled") }
+            if isCancelled() { throw .abort("cancelled") }
         }
     }
 
-    func abort(in partitions: [TopicPartition], _ inputs: InputPositions) throws(TransportFailure) {
+    func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure) {
         try run.abort(in: partitions, inputs)
     }
 
@@ -66,37 +66,37 @@ final class BatchWriter: TransactionWriter {
     /// transaction early. librdkafka adds new partitions to a transaction one request at a time, and sends nothing to a
     /// partition until it has been added (docs/development/decisions/0018).
     private func write(_ batch: SealedBatch) throws(TransportFailure) {
-        run.removeAll()
-        letterWriter.begin()
+        run.reset()
+        deadLetterWriter.beginAttempt()
         (events, sent) = (0, SentCounts())
         for version in batch.versions {
             try run.add(
-                topic: run.topicNumber(topics.versions), partition: 0,
+                topic: run.topicIndex(topics.versions), partition: 0,
                 key: Array("\(Version.kind):\(version.digest)".utf8), value: version.bytes)
         }
         for part in batch.parts {
             try run.add(
-                topic: run.topicNumber(topics.journal), partition: part.shard, key: nil, value: part.journal,
+                topic: run.topicIndex(topics.journal), partition: part.shard, key: nil, value: part.journal,
                 isTracked: true)
         }
-        var written = batch.parts.map(WrittenEvents.init)
-        for (place, part) in batch.parts.enumerated() {
-            try writeEvents(part, batch.encoders, &written[place], upTo: BatchWriter.firstEvents)
+        var cursors = batch.parts.map(EventCursor.init)
+        for (index, part) in batch.parts.enumerated() {
+            try writeEvents(part, batch.encoders, &cursors[index], upTo: BatchWriter.leadingEventCount)
         }
-        for (place, part) in batch.parts.enumerated() {
-            try writeEvents(part, batch.encoders, &written[place], upTo: .max)
-            events += written[place].count
-            sent.add(part.letters)
-            for letter in part.letters { try letterWriter.write(letter, partition: part.shard) }
+        for (index, part) in batch.parts.enumerated() {
+            try writeEvents(part, batch.encoders, &cursors[index], upTo: .max)
+            events += cursors[index].count
+            sent.add(part.deadLetters)
+            for deadLetter in part.deadLetters { try deadLetterWriter.write(deadLetter, partition: part.shard) }
         }
     }
 
     /// The number of events per shard that are written first. It is large enough to reach most of a shard's topics, and
     /// small enough that many shards take only a millisecond.
-    private static let firstEvents = 16
+    private static let leadingEventCount = 16
 
     /// Tracks how many of a part's events have been written.
-    private struct WrittenEvents {
+    private struct EventCursor {
         var effects: ByteReader
         var count = 0
         let idPrefix: [UInt8]
@@ -109,29 +109,29 @@ final class BatchWriter: TransactionWriter {
 
     /// Continues writing a part's events until `limit` of them have been written in total, or none are left.
     private func writeEvents(
-        _ part: SealedBatch.Part, _ encoders: [Digest: EventEncoder], _ written: inout WrittenEvents, upTo last: Int
+        _ part: SealedBatch.Part, _ encoders: [Digest: EventEncoder], _ cursor: inout EventCursor, upTo limit: Int
     ) throws(TransportFailure) {
-        for (number, section) in part.sections.enumerated() {
-            let end = number + 1 < part.sections.count ? part.sections[number + 1].from : part.effects.count
-            if written.effects.offset >= end { continue }
+        for (index, section) in part.sections.enumerated() {
+            let end = index + 1 < part.sections.count ? part.sections[index + 1].from : part.effects.count
+            if cursor.effects.offset >= end { continue }
             guard let encoder = encoders[section.version] else {
                 preconditionFailure("the batch has no encoder for the rules version of its effects")
             }
             // Caches the topic index of each subject (a ladder or a warning).
-            var topicNumbers = [Int?](repeating: nil, count: encoder.subjects)
+            var topicIndexes = [Int?](repeating: nil, count: encoder.subjectCount)
             var tally = EffectTally()
             defer { tally.add(to: &sent, encoder) }
-            while written.effects.offset < end {
-                if written.count == last { return }
+            while cursor.effects.offset < end {
+                if cursor.count == limit { return }
                 let effect: Effect
-                do throws(ByteReader.Damaged) { effect = try written.effects.readEffect() } catch {
+                do throws(ByteReader.Damaged) { effect = try cursor.effects.readEffect() } catch {
                     preconditionFailure("the engine produced a corrupt effect")
                 }
                 let subject = encoder.subject(of: effect)
-                let topic = topicNumbers[subject] ?? run.topicNumber(topic(of: effect))
-                topicNumbers[subject] = topic
-                try write(effect, subject, topic, written.idPrefix, written.count, encoder, part.shard)
-                written.count += 1
+                let topic = topicIndexes[subject] ?? run.topicIndex(topic(of: effect))
+                topicIndexes[subject] = topic
+                try write(effect, subject, topic, cursor.idPrefix, cursor.count, encoder, part.shard)
+                cursor.count += 1
                 tally.count(effect, subject: subject)
             }
         }
@@ -145,21 +145,22 @@ final class BatchWriter: TransactionWriter {
     }
 
     private func write(
-        _ effect: Effect, _ subject: Int, _ topic: Int, _ idPrefix: [UInt8], _ position: Int, _ encoder: EventEncoder,
+        _ effect: Effect, _ subject: Int, _ topic: Int, _ idPrefix: [UInt8], _ sequenceNumber: Int,
+        _ encoder: EventEncoder,
         _ partition: Int32
     ) throws(TransportFailure) {
         let bytes = run.bytes
         let keyStart = bytes.count
         bytes.append(contentsOf: effect.customer)
         let valueStart = bytes.count
-        var headers = BatchWriter.structuredNumber
+        var headers = BatchWriter.structuredHeadersIndex
         switch format {
         case .structured:
-            encoder.appendStructured(effect, subject: subject, idPrefix: idPrefix, position: position, to: bytes)
+            encoder.appendStructured(effect, subject: subject, idPrefix: idPrefix, position: sequenceNumber, to: bytes)
         case .binary:
             encoder.appendData(effect, to: bytes)
-            let id = String(decoding: idPrefix, as: UTF8.self) + String(position)
-            headers = run.headersNumber(BatchWriter.binaryHeaders(effect, id: id, encoder))
+            let id = String(decoding: idPrefix, as: UTF8.self) + String(sequenceNumber)
+            headers = run.addHeaders(BatchWriter.binaryHeaders(effect, id: id, encoder))
         }
         try run.add(topic: topic, partition: partition, keyStart: keyStart, valueStart: valueStart, headers: headers)
     }

@@ -7,9 +7,9 @@ protocol TransactionWriter: AnyObject, SendableMetatype {
     associatedtype Batch: Sendable
     /// Writes and commits a batch, retrying in a new transaction until the broker accepts all of it. Stops between
     /// attempts if `isCancelled` returns true, because another attempt would fence the owner's next producer.
-    func send(_ batch: Batch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport
+    func send(_ batch: Batch, isCancelled: () -> Bool) throws(TransportFailure) -> CommitReport
     /// Writes one message to each of `partitions`, adds the offsets in `inputs`, and then aborts that transaction.
-    func abort(in partitions: [TopicPartition], _ inputs: InputPositions) throws(TransportFailure)
+    func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure)
 }
 
 /// Runs one job at a time. The owner (a worker or the intake) submits a job, the executor performs it, and the owner
@@ -21,90 +21,90 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
     private enum Job: Sendable {
         case initialize
         case commit(Writer.Batch)
-        case abort([TopicPartition], InputPositions)
+        case abort([TopicPartition], InputOffsets)
     }
 
     private struct State {
         var isBusy = false
         /// The commit has succeeded, but the brokers are probably still writing its markers. They would reject the
         /// first attempt to begin another transaction.
-        var isResting = false
+        var isWaitingForMarkers = false
         var result: CommitResult?
-        var stops = false
+        var stopRequested = false
         var hasEnded = false
     }
 
     private let state = Mutex(State())
-    private let lane: any BackgroundExecutor
+    private let executor: any BackgroundExecutor
     private let sink: any TransactionSink
     private let writer: Writer
     private let wake: @Sendable () -> Void
     private let clock: TrustedClock
     /// The time allowed for committing one batch, in ms.
-    private let limit: Int64
+    private let timeout: Int64
     /// How long the owner has waited for the batch in flight, in ms, or nil if there is none. A pause of the process
     /// does not count (each check adds at most a second), because after a pause the process must first find out whether
     /// another one has taken over its instance name.
-    private var waited: Int64?
-    private var lookedAt: Int64 = 0
+    private var waitedMilliseconds: Int64?
+    private var lastCheckedAt: Int64 = 0
 
     /// The executor calls `wake` when a result is available, and again when it is ready for the next batch.
     init(
-        sink: any TransactionSink, writer: Writer, lane: any BackgroundExecutor, clock: TrustedClock,
-        limit: Int64 = Limits.commitMilliseconds, wake: @escaping @Sendable () -> Void
+        sink: any TransactionSink, writer: Writer, executor: any BackgroundExecutor, clock: TrustedClock,
+        timeout: Int64 = Limits.commitMilliseconds, wake: @escaping @Sendable () -> Void
     ) {
         self.sink = sink
         self.writer = writer
-        self.lane = lane
+        self.executor = executor
         self.clock = clock
-        self.limit = limit
+        self.timeout = timeout
         self.wake = wake
     }
 
     /// True if the committer can take the next batch: no job is in flight and no result is waiting to be collected.
-    var isIdle: Bool { state.withLock { !$0.isBusy && !$0.isResting && $0.result == nil } }
+    var isIdle: Bool { state.withLock { !$0.isBusy && !$0.isWaitingForMarkers && $0.result == nil } }
 
     /// Serves the producer's queued callbacks on the owner's thread. This is safe because the executor does not use the
     /// producer while the committer is idle.
-    func serve() { if isIdle { sink.serve() } }
+    func serveCallbacks() { if isIdle { sink.serveCallbacks() } }
 
     func initialize() { submit(.initialize) }
 
     func commit(_ batch: Writer.Batch) {
-        (waited, lookedAt) = (0, clock.elapsed())
+        (waitedMilliseconds, lastCheckedAt) = (0, clock.elapsed())
         submit(.commit(batch))
     }
 
     /// Submits a job that writes to these partitions and offsets in a transaction and then aborts it.
-    func abort(in partitions: [TopicPartition], _ inputs: InputPositions) { submit(.abort(partitions, inputs)) }
+    func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) { submit(.abort(partitions, inputs)) }
 
     private func submit(_ job: Job) {
         state.withLock {
             precondition(!$0.isBusy && $0.result == nil, "the committer's previous job is not finished")
             $0.isBusy = true
         }
-        lane.run { [self] in
+        executor.run { [self] in
             // The owner has stopped this committer. A job that started now could fence the producer of the owner's next
             // session.
-            if state.withLock({ $0.stops }) { return }
-            let result = work(job)
-            var rests = false
-            if case .commit = job, case .committed = result { rests = true }
+            if state.withLock({ $0.stopRequested }) { return }
+            let result = perform(job)
+            var waitsForMarkers = false
+            if case .commit = job, case .committed = result { waitsForMarkers = true }
             state.withLock {
                 $0.result = result
                 $0.isBusy = false
-                $0.isResting = rests
+                $0.isWaitingForMarkers = waitsForMarkers
             }
             wake()
-            if !rests { return }
-            sink.rest()
-            state.withLock { $0.isResting = false }
+            if !waitsForMarkers { return }
+            sink.waitForMarkers()
+            state.withLock { $0.isWaitingForMarkers = false }
             wake()
         }
     }
 
     /// True if a batch was submitted and its commit has not been confirmed.
-    var hasBatch: Bool { waited != nil }
+    var hasBatchInFlight: Bool { waitedMilliseconds != nil }
 
     /// Returns the report of the finished job exactly once, or nil if no job has finished. Throws if the job failed.
     /// Also throws if a batch takes longer than `timeout`, because a Kafka client can block forever
@@ -116,45 +116,47 @@ final class Committer<Writer: TransactionWriter>: @unchecked Sendable {
         }
         switch result {
         case .committed(let report)?:
-            waited = nil
+            waitedMilliseconds = nil
             return report
         case .failed(let failure)?: throw failure
-        case nil: try countWaiting()
+        case nil: try checkTimeout()
         }
         return nil
     }
 
-    private func countWaiting() throws(TransportFailure) {
-        guard let before = waited else { return }
+    private func checkTimeout() throws(TransportFailure) {
+        guard let alreadyWaited = waitedMilliseconds else { return }
         let now = clock.elapsed()
-        waited = before + min(now - lookedAt, 1_000)
-        lookedAt = now
-        if before > limit { throw .abort("the Kafka client did not complete a transaction within \(limit / 1_000) s") }
+        waitedMilliseconds = alreadyWaited + min(now - lastCheckedAt, 1_000)
+        lastCheckedAt = now
+        if alreadyWaited > timeout {
+            throw .abort("the Kafka client did not complete a transaction within \(timeout / 1_000) s")
+        }
     }
 
     /// Closes the producer and ends the executor, without waiting for either. `hasEnded` becomes true when that is
     /// done. A transaction in flight is left to the broker: either it commits, or the next producer with the same
     /// transactional id aborts it.
     func stop() {
-        state.withLock { $0.stops = true }
-        lane.run { [self] in
+        state.withLock { $0.stopRequested = true }
+        executor.run { [self] in
             sink.close()
             state.withLock { $0.hasEnded = true }
             wake()
         }
-        lane.end()
+        executor.end()
     }
 
     var hasEnded: Bool { state.withLock { $0.hasEnded } }
 
-    private func work(_ job: Job) -> CommitResult {
+    private func perform(_ job: Job) -> CommitResult {
         do throws(TransportFailure) {
             switch job {
             case .initialize:
-                try sink.initialize { [weak self] in self?.state.withLock { $0.stops } ?? true }
+                try sink.initialize { [weak self] in self?.state.withLock { $0.stopRequested } ?? true }
                 return .committed(CommitReport())
             case .commit(let batch):
-                return .committed(try writer.send(batch) { self.state.withLock { $0.stops } })
+                return .committed(try writer.send(batch) { self.state.withLock { $0.stopRequested } })
             case .abort(let partitions, let inputs):
                 try writer.abort(in: partitions, inputs)
                 return .committed(CommitReport())

@@ -8,9 +8,9 @@ final class DeadLetterWriter {
     /// The size of each dead letter's original record, by message index. It is 0 for one that is already truncated.
     private var sizes: [Int: Int] = [:]
     /// The message indexes of the dead letters that are too large and are sent as placeholders.
-    private var shortened: Set<Int> = []
+    private var truncatedMessages: Set<Int> = []
     var count: Int { sizes.count }
-    var truncated: Int { shortened.count }
+    var truncated: Int { truncatedMessages.count }
 
     init(_ run: RunWriter, topic: String) {
         self.run = run
@@ -18,25 +18,26 @@ final class DeadLetterWriter {
     }
 
     /// Starts a new batch, in which no dead letter is known to be too large yet.
-    func forget() { shortened = [] }
+    func beginBatch() { truncatedMessages = [] }
 
     /// Starts an attempt to write the batch. Its dead letters have the same message indexes in every attempt.
-    func begin() { sizes = [:] }
+    func beginAttempt() { sizes = [:] }
 
-    func write(_ letter: DeadLetter, partition: Int32) throws(TransportFailure) {
-        let isShortened = shortened.contains(run.number)
-        sizes[run.number] = isShortened ? 0 : letter.recordBytes
-        let topic = run.topicNumber(topic)
-        if isShortened {
-            let headers = DeadLetterWriter.errorHeaders(letter) + [DeadLetterWriter.truncatedHeader]
+    func write(_ deadLetter: DeadLetter, partition: Int32) throws(TransportFailure) {
+        let isTruncated = truncatedMessages.contains(run.nextMessageIndex)
+        sizes[run.nextMessageIndex] = isTruncated ? 0 : deadLetter.recordBytes
+        let topic = run.topicIndex(topic)
+        if isTruncated {
+            let headers = DeadLetterWriter.errorHeaders(deadLetter) + [DeadLetterWriter.truncatedHeader]
             try run.add(
-                topic: topic, partition: partition, key: letter.key.flatMap { $0.count > 65_536 ? nil : $0 },
-                value: DeadLetterWriter.note(letter, letter.value ?? []), headers: run.headersNumber(headers))
+                topic: topic, partition: partition, key: deadLetter.key.flatMap { $0.count > 65_536 ? nil : $0 },
+                value: DeadLetterWriter.placeholder(deadLetter, deadLetter.value ?? []),
+                headers: run.addHeaders(headers))
         } else {
-            let headers = letter.headers + DeadLetterWriter.errorHeaders(letter)
+            let headers = deadLetter.headers + DeadLetterWriter.errorHeaders(deadLetter)
             try run.add(
-                topic: topic, partition: partition, key: letter.key, value: letter.value,
-                headers: run.headersNumber(headers))
+                topic: topic, partition: partition, key: deadLetter.key, value: deadLetter.value,
+                headers: run.addHeaders(headers))
         }
     }
 
@@ -45,24 +46,24 @@ final class DeadLetterWriter {
 
     /// Returns the JSON that replaces the value of an oversized record. It is also used when the key or the headers
     /// caused the excess.
-    private static func note(_ letter: DeadLetter, _ value: [UInt8]) -> [UInt8] {
-        let source = letter.source
+    private static func placeholder(_ deadLetter: DeadLetter, _ value: [UInt8]) -> [UInt8] {
+        let source = deadLetter.source
         return Array(
-            "{\"truncated\":true,\"topic\":\"\(source.topic)\",\"partition\":\(source.partition),\"offset\":\(letter.offset),\"length\":\(value.count),\"xxh3_128\":\"\(Digest(of: value))\"}"
+            "{\"truncated\":true,\"topic\":\"\(source.topic)\",\"partition\":\(source.partition),\"offset\":\(deadLetter.offset),\"length\":\(value.count),\"xxh3_128\":\"\(Digest(of: value))\"}"
                 .utf8)
     }
 
     /// Returns the error headers, which use Kafka Connect's names with the prefix `__rfmd.errors.`. They follow the
     /// record's own headers, so if a name occurs twice, the last one is rfmd's.
-    private static func errorHeaders(_ letter: DeadLetter) -> [RecordHeader] {
-        let reason = letter.rejection.reason.name
+    private static func errorHeaders(_ deadLetter: DeadLetter) -> [RecordHeader] {
+        let reason = deadLetter.rejection.reason.name
         let headers: [(String, String)] = [
-            ("topic", letter.source.topic), ("partition", String(letter.source.partition)),
-            ("offset", String(letter.offset)),
-            ("timestamp", letter.timestamp.map { String($0) } ?? ""), ("connector.name", "rfmd"),
-            ("task.id", String(letter.source.partition)),
+            ("topic", deadLetter.source.topic), ("partition", String(deadLetter.source.partition)),
+            ("offset", String(deadLetter.offset)),
+            ("timestamp", deadLetter.timestamp.map { String($0) } ?? ""), ("connector.name", "rfmd"),
+            ("task.id", String(deadLetter.source.partition)),
             ("stage", "VALUE_CONVERTER"), ("class.name", "rfmd"), ("exception.class.name", reason),
-            ("exception.message", letter.rejection.message), ("reason", reason),
+            ("exception.message", deadLetter.rejection.message), ("reason", reason),
         ]
         return headers.map { ("\(DeadLetter.headerPrefix)\($0.0)", $0.1) }
             .map { RecordHeader(name: $0.0, value: Array($0.1.utf8)) }
@@ -73,10 +74,10 @@ final class DeadLetterWriter {
     ///
     /// The broker rejects a whole record batch and does not say which message was too large. This therefore picks every
     /// dead letter that is at least half the size of the largest.
-    func shorten(_ refused: [Int]) -> Bool {
+    func truncateLargest(_ refused: [Int]) -> Bool {
         let sizes = refused.map { self.sizes[$0] ?? 0 }
         guard let largest = sizes.max(), largest > 0 else { return false }
-        shortened.formUnion(zip(refused, sizes).filter { $0.1 * 2 >= largest }.map(\.0))
+        truncatedMessages.formUnion(zip(refused, sizes).filter { $0.1 * 2 >= largest }.map(\.0))
         return true
     }
 }

@@ -5,55 +5,55 @@ import Model
 package final class RunWriter {
     /// A run is flushed when it reaches this many bytes or messages. That is enough to amortise the call, and little
     /// enough to still be in the CPU cache.
-    private static let fullBytes = 128 << 10
-    private static let fullMessages = 1_024
+    private static let flushBytes = 128 << 10
+    private static let flushMessages = 1_024
 
     private let sink: any TransactionSink
     /// The buffer that receives the key and value of the next message.
-    package private(set) var bytes = RunWriter.buffer()
+    package private(set) var bytes = RunWriter.makeBuffer()
     private var topics: [String] = []
     private var messages: [OutputMessage] = []
     /// The header lists of the current run. The empty list comes first, followed by the lists that all runs share.
     private var headers: [[RecordHeader]]
-    private let sharedHeaders: Int
-    private var before = 0
+    private let sharedHeaderCount: Int
+    private var flushedCount = 0
 
-    private static func buffer() -> ByteBuffer { ByteBuffer(capacity: 2 * fullBytes) }
+    private static func makeBuffer() -> ByteBuffer { ByteBuffer(capacity: 2 * flushBytes) }
 
     /// `shared` contains the header lists that messages of any run may refer to. Their indexes start at 1, because
     /// index 0 is the empty list.
     package init(_ sink: any TransactionSink, shared: [[RecordHeader]] = []) {
         self.sink = sink
         headers = [[]] + shared
-        sharedHeaders = headers.count
+        sharedHeaderCount = headers.count
     }
 
     /// Prepares for a new transaction and discards any messages that were not flushed.
-    package func removeAll() {
+    package func reset() {
         topics = []
-        before = 0
-        forgetRun()
+        flushedCount = 0
+        clearRun()
     }
 
-    private func forgetRun() {
+    private func clearRun() {
         messages.removeAll(keepingCapacity: true)
-        headers.removeSubrange(sharedHeaders...)
+        headers.removeSubrange(sharedHeaderCount...)
         // Replace the buffer after a huge message. Otherwise it would hold on to that memory forever.
-        if bytes.count > 4 * RunWriter.fullBytes { bytes = RunWriter.buffer() } else { bytes.removeAll() }
+        if bytes.count > 4 * RunWriter.flushBytes { bytes = RunWriter.makeBuffer() } else { bytes.removeAll() }
     }
 
     /// The index that the next message will have within its transaction.
-    package var number: Int { before + messages.count }
+    package var nextMessageIndex: Int { flushedCount + messages.count }
 
     /// Returns the index of a topic, which stays the same for the whole transaction.
-    package func topicNumber(_ name: String) -> Int {
+    package func topicIndex(_ name: String) -> Int {
         if let known = topics.firstIndex(of: name) { return known }
         topics.append(name)
         return topics.count - 1
     }
 
     /// Registers a header list for the next message and returns its index.
-    package func headersNumber(_ list: [RecordHeader]) -> Int {
+    package func addHeaders(_ list: [RecordHeader]) -> Int {
         headers.append(list)
         return headers.count - 1
     }
@@ -87,32 +87,32 @@ package final class RunWriter {
 
     private func add(_ message: OutputMessage) throws(TransportFailure) {
         messages.append(message)
-        if bytes.count >= RunWriter.fullBytes || messages.count >= RunWriter.fullMessages { try handOn() }
+        if bytes.count >= RunWriter.flushBytes || messages.count >= RunWriter.flushMessages { try flush() }
     }
 
-    private func handOn() throws(TransportFailure) {
+    private func flush() throws(TransportFailure) {
         try sink.produce(MessageRun(topics: topics, bytes: bytes.bytes, messages: messages, headers: headers))
-        before += messages.count
-        forgetRun()
+        flushedCount += messages.count
+        clearRun()
     }
 
     /// Flushes the remaining messages and commits the transaction.
-    package func commit(_ inputs: InputPositions) throws(TransportFailure) -> CommitOutcome {
-        if !messages.isEmpty { try handOn() }
+    package func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
+        if !messages.isEmpty { try flush() }
         return try sink.commit(inputs)
     }
 
     /// Writes one message to each of `partitions`, adds the offsets in `inputs`, and then aborts that transaction.
-    func abort(in partitions: [TopicPartition], _ inputs: InputPositions) throws(TransportFailure) {
-        removeAll()
+    func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure) {
+        reset()
         for partition in partitions {
             // The message needs a key, because compacted topics reject messages without one. It has no value, because
             // `read_uncommitted` consumers will see it, and they skip tombstones.
             try add(
-                topic: topicNumber(partition.topic), partition: partition.partition, key: Array("aborted".utf8),
+                topic: topicIndex(partition.topic), partition: partition.partition, key: Array("aborted".utf8),
                 value: nil)
         }
-        if !messages.isEmpty { try handOn() }
+        if !messages.isEmpty { try flush() }
         try sink.abort(inputs)
     }
 }

@@ -13,9 +13,9 @@ struct SealedBatch: @unchecked Sendable {
         var batch: UInt64
         var effects: ByteBuffer
         var sections: [(from: Int, version: Digest)]
-        var letters: [DeadLetter]
+        var deadLetters: [DeadLetter]
         var journal: [UInt8]
-        var positions: [(TopicPartition, Int64)]
+        var offsets: [(TopicPartition, Int64)]
     }
 
     var parts: [Part]
@@ -36,7 +36,7 @@ package enum CommitResult: Sendable, Equatable {
 package struct CommitReport: Sendable, Equatable {
     /// The number of events sent, dead letters sent, and dead letters truncated.
     package var events = 0
-    package var letters = 0
+    package var deadLetters = 0
     package var truncated = 0
     package var sent = SentCounts()
     /// The offset of each shard's journal record.

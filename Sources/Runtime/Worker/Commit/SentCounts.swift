@@ -16,15 +16,15 @@ package struct SentCounts: Sendable, Equatable {
     }
 
     package var events: [Change: UInt64] = [:]
-    package var letters: [RejectionReason: UInt64] = [:]
+    package var deadLetters: [RejectionReason: UInt64] = [:]
 
     mutating func add(_ sent: [DeadLetter]) {
-        for letter in sent { letters[letter.rejection.reason, default: 0] += 1 }
+        for deadLetter in sent { deadLetters[deadLetter.rejection.reason, default: 0] += 1 }
     }
 
     package mutating func add(_ other: SentCounts) {
         events.merge(other.events, uniquingKeysWith: +)
-        letters.merge(other.letters, uniquingKeysWith: +)
+        deadLetters.merge(other.deadLetters, uniquingKeysWith: +)
     }
 }
 
@@ -33,23 +33,23 @@ package struct SentCounts: Sendable, Equatable {
 struct EffectTally {
     /// One entry per group of similar effects, represented by its first effect. A linear search is enough, because a
     /// batch has few groups.
-    private var sorts: [(subject: Int, first: Effect, count: UInt64)] = []
+    private var groups: [(subject: Int, first: Effect, count: UInt64)] = []
 
     /// Counts one effect. `subject` is the result of `EventEncoder.subject(of:)`.
     mutating func count(_ effect: Effect, subject: Int) {
         let none = UnsafeRawBufferPointer(start: nil, count: 0)
-        let place = sorts.firstIndex {
+        let index = groups.firstIndex {
             $0.subject == subject && $0.first.rung == effect.rung && $0.first.kind == effect.kind
                 && ($0.first.from ?? none).isSame(as: effect.from ?? none)
         }
-        if let place { sorts[place].count += 1 } else { sorts.append((subject, effect, 1)) }
+        if let index { groups[index].count += 1 } else { groups.append((subject, effect, 1)) }
     }
 
     func add(to sent: inout SentCounts, _ encoder: EventEncoder) {
         func text(_ bytes: UnsafeRawBufferPointer?) -> String {
             bytes.map { String(decoding: $0, as: UTF8.self) } ?? ""
         }
-        for (_, effect, count) in sorts {
+        for (_, effect, count) in groups {
             let change = SentCounts.Change(
                 kind: effect.kind, type: encoder.type(of: effect), name: text(effect.name), from: text(effect.from),
                 to: text(effect.to))

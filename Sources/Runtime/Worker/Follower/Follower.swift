@@ -7,7 +7,7 @@ import Synchronization
 
 /// A view of a shard at a batch boundary, for queries. It is valid only during the call that receives it, and the
 /// caller must not modify the engine.
-package struct AskedShard {
+package struct ShardView {
     package let index: Int32
     package let engine: Engine
     /// The active rules version, which `digest` identifies.
@@ -18,35 +18,35 @@ package struct AskedShard {
     package let chain: Digest?
     /// The last applied batch. `emitFrom` is the time before which no events were emitted, in ms.
     package let batch: UInt64
-    package let toldFrom: Int64
+    package let emitFrom: Int64
     /// The time at which queries are evaluated, when the state is known to equal the daemon's. It is nil if there is no
     /// customer yet.
-    package let instant: Int64?
+    package let asOf: Int64?
     /// How far the state lags behind the daemon's, in ms.
-    package let behind: Int64
+    package let lagMilliseconds: Int64
 
     package init(
         index: Int32, engine: Engine, version: Version, digest: Digest, chain: Digest? = nil, batch: UInt64 = 0,
-        toldFrom: Int64 = .min, instant: Int64?, behind: Int64
+        emitFrom: Int64 = .min, asOf: Int64?, lagMilliseconds: Int64
     ) {
         (self.index, self.engine, self.version) = (index, engine, version)
         (self.digest, self.chain) = (digest, chain)
-        (self.batch, self.toldFrom, self.instant, self.behind) = (batch, toldFrom, instant, behind)
+        (self.batch, self.emitFrom, self.asOf, self.lagMilliseconds) = (batch, emitFrom, asOf, lagMilliseconds)
     }
 }
 
 package final class Follower: Sendable {
     /// A query that runs once on each shard.
-    private struct Inquiry: Sendable {
-        var left: Set<Int32>
-        let since: Int64
-        let each: @Sendable (AskedShard) -> Void
+    private struct PendingQuery: Sendable {
+        var remaining: Set<Int32>
+        let submittedAt: Int64
+        let each: @Sendable (ShardView) -> Void
         let finally: @Sendable ([Int32]) -> Void
     }
 
     private struct State {
         var status = FollowerStatus()
-        var inquiries: [Inquiry] = []
+        var queries: [PendingQuery] = []
         var wake: (@Sendable () -> Void)?
         var hasEnded = false
     }
@@ -54,20 +54,20 @@ package final class Follower: Sendable {
     package let options: FollowerOptions
     private let ports: FollowerPorts
     private let state = Mutex(State())
-    private let stops = Atomic(false)
+    private let isStopping = Atomic(false)
     private let thread = Mutex<SystemThread?>(nil)
     /// How long a query waits for a shard that is in the middle of a batch and is waiting for records, in ms.
-    private static let patience: Int64 = 2_000
+    private static let queryTimeoutMilliseconds: Int64 = 2_000
 
     package init(_ options: FollowerOptions, _ ports: FollowerPorts) { (self.options, self.ports) = (options, ports) }
 
     package func start() {
-        thread.withLock { $0 = SystemThread("follower-\(options.number)") { [self] in live() } }
+        thread.withLock { $0 = SystemThread("follower-\(options.number)") { [self] in run() } }
     }
 
     /// Asks the thread to stop, without waiting for it.
     package func requestStop() {
-        stops.store(true, ordering: .relaxed)
+        isStopping.store(true, ordering: .relaxed)
         state.withLock { $0.wake }?()
     }
 
@@ -83,7 +83,7 @@ package final class Follower: Sendable {
 
     package var status: FollowerStatus { state.withLock(\.status) }
 
-    var stopRequested: Bool { stops.load(ordering: .relaxed) }
+    var stopRequested: Bool { isStopping.load(ordering: .relaxed) }
 
     func update(_ body: (inout FollowerStatus) -> Void) { state.withLock { body(&$0.status) } }
 
@@ -91,76 +91,76 @@ package final class Follower: Sendable {
 
     /// Calls `each` on the follower's thread, once for every available shard, and then calls `finally` with the indexes
     /// of the unavailable shards. Any thread may call this, and it does not block.
-    package func ask(
-        _ each: @escaping @Sendable (AskedShard) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+    package func queryShards(
+        _ each: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
     ) {
-        let inquiry = Inquiry(
-            left: Set(options.shards), since: ports.clock.elapsed(), each: each, finally: finally)
+        let query = PendingQuery(
+            remaining: Set(options.shards), submittedAt: ports.clock.elapsed(), each: each, finally: finally)
         let (hasEnded, wake) = state.withLock { state in
-            if !state.hasEnded { state.inquiries.append(inquiry) }
+            if !state.hasEnded { state.queries.append(query) }
             return (state.hasEnded, state.wake)
         }
         if hasEnded { finally(options.shards) } else { wake?() }
     }
 
     /// Runs the pending queries on the shards that are at a batch boundary. Must be called on the follower's thread.
-    func answer(_ shards: [FollowedShard], _ source: any RecordSource) {
+    func runQueries(_ shards: [FollowedShard], _ source: any RecordSource) {
         let waiting = state.withLock { state in
-            defer { state.inquiries = [] }
-            return state.inquiries
+            defer { state.queries = [] }
+            return state.queries
         }
-        var unanswered: [Inquiry] = []
-        for var inquiry in waiting {
-            for followed in shards where inquiry.left.contains(followed.index) && followed.isBetweenBatches {
+        var unfinished: [PendingQuery] = []
+        for var query in waiting {
+            for followed in shards where query.remaining.contains(followed.index) && followed.isBetweenBatches {
                 guard let shard = followed.shard else { continue }
-                inquiry.left.remove(followed.index)
-                inquiry.each(
-                    AskedShard(
+                query.remaining.remove(followed.index)
+                query.each(
+                    ShardView(
                         index: followed.index, engine: shard.engine, version: shard.applier.version,
                         digest: shard.versionDigest, chain: shard.sealed.chain, batch: shard.sealed.batch,
-                        toldFrom: shard.genesis.emitFrom,
-                        instant: followed.instant(source), behind: followed.behind(source) ?? 0))
+                        emitFrom: shard.genesis.emitFrom,
+                        asOf: followed.asOf(source), lagMilliseconds: followed.lagMilliseconds(source) ?? 0))
             }
-            let isOver = ports.clock.elapsed() - inquiry.since > Follower.patience
-            let mayCome = shards.contains { inquiry.left.contains($0.index) && $0.shard != nil }
-            if mayCome && !isOver { unanswered.append(inquiry) } else { inquiry.finally(inquiry.left.sorted()) }
+            let hasTimedOut = ports.clock.elapsed() - query.submittedAt > Follower.queryTimeoutMilliseconds
+            let canStillRun = shards.contains { query.remaining.contains($0.index) && $0.shard != nil }
+            if canStillRun && !hasTimedOut { unfinished.append(query) } else { query.finally(query.remaining.sorted()) }
         }
-        if !unanswered.isEmpty { state.withLock { $0.inquiries.insert(contentsOf: unanswered, at: 0) } }
+        if !unfinished.isEmpty { state.withLock { $0.queries.insert(contentsOf: unfinished, at: 0) } }
     }
 
     // MARK: Thread
 
     /// The body of the thread. Runs one session after another until a stop is requested.
-    package func live() {
+    package func run() {
         while !stopRequested {
             do throws(TransportFailure) {
-                let life = try FollowerSession(self, options, ports)
-                state.withLock { $0.wake = life.wake }
+                let session = try FollowerSession(self, options, ports)
+                state.withLock { $0.wake = session.wake }
                 defer {
                     state.withLock { $0.wake = nil }
-                    life.close()
+                    session.close()
                 }
-                try life.run()
+                try session.run()
             } catch {
                 if stopRequested { break }
-                lose(error.text)
+                markUnavailable(error.text)
                 ports.clock.sleep(1_000)
             }
         }
-        let left = state.withLock { state in
+        let remaining = state.withLock { state in
             state.hasEnded = true
-            defer { state.inquiries = [] }
-            return state.inquiries
+            defer { state.queries = [] }
+            return state.queries
         }
-        for inquiry in left { inquiry.finally(inquiry.left.sorted()) }
+        for query in remaining { query.finally(query.remaining.sorted()) }
     }
 
     /// Marks all shards as unavailable until a new session restores them.
-    private func lose(_ reason: String) {
-        let isNews = state.withLock { state in
+    private func markUnavailable(_ reason: String) {
+        let hasChanged = state.withLock { state in
             defer { state.status.shards = options.shards.map { .init(index: $0, problem: reason) } }
             return state.status.shards.first?.problem != reason
         }
-        if isNews { for shard in options.shards { ports.observe(.away(shard: shard, reason: reason)) } }
+        if hasChanged { for shard in options.shards { ports.observe(.away(shard: shard, reason: reason)) } }
     }
 }

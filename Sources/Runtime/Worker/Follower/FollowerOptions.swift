@@ -21,18 +21,18 @@ package struct FollowerPorts: Sendable {
     /// Creates a consumer that joins no group and commits nothing.
     package var source: @Sendable () throws(TransportFailure) -> any RecordSource
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-    package var lanes: any ExecutorFactory
+    package var executors: any ExecutorFactory
     /// The daemon's snapshots, which are only read. Mismatch reports are written to a different folder.
-    package var vault: any SnapshotStorage
+    package var storage: any SnapshotStorage
     package var clock: TrustedClock
     package var observe: @Sendable (FollowerEvent) -> Void
 
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
-        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, lanes: any ExecutorFactory,
-        vault: any SnapshotStorage, clock: TrustedClock, observe: @escaping @Sendable (FollowerEvent) -> Void
+        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, executors: any ExecutorFactory,
+        storage: any SnapshotStorage, clock: TrustedClock, observe: @escaping @Sendable (FollowerEvent) -> Void
     ) {
-        (self.source, self.reader, self.lanes, self.vault) = (source, reader, lanes, vault)
+        (self.source, self.reader, self.executors, self.storage) = (source, reader, executors, storage)
         (self.clock, self.observe) = (clock, observe)
     }
 }
@@ -53,7 +53,7 @@ package enum FollowerEvent: Sendable, Equatable {
 package struct FollowerStatus: Sendable, Equatable {
     package struct Shard: Sendable, Equatable {
         /// The `problem` of every shard before its first restore.
-        package static let beginning = "its state is not loaded yet"
+        package static let notLoadedYet = "its state is not loaded yet"
 
         package var index: Int32
         /// Why the shard is unavailable, or nil if it can be queried.
@@ -63,28 +63,28 @@ package struct FollowerStatus: Sendable, Equatable {
         package var batch: UInt64 = 0
         /// The latest time at which the state is known to equal the daemon's, in ms. It is nil before the first
         /// accepted record.
-        package var instant: Int64?
+        package var asOf: Int64?
         /// How far the state lags behind the daemon's, in ms, or nil if the shard is unavailable.
-        package var behind: Int64?
+        package var lagMilliseconds: Int64?
         /// The journal offset below which every batch is in the state.
-        package var journalDone: Int64 = 0
+        package var appliedJournalOffset: Int64 = 0
         /// The time since replay last caught up with the journal, in ms, or nil if the shard is unavailable.
-        package var sinceJournal: Int64?
+        package var sinceCaughtUp: Int64?
 
         package init(
-            index: Int32, problem: String? = nil, customers: Int = 0, batch: UInt64 = 0, instant: Int64? = nil,
-            behind: Int64? = nil, journalDone: Int64 = 0, sinceJournal: Int64? = nil
+            index: Int32, problem: String? = nil, customers: Int = 0, batch: UInt64 = 0, asOf: Int64? = nil,
+            lagMilliseconds: Int64? = nil, appliedJournalOffset: Int64 = 0, sinceCaughtUp: Int64? = nil
         ) {
             (self.index, self.problem, self.customers, self.batch) = (index, problem, customers, batch)
-            (self.instant, self.behind) = (instant, behind)
-            (self.journalDone, self.sinceJournal) = (journalDone, sinceJournal)
+            (self.asOf, self.lagMilliseconds) = (asOf, lagMilliseconds)
+            (self.appliedJournalOffset, self.sinceCaughtUp) = (appliedJournalOffset, sinceCaughtUp)
         }
     }
 
     package var shards: [Shard] = []
     /// The number of replayed batches that matched what the daemon committed.
-    package var compared: UInt64 = 0
-    package var differences: UInt64 = 0
+    package var verifiedBatches: UInt64 = 0
+    package var mismatches: UInt64 = 0
     package var connectionProblem: String?
 
     package init() {}

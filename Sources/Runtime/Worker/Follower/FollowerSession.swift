@@ -11,7 +11,7 @@ final class FollowerSession {
     private let reader: any LogReader
     private var shards: [FollowedShard] = []
     private var nextStatusAt: Int64 = 0
-    private var comparedBefore: UInt64 = 0
+    private var previouslyVerified: UInt64 = 0
 
     private static let statusMilliseconds: Int64 = 200
 
@@ -24,7 +24,7 @@ final class FollowerSession {
         }
         let context = RecoveryContext(
             group: options.group, topics: options.topics, bounds: options.bounds, inputs: [], clock: ports.clock,
-            vault: ports.vault, lanes: ports.lanes,
+            storage: ports.storage, executors: ports.executors,
             observe: { event in
                 guard case .snapshotUnusable(let shard, let reason) = event else { return }
                 ports.observe(.snapshotUnusable(shard: shard, reason: reason))
@@ -33,62 +33,62 @@ final class FollowerSession {
             pause: { [unowned self] () throws(TransportFailure) in
                 source.wait(timeout: 100)
                 try serveWhileBusy()
-            }, tick: { [unowned self] in serveOthers() })
+            }, tick: { [unowned self] in serveQueriesAndStatus() })
         shards = options.shards.map { FollowedShard($0, context) }
-        comparedBefore = follower.status.compared
+        previouslyVerified = follower.status.verifiedBatches
     }
 
     var wake: @Sendable () -> Void { source.wake }
 
     func close() {
-        for shard in shards { shard.letGo(.init(reason: "the follower is restarting"), release: source.release) }
+        for shard in shards { shard.discard(.init(reason: "the follower is restarting"), release: source.release) }
         source.close()
         reader.close()
     }
 
     func run() throws(TransportFailure) {
         while !follower.stopRequested {
-            try hearClient()
+            try pollClient()
             // Restore at most one shard per iteration, so that the others keep advancing.
-            if let due = shards.first(where: \.isDue) { begin(due) }
+            if let due = shards.first(where: \.isDue) { load(due) }
             // Each assignment restarts fetching for all shards, so at startup wait until every shard has had one
             // restore attempt.
-            if shards.contains(where: \.needsReading) && !shards.contains(where: \.isUntried) { try assign() }
+            if shards.contains(where: \.needsAssignment) && !shards.contains(where: \.isUntried) { try assign() }
             var didWork = false
             for shard in shards where advance(shard) { didWork = true }
-            serveOthers()
+            serveQueriesAndStatus()
             // Never call this during a read, because it would discard the reader's records.
-            reader.serve()
+            reader.serveCallbacks()
             if !didWork { source.wait(timeout: 50) }
         }
     }
 
     // MARK: Shards
 
-    private func begin(_ shard: FollowedShard) {
-        do throws(FollowedShard.Doubt) {
-            let point = try shard.begin()
-            ports.observe(.follows(shard: shard.index, from: point, batches: shard.shard?.toRedo.count ?? 0))
-        } catch { letGo(shard, error) }
+    private func load(_ shard: FollowedShard) {
+        do throws(FollowedShard.FollowError) {
+            let point = try shard.load()
+            ports.observe(.follows(shard: shard.index, from: point, batches: shard.shard?.replayQueue.count ?? 0))
+        } catch { discard(shard, error) }
     }
 
     private func advance(_ shard: FollowedShard) -> Bool {
-        do throws(FollowedShard.Doubt) { return try shard.advance(source) } catch {
-            letGo(shard, error)
+        do throws(FollowedShard.FollowError) { return try shard.advance(source) } catch {
+            discard(shard, error)
             return true
         }
     }
 
-    private func letGo(_ shard: FollowedShard, _ doubt: FollowedShard.Doubt) {
+    private func discard(_ shard: FollowedShard, _ error: FollowedShard.FollowError) {
         // Do not log the same reason twice in a row.
-        let isNews = shard.problem != doubt.reason
-        shard.letGo(doubt, release: source.release)
+        let hasChanged = shard.problem != error.reason
+        shard.discard(error, release: source.release)
         if follower.stopRequested { return }
-        if doubt.isDifference {
-            follower.update { $0.differences += 1 }
-            ports.observe(.differs(shard: shard.index, reason: doubt.reason))
-        } else if isNews {
-            ports.observe(.away(shard: shard.index, reason: doubt.reason))
+        if error.isMismatch {
+            follower.update { $0.mismatches += 1 }
+            ports.observe(.differs(shard: shard.index, reason: error.reason))
+        } else if hasChanged {
+            ports.observe(.away(shard: shard.index, reason: error.reason))
         }
     }
 
@@ -98,14 +98,14 @@ final class FollowerSession {
         var positions: [TopicPartition: Int64] = [:]
         for shard in shards {
             positions.merge(shard.positions) { $1 }
-            shard.needsReading = false
+            shard.needsAssignment = false
         }
         if !positions.isEmpty { try source.assign(positions) }
     }
 
     // MARK: Client events, queries and status
 
-    private func hearClient() throws(TransportFailure) {
+    private func pollClient() throws(TransportFailure) {
         while let event = source.poll(timeout: 0) {
             switch event {
             case .connection(let problem):
@@ -120,24 +120,25 @@ final class FollowerSession {
 
     private func serveWhileBusy() throws(TransportFailure) {
         if follower.stopRequested { throw .abort("stopping") }
-        try hearClient()
-        serveOthers()
+        try pollClient()
+        serveQueriesAndStatus()
     }
 
     /// Runs the pending queries and publishes the status of the shards.
-    private func serveOthers() {
-        follower.answer(shards, source)
+    private func serveQueriesAndStatus() {
+        follower.runQueries(shards, source)
         let now = ports.clock.elapsed()
         guard now >= nextStatusAt else { return }
         nextStatusAt = now + FollowerSession.statusMilliseconds
         let status = shards.map { followed in
             FollowerStatus.Shard(
                 index: followed.index, problem: followed.problem, customers: followed.shard?.engine.customerCount ?? 0,
-                batch: followed.shard?.sealed.batch ?? 0, instant: followed.instant(source),
-                behind: followed.behind(source), journalDone: followed.journalDone(),
-                sinceJournal: followed.sinceJournal)
+                batch: followed.shard?.sealed.batch ?? 0, asOf: followed.asOf(source),
+                lagMilliseconds: followed.lagMilliseconds(source),
+                appliedJournalOffset: followed.appliedJournalOffset(),
+                sinceCaughtUp: followed.sinceCaughtUp)
         }
-        let compared = shards.reduce(comparedBefore) { $0 + $1.compared }
-        follower.update { ($0.shards, $0.compared) = (status, compared) }
+        let verified = shards.reduce(previouslyVerified) { $0 + $1.verifiedBatches }
+        follower.update { ($0.shards, $0.verifiedBatches) = (status, verified) }
     }
 }

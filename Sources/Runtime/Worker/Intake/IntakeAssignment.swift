@@ -11,41 +11,41 @@ final class IntakeAssignment {
     private let reader: any LogReader
     private let membership: any Membership
     private let committer: Committer<IntakeWriter>
-    private let memory: IntakeMemory
-    private let placement: KeyPlacement
+    private let state: IntakeState
+    private let partitioner: KeyPartitioner
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
     /// The next offset to read in each partition, by source topic. `savePositions` updates it from `records`.
     private var positions: [String: [Int64]] = [:]
     /// The sources whose current offsets have not been written to the state topic yet.
-    private var unwritten: Set<String> = []
+    private var unsavedSources: Set<String> = []
     /// The read-until time that was last written to the state topic.
     private var readUntil: Int64?
     /// True while the state topic is empty. The first batch then writes the format version and the group.
-    private var needsHead: Bool
+    private var needsPreamble: Bool
     /// Whether the partitioner has been written to the state topic. That happens with the first event.
-    private var hasPlacement: Bool
+    private var hasStoredPartitioner: Bool
     /// When the last successful request for partition counts was made, in ms. The read-until time must not pass it,
     /// because a partition may have been added since.
-    private var countedAt = Int64.min
-    private var isMarkDue = true
-    private var nextLookAt: Int64 = 0
+    private var partitionsCountedAt = Int64.min
+    private var isReadUntilDue = true
+    private var nextRefreshAt: Int64 = 0
     private var nextStatusAt: Int64 = 0
     private var problem = Reminder()
     private var silence = InputSilence()
     /// Why the next record cannot be mapped yet, such as a schema that is unavailable.
-    private var waitsFor: String?
+    private var blockedReason: String?
     /// The number of events committed during this assignment.
     private var events: UInt64 = 0
     /// The counts from before the current mapper was created, including this process's earlier assignments.
-    private var earlier: IntakeStatus
+    private var previousCounts: IntakeStatus
 
     /// How often partition counts are refreshed and the read-until time is written, in ms. Customers' timers fire only
     /// when that time has passed them.
-    private static let markMilliseconds: Int64 = 500
+    private static let refreshMilliseconds: Int64 = 500
     /// The limits on one transaction.
-    private static let mostRecords = 20_000
-    private static let mostBytes = 8 << 20
+    private static let maxRecords = 20_000
+    private static let maxBytes = 8 << 20
 
     /// Takes over the intake. Fences the previous owner's producer, and then loads the state that it committed.
     init(
@@ -58,33 +58,34 @@ final class IntakeAssignment {
             let sink = try ports.sink()
             committer = Committer(
                 sink: sink, writer: IntakeWriter(sink, topics: options.topics, partitions: options.partitions),
-                lane: ports.lanes.lane("committer-in", .normal), clock: ports.clock, limit: options.commitMilliseconds,
+                executor: ports.executors.makeExecutor("committer-in", .normal), clock: ports.clock,
+                timeout: options.commitMilliseconds,
                 wake: member.source.wake)
         } catch { throw .transport(error) }
         do throws(WorkerFailure) {
             try IntakeAssignment.begin(committer, member, control)
             do throws(TransportFailure) {
-                try IntakeAssignment.endLeftOpen(options, ports, member, reader, committer)
+                try IntakeAssignment.abortHangingTransactions(options, ports, member, reader, committer)
             } catch { throw .transport(error) }
             let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
-            let memory = try IntakeMemory.read(
+            let state = try IntakeState.read(
                 TopicPartition(topic: options.topics.intake, partition: 0), reader, now: ports.clock.now(),
-                progress: member.serveWhileBusy, pause: pause)
-            try IntakeAssignment.check(memory, options, reader, pause)
-            let told = try FirstKeys(reader, progress: member.serveWhileBusy, pause: pause).placement(
-                in: options.directInputs, partitions: options.partitions, fixed: memory.placement)
-            (self.memory, placement) = (memory, told)
+                progress: member.pollWhileBusy, pause: pause)
+            try IntakeAssignment.check(state, options, reader, pause)
+            let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
+                in: options.directInputs, partitions: options.partitions, fixed: state.partitioner)
+            (self.state, partitioner) = (state, detected)
         } catch {
             committer.stop()
             throw error
         }
-        mapper = IntakeMapper(options, memory.owners, ports.schemas?(), placement)
-        earlier = control.board.status.intake ?? IntakeStatus()
-        needsHead = memory.isNew
-        hasPlacement = memory.placement != nil
-        readUntil = memory.readUntil
-        positions = memory.positions
-        do throws(WorkerFailure) { try lookForPartitions() } catch {
+        mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner)
+        previousCounts = control.board.status.intake ?? IntakeStatus()
+        needsPreamble = state.isNew
+        hasStoredPartitioner = state.partitioner != nil
+        readUntil = state.readUntil
+        positions = state.positions
+        do throws(WorkerFailure) { try refreshPartitions() } catch {
             committer.stop()
             throw error
         }
@@ -93,21 +94,21 @@ final class IntakeAssignment {
     /// Checks that the stored state belongs to this group, that no former source is now a direct input, and that the
     /// events topic has not been deleted.
     private static func check(
-        _ memory: IntakeMemory, _ options: IntakeOptions, _ reader: any LogReader,
+        _ state: IntakeState, _ options: IntakeOptions, _ reader: any LogReader,
         _ pause: () throws(TransportFailure) -> Void
     ) throws(WorkerFailure) {
-        let (own, events) = (options.topics.intake, options.topics.events)
-        if let group = memory.group, group != options.group {
+        let (stateTopic, events) = (options.topics.intake, options.topics.events)
+        if let group = state.group, group != options.group {
             throw .refused(
-                "the topic '\(own)' belongs to the group '\(group)': give this group its own topics (outputs.topics: events, intake)"
+                "the topic '\(stateTopic)' belongs to the group '\(group)': give this group its own topics (outputs.topics: events, intake)"
             )
         }
-        if let direct = options.directInputs.first(where: { memory.positions[$0] != nil }) {
+        if let direct = options.directInputs.first(where: { state.positions[$0] != nil }) {
             throw .refused(
                 "the input '\(direct)' went through the intake before, so reading it directly would count its records twice: set intake: true"
             )
         }
-        if memory.placement == nil { return }
+        if state.partitioner == nil { return }
         do throws(TransportFailure) {
             for index in 0..<options.partitions {
                 let partition = TopicPartition(topic: events, partition: index)
@@ -117,8 +118,8 @@ final class IntakeAssignment {
             }
         } catch { throw .transport(error) }
         throw .refused(
-            "the topic '\(events)' was deleted, but '\(own)' shows that the intake wrote events to it. To read all sources again, "
-                + "delete '\(own)' too, or configure other topics (outputs.topics: events, intake)")
+            "the topic '\(events)' was deleted, but '\(stateTopic)' shows that the intake wrote events to it. To read all sources again, "
+                + "delete '\(stateTopic)' too, or configure other topics (outputs.topics: events, intake)")
     }
 
     private static func begin(
@@ -127,7 +128,7 @@ final class IntakeAssignment {
         do throws(TransportFailure) {
             committer.initialize()
             while try committer.takeReport() == nil {
-                try member.serveWhileBusy()
+                try member.pollWhileBusy()
                 member.source.wait(timeout: 20)
             }
         } catch { throw .transport(error) }
@@ -137,9 +138,9 @@ final class IntakeAssignment {
 
     /// Refreshes the partition counts. On the first call, or if a source has gained partitions, it assigns all
     /// partitions again.
-    private func lookForPartitions() throws(WorkerFailure) {
-        let askedAt = ports.clock.now()
-        defer { nextLookAt = ports.clock.elapsed() + IntakeAssignment.markMilliseconds }
+    private func refreshPartitions() throws(WorkerFailure) {
+        let requestedAt = ports.clock.now()
+        defer { nextRefreshAt = ports.clock.elapsed() + IntakeAssignment.refreshMilliseconds }
         let counts: [String: Int32]
         do throws(TransportFailure) {
             counts = try records.inputs.isEmpty ? retrying(pause, ports.partitionCounts) : ports.partitionCounts()
@@ -148,13 +149,15 @@ final class IntakeAssignment {
             if case .retriable = error { return }
             throw .transport(error)
         }
-        (countedAt, isMarkDue) = (askedAt, true)
+        (partitionsCountedAt, isReadUntilDue) = (requestedAt, true)
         let names = options.sources.map(\.topic)
-        let isNew = names.contains { Int(counts[$0] ?? 0) > (records.inputs.isEmpty ? 0 : positions[$0]?.count ?? 0) }
-        if !isNew && !records.inputs.isEmpty { return }
-        records.letGo(release: member.source.release)
+        let hasNewPartitions = names.contains {
+            Int(counts[$0] ?? 0) > (records.inputs.isEmpty ? 0 : positions[$0]?.count ?? 0)
+        }
+        if !hasNewPartitions && !records.inputs.isEmpty { return }
+        records.discard(release: member.source.release)
         member.source.unassign()
-        keepPositions()
+        savePositions()
         var all: [(TopicPartition, Int64)] = []
         for name in names {
             var offsets: [Int64]
@@ -173,16 +176,17 @@ final class IntakeAssignment {
             // A broker that has just started may not know all partitions yet. Those with a stored offset exist
             // nevertheless.
             for partition in 0..<max(Int(counts[name] ?? 0), offsets.count) {
-                let place = TopicPartition(topic: name, partition: Int32(partition))
+                let topicPartition = TopicPartition(topic: name, partition: Int32(partition))
                 // A partition that was added to a known source starts at offset 0, so that records already deleted from
                 // it are reported as lost.
-                let position = try begin(place, at: partition < offsets.count ? offsets[partition] : isKnown ? 0 : nil)
+                let position = try begin(
+                    topicPartition, at: partition < offsets.count ? offsets[partition] : isKnown ? 0 : nil)
                 if partition < offsets.count { offsets[partition] = position } else { offsets.append(position) }
-                all.append((place, position))
+                all.append((topicPartition, position))
             }
             // Store the offsets even if nothing has been read yet, so that records deleted from now on are detected as
             // lost.
-            if positions[name] != offsets { unwritten.insert(name) }
+            if positions[name] != offsets { unsavedSources.insert(name) }
             positions[name] = offsets
         }
         records = SourceRecords(all)
@@ -195,7 +199,7 @@ final class IntakeAssignment {
     /// counted the earlier records.
     private func directPositions(of topic: String, _ partitions: Int32) throws(WorkerFailure) -> [Int64] {
         let all = (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
-        let known = try IntakeAssignment.whereShardsLeftOff(all, options, ports, member, reader)
+        let known = try IntakeAssignment.offsetsReadByShards(all, options, ports, member, reader)
         if known.isEmpty { return [] }
         ports.observer.observe(.sourceTakenOver(topic: topic), worker: IntakeAssignment.workerNumber)
         var offsets: [Int64] = []
@@ -237,28 +241,29 @@ final class IntakeAssignment {
 
     private func pause() throws(TransportFailure) { try member.pauseWhileBusy() }
 
-    private func keepPositions() {
+    private func savePositions() {
         for input in records.inputs {
-            positions[input.partition.topic]?[Int(input.partition.partition)] = input.position
+            positions[input.partition.topic]?[Int(input.partition.partition)] = input.nextOffset
         }
     }
 
     // MARK: Main loop
 
     /// Runs one loop iteration. Returns false if there was nothing to do.
-    func goRound() throws(WorkerFailure) -> Bool {
+    func runIteration() throws(WorkerFailure) -> Bool {
         do throws(TransportFailure) {
             if let report = try committer.takeReport() {
                 events += UInt64(report.events)
                 control.board.update { $0.totals.sent.add(report.sent) }
                 if report.truncated > 0 {
-                    ports.observer.observe(.truncated(letters: report.truncated), worker: IntakeAssignment.workerNumber)
+                    ports.observer.observe(
+                        .truncated(deadLetters: report.truncated), worker: IntakeAssignment.workerNumber)
                 }
             }
             let didRead = try records.read(from: member.source)
-            publish()
+            publishStatus()
             guard committer.isIdle else { return didRead }
-            if ports.clock.elapsed() >= nextLookAt { try look() }
+            if ports.clock.elapsed() >= nextRefreshAt { try refreshPartitionsWhileRunning() }
             let batch = try makeBatch()
             if batch.isEmpty { return didRead }
             committer.commit(batch)
@@ -268,8 +273,8 @@ final class IntakeAssignment {
         }
     }
 
-    private func look() throws(TransportFailure) {
-        do throws(WorkerFailure) { try lookForPartitions() } catch {
+    private func refreshPartitionsWhileRunning() throws(TransportFailure) {
+        do throws(WorkerFailure) { try refreshPartitions() } catch {
             switch error {
             case .transport(.missing(let text)): throw .missing("a source has new partitions: \(text)")
             case .transport(let failure): throw failure
@@ -282,23 +287,24 @@ final class IntakeAssignment {
     private func makeBatch() throws(TransportFailure) -> IntakeBatch {
         var batch = IntakeBatch()
         let now = IntakeMapper.Now(ports.clock)
-        if needsHead {
-            batch.notes += [.format(IntakeNote.formatNumber), .group(options.group)]
-            needsHead = false
+        if needsPreamble {
+            batch.stateRecords += [.format(IntakeStateRecord.formatVersion), .group(options.group)]
+            needsPreamble = false
         }
         // Compute the read-until time before mapping more records, so that it covers only committed events.
-        note(records.endedAt(member.source).map { min($0, countedAt) }, &batch)
-        var changed = batch.notes.isEmpty ? [] : records.passMarkers()
+        addReadUntil(records.endedAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
+        var changed = batch.stateRecords.isEmpty ? [] : records.skipTransactionMarkers()
         var count = 0
-        while count < IntakeAssignment.mostRecords, batch.bytes.count + batch.letterBytes < IntakeAssignment.mostBytes {
+        while count < IntakeAssignment.maxRecords, batch.bytes.count + batch.deadLetterBytes < IntakeAssignment.maxBytes
+        {
             guard let index = records.next(reading: now.reading, member.source) else {
                 if try records.read(from: member.source) { continue }
                 break
             }
-            let run = records.run(of: index, reading: now.reading, most: IntakeAssignment.mostRecords - count)
+            let run = records.run(of: index, reading: now.reading, limit: IntakeAssignment.maxRecords - count)
             let partition = records.inputs[index].partition
-            let (done, reason) = mapper.take(run, of: partition, now, headers: member.source.headers, into: &batch)
-            noteWait(reason, of: partition, at: done < run.count ? run[run.startIndex + done].offset : 0)
+            let (done, reason) = mapper.map(run, of: partition, now, headers: member.source.headers, into: &batch)
+            reportBlocked(reason, of: partition, at: done < run.count ? run[run.startIndex + done].offset : 0)
             if done > 0 {
                 records.finish(done, of: index, release: member.source.release)
                 changed.insert(index)
@@ -307,81 +313,82 @@ final class IntakeAssignment {
             if done < run.count { break }
         }
         if !changed.isEmpty {
-            keepPositions()
-            unwritten.formUnion(changed.map { records.inputs[$0].partition.topic })
+            savePositions()
+            unsavedSources.formUnion(changed.map { records.inputs[$0].partition.topic })
         }
         // Commit the offsets of all partitions of a source together, to the consumer group as well. Otherwise a lag
         // monitor would miss the partitions that were never read.
-        let told = records.inputs.filter { unwritten.contains($0.partition.topic) }
-        if !told.isEmpty {
-            batch.inputs = InputPositions(positions: told.map { ($0.partition, $0.position) }, membership: membership)
+        let inputsToCommit = records.inputs.filter { unsavedSources.contains($0.partition.topic) }
+        if !inputsToCommit.isEmpty {
+            batch.inputs = InputOffsets(
+                offsets: inputsToCommit.map { ($0.partition, $0.nextOffset) }, membership: membership)
         }
-        batch.notes += unwritten.sorted().map { .positions(source: $0, positions[$0] ?? []) }
-        unwritten = []
-        if !hasPlacement && !batch.events.isEmpty {
-            batch.notes.append(.placement(placement))
-            hasPlacement = true
+        batch.stateRecords += unsavedSources.sorted().map { .positions(source: $0, positions[$0] ?? []) }
+        unsavedSources = []
+        if !hasStoredPartitioner && !batch.events.isEmpty {
+            batch.stateRecords.append(.placement(partitioner))
+            hasStoredPartitioner = true
         }
-        batch.notes += memory.owners.takeNotes()
+        batch.stateRecords += state.owners.takePendingRecords()
         return batch
     }
 
     /// Stores and logs why the record at `offset` cannot be mapped yet. `reason` is nil if no record is blocked.
-    private func noteWait(_ reason: String?, of partition: TopicPartition, at offset: Int64) {
-        waitsFor = reason
+    private func reportBlocked(_ reason: String?, of partition: TopicPartition, at offset: Int64) {
+        blockedReason = reason
         if let reason {
             if !problem.isDue(at: ports.clock.elapsed()) { return }
             ports.observer.observe(
-                .intakeWaits(partition, offset: offset, reason: reason), worker: IntakeAssignment.workerNumber)
+                .intakeBlocked(partition, offset: offset, reason: reason), worker: IntakeAssignment.workerNumber)
         } else {
             _ = problem.end()
         }
     }
 
     /// Applies new mappings for the same sources to all records that have not been mapped yet.
-    func take(_ next: IntakeOptions) {
-        tell(isLast: true)
-        earlier = counts
+    func reconfigure(_ next: IntakeOptions) {
+        logReports(isLast: true)
+        previousCounts = counts
         options = next
-        mapper = IntakeMapper(next, memory.owners, ports.schemas?(), placement)
+        mapper = IntakeMapper(next, state.owners, ports.schemas?(), partitioner)
     }
 
     private var counts: IntakeStatus {
-        var status = earlier
+        var status = previousCounts
         status.used += mapper.used
         status.unused.add(mapper.unused)
         return status
     }
 
-    private func note(_ endedAt: Int64?, _ batch: inout IntakeBatch) {
+    private func addReadUntil(_ endedAt: Int64?, _ batch: inout IntakeBatch) {
         // The time may also move backwards, if the clock was ahead and has been corrected.
-        if let endedAt, endedAt != readUntil, records.hasWaiting || isMarkDue {
+        if let endedAt, endedAt != readUntil, records.hasBufferedRecords || isReadUntilDue {
             readUntil = endedAt
-            isMarkDue = false
-            batch.notes.append(.readUntil(endedAt))
+            isReadUntilDue = false
+            batch.stateRecords.append(.readUntil(endedAt))
         }
     }
 
-    private func publish() {
+    private func publishStatus() {
         let now = ports.clock.elapsed()
         if now < nextStatusAt { return }
         nextStatusAt = now + 200
-        committer.serve()
-        tell(isLast: false)
+        committer.serveCallbacks()
+        logReports(isLast: false)
         let sources = records.inputs.map(\.partition)
-        let event = silence.event(of: sources, at: now, reading: ports.clock.now(), end: member.source.end)
+        let event = silence.event(of: sources, at: now, wallTime: ports.clock.now(), endOffset: member.source.endOffset)
         if let event { ports.observer.observe(event, worker: IntakeAssignment.workerNumber) }
         var status = counts
-        (status.isHere, status.readUntil) = (true, readUntil)
+        (status.isLocal, status.readUntil) = (true, readUntil)
         (status.sources, status.lag) = records.inputs.lag(member.source)
-        status.waitsSince = status.lag == 0 ? nil : records.waitsSince ?? readUntil
-        status.problem = waitsFor
+        status.oldestPendingTimestamp = status.lag == 0 ? nil : records.oldestTimestamp ?? readUntil
+        status.problem = blockedReason
         status.events += events
         control.board.update { $0.intake = status }
     }
 
-    private func tell(isLast: Bool) {
-        for event in mapper.telling.events(at: ports.clock.elapsed(), isLast: isLast) {
+    private func logReports(isLast: Bool) {
+        for event in mapper.reporter.events(at: ports.clock.elapsed(), isLast: isLast) {
             ports.observer.observe(event, worker: IntakeAssignment.workerNumber)
         }
     }
@@ -391,8 +398,8 @@ final class IntakeAssignment {
     /// Waits briefly for the commit in progress. Otherwise the next owner would abort it and map the same records
     /// again.
     func finish() {
-        let until = ports.clock.elapsed() + 5_000
-        while committer.hasBatch && ports.clock.elapsed() < until {
+        let deadline = ports.clock.elapsed() + 5_000
+        while committer.hasBatchInFlight && ports.clock.elapsed() < deadline {
             control.board.tick()
             member.source.wait(timeout: 20)
             do throws(TransportFailure) { _ = try committer.takeReport() } catch { break }
@@ -400,18 +407,18 @@ final class IntakeAssignment {
     }
 
     /// Stops the producer, even in the middle of a transaction, and discards the buffered records.
-    func letGo() {
+    func close() {
         nextStatusAt = 0
-        publish()
-        tell(isLast: true)
+        publishStatus()
+        logReports(isLast: true)
         control.board.update {
-            $0.intake?.isHere = false
+            $0.intake?.isLocal = false
             $0.intake?.problem = nil
         }
-        records.letGo(release: member.source.release)
+        records.discard(release: member.source.release)
         committer.stop()
-        let until = ports.clock.elapsed() + 5_000
-        while !committer.hasEnded && ports.clock.elapsed() < until {
+        let deadline = ports.clock.elapsed() + 5_000
+        while !committer.hasEnded && ports.clock.elapsed() < deadline {
             control.board.tick()
             member.source.wait(timeout: 20)
         }

@@ -19,17 +19,17 @@ struct IntakeBatch: @unchecked Sendable {
 
     let bytes = ByteBuffer(capacity: 1 << 16)
     var events: [Event] = []
-    var notes: [IntakeNote] = []
-    var letters: [DeadLetter] = []
-    var letterBytes = 0
-    var inputs = InputPositions.none
+    var stateRecords: [IntakeStateRecord] = []
+    var deadLetters: [DeadLetter] = []
+    var deadLetterBytes = 0
+    var inputs = InputOffsets.none
 
-    var isEmpty: Bool { events.isEmpty && notes.isEmpty && letters.isEmpty && inputs.positions.isEmpty }
+    var isEmpty: Bool { events.isEmpty && stateRecords.isEmpty && deadLetters.isEmpty && inputs.offsets.isEmpty }
 }
 
 final class IntakeWriter: TransactionWriter {
     private let run: RunWriter
-    private let letters: DeadLetterWriter
+    private let deadLetterWriter: DeadLetterWriter
     private let topics: OutputTopics
     private let partitions: Int32
 
@@ -41,39 +41,40 @@ final class IntakeWriter: TransactionWriter {
     /// `partitions` is the partition count of both the events topic and the dead-letter topic.
     init(_ sink: any TransactionSink, topics: OutputTopics, partitions: Int32) {
         run = RunWriter(sink, shared: IntakeWriter.headers)
-        letters = DeadLetterWriter(run, topic: topics.deadLetters)
+        deadLetterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
         (self.topics, self.partitions) = (topics, partitions)
     }
 
-    func send(_ batch: IntakeBatch, isGivenUp: () -> Bool) throws(TransportFailure) -> CommitReport {
-        letters.forget()
+    func send(_ batch: IntakeBatch, isCancelled: () -> Bool) throws(TransportFailure) -> CommitReport {
+        deadLetterWriter.beginBatch()
         while true {
             try write(batch)
             switch try run.commit(batch.inputs) {
             case .committed:
                 var report = CommitReport(
-                    events: batch.events.count, letters: letters.count, truncated: letters.truncated)
-                report.sent.add(batch.letters)
+                    events: batch.events.count, deadLetters: deadLetterWriter.count,
+                    truncated: deadLetterWriter.truncated)
+                report.sent.add(batch.deadLetters)
                 return report
             case .refused(let messages):
-                guard letters.shorten(messages) else {
+                guard deadLetterWriter.truncateLargest(messages) else {
                     throw .fatal("the broker rejected an intake event as too large: raise max.message.bytes")
                 }
-            case .again: break
+            case .retry: break
             }
-            if isGivenUp() { throw .abort("cancelled") }
+            if isCancelled() { throw .abort("cancelled") }
         }
     }
 
-    func abort(in partitions: [TopicPartition], _ inputs: InputPositions) throws(TransportFailure) {
+    func abort(in partitions: [TopicPartition], _ inputs: InputOffsets) throws(TransportFailure) {
         try run.abort(in: partitions, inputs)
     }
 
     private func write(_ batch: IntakeBatch) throws(TransportFailure) {
-        run.removeAll()
-        letters.begin()
-        for note in batch.notes {
-            try run.add(topic: run.topicNumber(topics.intake), partition: 0, key: note.key, value: note.value)
+        run.reset()
+        deadLetterWriter.beginAttempt()
+        for record in batch.stateRecords {
+            try run.add(topic: run.topicIndex(topics.intake), partition: 0, key: record.key, value: record.value)
         }
         let bytes = batch.bytes.bytes
         for event in batch.events {
@@ -82,12 +83,12 @@ final class IntakeWriter: TransactionWriter {
             let valueStart = run.bytes.count
             run.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.valueStart..<event.end]))
             try run.add(
-                topic: run.topicNumber(topics.events), partition: event.partition, keyStart: keyStart,
+                topic: run.topicIndex(topics.events), partition: event.partition, keyStart: keyStart,
                 valueStart: valueStart, headers: (event.isBackfill ? 1 : 0) + (event.addsToOrder ? 2 : 0),
                 timestamp: event.timestamp)
         }
-        for letter in batch.letters {
-            try letters.write(letter, partition: letter.source.partition % partitions)
+        for deadLetter in batch.deadLetters {
+            try deadLetterWriter.write(deadLetter, partition: deadLetter.source.partition % partitions)
         }
     }
 }

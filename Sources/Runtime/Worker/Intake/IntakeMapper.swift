@@ -17,55 +17,57 @@ final class IntakeMapper {
     }
 
     private let mappers: [String: RecordMapper]
-    private let placement: KeyPlacement
+    private let partitioner: KeyPartitioner
     private let partitions: Int32
     private let maxFuture: Int64
-    private let followsTheWall: Bool
+    private let usesWallClock: Bool
     /// The number of records that produced events. `unused` counts the skipped and rejected records by topic.
     private(set) var used: UInt64 = 0
     private(set) var unused: [String: TopicRecordCounts] = [:]
-    var telling = IntakeReporter()
+    var reporter = IntakeReporter()
 
-    init(_ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?, _ placement: KeyPlacement)
-    {
+    init(
+        _ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?,
+        _ partitioner: KeyPartitioner
+    ) {
         let mappers = options.sources.map { ($0.topic, RecordMapper($0, owners: owners, schemas: schemas)) }
         self.mappers = Dictionary(uniqueKeysWithValues: mappers)
-        (partitions, maxFuture, self.placement) = (options.partitions, options.maxFuture, placement)
-        followsTheWall = options.followsTheWall
+        (partitions, maxFuture, self.partitioner) = (options.partitions, options.maxFuture, partitioner)
+        usesWallClock = options.usesWallClock
     }
 
     /// Maps records of one partition until one is blocked. Returns how many were processed, and why the next one is
     /// blocked.
-    func take(
+    func map(
         _ records: ArraySlice<RawRecord>, of partition: TopicPartition, _ now: Now,
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch
-    ) -> (done: Int, waitsFor: String?) {
+    ) -> (done: Int, blockedReason: String?) {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source has a mapping") }
         for (count, record) in records.enumerated() {
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.reading)
             // Wait, as shards do. Either the producer's clock or ours may be wrong, and no record should be rejected
             // for that.
-            if followsTheWall && !now.isSteady && timestamp > now.reading + RecordApplier.clockTolerance {
+            if usesWallClock && !now.isSteady && timestamp > now.reading + RecordApplier.clockTolerance {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
             switch read(record, of: partition, headers, now.reading, mapper) {
             case .events:
                 used += 1
-                telling.countUsed(partition.topic)
-                let isHistory = headers.contains { $0.name == "rfm-backfill" }
-                for event in mapper.events { add(event, timestamp, isHistory, &batch) }
+                reporter.countUsed(partition.topic)
+                let hasBackfillHeader = headers.contains { $0.name == "rfm-backfill" }
+                for event in mapper.events { add(event, timestamp, hasBackfillHeader, &batch) }
             case .skipped:
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
-                telling.countSkipped(partition.topic)
+                reporter.countSkipped(partition.topic)
             case .rejected(let rejection):
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.rejected(rejection))
-                telling.countRejected(rejection.reason)
-                let letter = DeadLetter(
+                reporter.countRejected(rejection.reason)
+                let deadLetter = DeadLetter(
                     source: partition, offset: record.offset, timestamp: record.timestamp,
                     key: record.key.map { [UInt8]($0) }, value: record.value.map { [UInt8]($0) }, headers: headers,
                     rejection: rejection)
-                batch.letterBytes += letter.recordBytes + 512
-                batch.letters.append(letter)
+                batch.deadLetterBytes += deadLetter.recordBytes + 512
+                batch.deadLetters.append(deadLetter)
             case .waiting(let reason): return (count, reason)
             }
         }
@@ -91,7 +93,7 @@ final class IntakeMapper {
         guard case .events = outcome else { return outcome }
         // Shards apply the same check (see `RecordApplier`). Doing it here lets the dead letter contain the original
         // record.
-        let latest = followsTheWall ? min(timestamp, reading + RecordApplier.clockTolerance) : timestamp
+        let latest = usesWallClock ? min(timestamp, reading + RecordApplier.clockTolerance) : timestamp
         let isAhead = mapper.events.contains { $0.occurredAt > latest + maxFuture }
         return isAhead ? .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name)) : outcome
     }
@@ -100,29 +102,31 @@ final class IntakeMapper {
     private static func copy(
         _ headers: [RecordHeader], into bytes: ByteBuffer
     ) -> [(UnsafeRawBufferPointer, UnsafeRawBufferPointer?)] {
-        var places: [(name: Range<Int>, value: Range<Int>?)] = []
+        var ranges: [(name: Range<Int>, value: Range<Int>?)] = []
         for header in headers {
             let start = bytes.count
             bytes.append(text: header.name)
             let end = bytes.count
             if let value = header.value { bytes.append(contentsOf: value) }
-            places.append((start..<end, header.value == nil ? nil : end..<bytes.count))
+            ranges.append((start..<end, header.value == nil ? nil : end..<bytes.count))
         }
         let all = bytes.bytes
-        return places.map {
+        return ranges.map {
             (UnsafeRawBufferPointer(rebasing: all[$0.name]), $0.value.map { UnsafeRawBufferPointer(rebasing: all[$0]) })
         }
     }
 
-    private func add(_ event: RecordMapper.Event, _ timestamp: Int64, _ isHistory: Bool, _ batch: inout IntakeBatch) {
+    private func add(
+        _ event: RecordMapper.Event, _ timestamp: Int64, _ hasBackfillHeader: Bool, _ batch: inout IntakeBatch
+    ) {
         let keyStart = batch.bytes.count
         batch.bytes.append(contentsOf: event.customer)
         let valueStart = batch.bytes.count
         batch.bytes.append(contentsOf: event.json)
         batch.events.append(
             IntakeBatch.Event(
-                partition: placement.partition(of: event.customer, among: partitions), keyStart: keyStart,
+                partition: partitioner.partition(of: event.customer, among: partitions), keyStart: keyStart,
                 valueStart: valueStart, end: batch.bytes.count, timestamp: timestamp,
-                isBackfill: event.isBackfill || isHistory, addsToOrder: event.addsToOrder))
+                isBackfill: event.isBackfill || hasBackfillHeader, addsToOrder: event.addsToOrder))
     }
 }

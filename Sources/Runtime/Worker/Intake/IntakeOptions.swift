@@ -12,7 +12,7 @@ package struct IntakeOptions: Sendable {
     /// How far an event's time may be ahead of its record's timestamp, in ms.
     package var maxFuture: Int64
     /// Whether shards use the wall clock. If so, events that are far ahead of it are rejected as well.
-    package var followsTheWall = true
+    package var usesWallClock = true
     package var topics: OutputTopics
     /// The partition count of the events topic.
     package var partitions: Int32
@@ -48,7 +48,7 @@ package struct IntakePorts: Sendable {
     /// omitted.
     package var directPositions: @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
     package var schemas: (@Sendable () -> any SchemaSource)?
-    package var lanes: any ExecutorFactory
+    package var executors: any ExecutorFactory
     package var clock: TrustedClock
     package var observer: any WorkerObserver
 
@@ -58,23 +58,23 @@ package struct IntakePorts: Sendable {
         reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader,
         partitionCounts: @escaping @Sendable () throws(TransportFailure) -> [String: Int32],
         directPositions: @escaping @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64],
-        schemas: (@Sendable () -> any SchemaSource)? = nil, lanes: any ExecutorFactory, clock: TrustedClock,
+        schemas: (@Sendable () -> any SchemaSource)? = nil, executors: any ExecutorFactory, clock: TrustedClock,
         observer: any WorkerObserver
     ) {
         (self.source, self.sink, self.reader) = (source, sink, reader)
         (self.partitionCounts, self.directPositions, self.schemas) = (partitionCounts, directPositions, schemas)
-        (self.lanes, self.clock, self.observer) = (lanes, clock, observer)
+        (self.executors, self.clock, self.observer) = (executors, clock, observer)
     }
 }
 
 /// The intake's status, for other threads to read.
 package struct IntakeStatus: Sendable, Equatable {
     /// Whether this process runs the intake, rather than another process of the group.
-    package var isHere = false
+    package var isLocal = false
     /// The number of unprocessed records in the sources, or nil while that is unknown.
     package var lag: Int64?
     /// The timestamp of the oldest unprocessed record, in ms. It is nil if there is none or the timestamp is unknown.
-    package var waitsSince: Int64?
+    package var oldestPendingTimestamp: Int64?
     /// A time, in ms, at which every source had been read to its end.
     package var readUntil: Int64?
     /// The lag of each partition whose end offset is known.

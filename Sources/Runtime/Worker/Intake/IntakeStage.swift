@@ -16,9 +16,9 @@ package final class IntakeStage: Sendable {
     }
 
     /// Applies new mappings for the same sources, starting with the next record.
-    package func take(_ new: IntakeOptions) {
+    package func reconfigure(_ new: IntakeOptions) {
         options.withLock { $0 = new }
-        control.nextSources.leave(new)
+        control.nextSources.put(new)
     }
 
     package var status: WorkerStatus { control.board.status }
@@ -29,22 +29,22 @@ package final class IntakeStage: Sendable {
 
     package func requestStop() { control.requestStop() }
 
-    package func start() { SystemThread.detached("intake") { [self] in live() } }
+    package func start() { SystemThread.detached("intake") { [self] in run() } }
 
     /// Runs one session after another until the intake is stopped or fails permanently. Each session starts from
     /// scratch, like a new process.
-    package func live() {
-        var delay = RestartBackoff()
+    package func run() {
+        var backoff = RestartBackoff()
         while true {
-            let began = ports.clock.elapsed()
+            let startedAt = ports.clock.elapsed()
             var failure: WorkerFailure?
-            do throws(WorkerFailure) { try oneLife() } catch { failure = error }
+            do throws(WorkerFailure) { try runSession() } catch { failure = error }
             if let ending = ending(of: failure) {
                 control.board.update { $0.phase = .ended }
                 control.ending.withLock { $0 = ending }
                 return
             }
-            let wait = delay.next(afterLifeOf: ports.clock.elapsed() - began)
+            let wait = backoff.next(afterSessionOf: ports.clock.elapsed() - startedAt)
             control.board.update {
                 $0.totals.recoveries += 1
                 $0.phase = .starting
@@ -69,13 +69,13 @@ package final class IntakeStage: Sendable {
         }
     }
 
-    private func oneLife() throws(WorkerFailure) {
-        let life: IntakeSession
-        do throws(TransportFailure) { life = try IntakeSession(options.withLock { $0 }, ports, control) } catch {
+    private func runSession() throws(WorkerFailure) {
+        let session: IntakeSession
+        do throws(TransportFailure) { session = try IntakeSession(options.withLock { $0 }, ports, control) } catch {
             throw .transport(error)
         }
-        defer { life.close() }
-        try life.live()
+        defer { session.close() }
+        try session.run()
     }
 }
 
@@ -87,7 +87,7 @@ private final class IntakeSession {
     private let member: GroupMember
     private let reader: any LogReader
     /// Set while the intake is assigned to this process.
-    private var turn: IntakeAssignment?
+    private var activeAssignment: IntakeAssignment?
 
     init(_ options: IntakeOptions, _ ports: IntakePorts, _ control: WorkerControl) throws(TransportFailure) {
         (self.options, self.ports, self.control) = (options, ports, control)
@@ -101,21 +101,21 @@ private final class IntakeSession {
         }
     }
 
-    func live() throws(WorkerFailure) {
+    func run() throws(WorkerFailure) {
         control.board.update { $0.phase = .joining }
         while !control.stopRequested {
             control.board.tick()
             if let next = control.nextSources.take() {
                 options = next
-                turn?.take(next)
+                activeAssignment?.reconfigure(next)
             }
             try serveGroup()
-            reader.serve()
-            let didWork = try turn?.goRound() ?? false
+            reader.serveCallbacks()
+            let didWork = try activeAssignment?.runIteration() ?? false
             if !didWork { member.source.wait(timeout: 50) }
         }
         control.board.update { $0.phase = .stopping }
-        turn?.finish()
+        activeAssignment?.finish()
     }
 
     private func serveGroup() throws(WorkerFailure) {
@@ -124,8 +124,8 @@ private final class IntakeSession {
         switch change {
         case nil: break
         case .revoked(let lost):
-            if !lost { turn?.finish() }
-            endTurn()
+            if !lost { activeAssignment?.finish() }
+            endAssignment()
             member.source.unassign()
             control.board.update { $0.phase = .joining }
         case .assigned(let assignment):
@@ -135,21 +135,21 @@ private final class IntakeSession {
                 do throws(TransportFailure) { try member.source.assign([:]) } catch { throw .transport(error) }
             } else {
                 control.board.update { $0.phase = .recovering }
-                turn = try IntakeAssignment(options, ports, member, control, reader, assignment.membership)
+                activeAssignment = try IntakeAssignment(options, ports, member, control, reader, assignment.membership)
                 control.hasRecovered = true
-                ports.observer.observe(.intakeBegun, worker: IntakeAssignment.workerNumber)
+                ports.observer.observe(.intakeStarted, worker: IntakeAssignment.workerNumber)
             }
             control.board.update { $0.phase = .running }
         }
     }
 
-    private func endTurn() {
-        turn?.letGo()
-        turn = nil
+    private func endAssignment() {
+        activeAssignment?.close()
+        activeAssignment = nil
     }
 
     func close() {
-        endTurn()
+        endAssignment()
         member.source.close()
         reader.close()
     }

@@ -7,22 +7,22 @@ import Model
 /// order.
 final class OrderOwnerIndex: OrderOwners {
     /// How long an owner is kept, in ms. It matches the retention of orders (docs/development/decisions/0027).
-    private static let knownMilliseconds = Int64(Limits.ordersKnown) * CivilTime.millisecondsPerDay
+    private static let retentionMilliseconds = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
 
     /// Maps an order's hash to an index into `customers`.
     private var owners: [UInt64: UInt32] = [:]
-    private var numbers: [[UInt8]: UInt32] = [:]
+    private var customerIndexes: [[UInt8]: UInt32] = [:]
     private var customers: [[UInt8]] = []
     /// The new owners and tombstones that have not been written to the state topic yet.
-    private var notes: [IntakeNote] = []
+    private var pendingRecords: [IntakeStateRecord] = []
 
     var count: Int { owners.count }
 
     /// Removes and returns the oldest pending records, up to `limit`. After a takeover, a year of orders may expire at
     /// once, which is more than one transaction can hold.
-    func takeNotes(most: Int = 50_000) -> [IntakeNote] {
-        let taken = notes.prefix(most)
-        notes.removeFirst(taken.count)
+    func takePendingRecords(limit: Int = 50_000) -> [IntakeStateRecord] {
+        let taken = pendingRecords.prefix(limit)
+        pendingRecords.removeFirst(taken.count)
         return Array(taken)
     }
 
@@ -35,33 +35,33 @@ final class OrderOwnerIndex: OrderOwners {
         // The first owner wins. Otherwise a guest who registers later would have the order twice. Only a placeholder id
         // is replaced, by a real one.
         let known = owners[hash].map { customers[Int($0)] }
-        if let known, owner.isNobody || !known.withUnsafeBytes(\.isNobody) { return }
+        if let known, owner.isPlaceholderID || !known.withUnsafeBytes(\.isPlaceholderID) { return }
         let customer = Array(owner)
-        owners[hash] = number(customer)
-        notes.append(.owner(source: source, order: Array(order), customer: customer))
+        owners[hash] = intern(customer)
+        pendingRecords.append(.owner(source: source, order: Array(order), customer: customer))
     }
 
     /// Loads an owner record that was written at the time `at`. If the order has expired, it queues a tombstone
     /// instead.
-    func learn(_ customer: [UInt8]?, of order: [UInt8], source: String, at: Int64, now: Int64) {
+    func load(_ customer: [UInt8]?, of order: [UInt8], source: String, at: Int64, now: Int64) {
         let hash = order.withUnsafeBytes { OrderOwnerIndex.hash($0, source) }
         guard let customer else {
             owners[hash] = nil
             return
         }
-        if at < now - OrderOwnerIndex.knownMilliseconds {
+        if at < now - OrderOwnerIndex.retentionMilliseconds {
             owners[hash] = nil
-            notes.append(.owner(source: source, order: order, customer: nil))
+            pendingRecords.append(.owner(source: source, order: order, customer: nil))
         } else {
-            owners[hash] = number(customer)
+            owners[hash] = intern(customer)
         }
     }
 
-    private func number(_ customer: [UInt8]) -> UInt32 {
-        if let known = numbers[customer] { return known }
+    private func intern(_ customer: [UInt8]) -> UInt32 {
+        if let known = customerIndexes[customer] { return known }
         let new = UInt32(customers.count)
         customers.append(customer)
-        numbers[customer] = new
+        customerIndexes[customer] = new
         return new
     }
 

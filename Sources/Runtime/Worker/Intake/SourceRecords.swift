@@ -3,8 +3,8 @@ import Model
 
 struct SourceRecords {
     /// The buffer limits for one partition. They are low because the sources may have hundreds of partitions.
-    private static let mostWaiting = 2_000
-    private static let mostBytesWaiting = 1 << 20
+    private static let maxBufferedRecords = 2_000
+    private static let maxBufferedBytes = 1 << 20
 
     private(set) var inputs: [InputBuffer]
 
@@ -13,19 +13,19 @@ struct SourceRecords {
         inputs = positions.map { InputBuffer($0.0, from: $0.1) }
     }
 
-    var hasWaiting: Bool { inputs.contains { $0.waiting > 0 } }
+    var hasBufferedRecords: Bool { inputs.contains { $0.waiting > 0 } }
 
     /// The timestamp of the oldest buffered record, in ms.
-    var waitsSince: Int64? { inputs.compactMap(\.waitsSince).min() }
+    var oldestTimestamp: Int64? { inputs.compactMap(\.waitingSince).min() }
 
     /// Moves fetched records into the buffers that have space. Returns false if no partition advanced.
     mutating func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
         var didRead = false
         for index in inputs.indices {
-            let room = SourceRecords.mostWaiting - inputs[index].waiting
-            if room <= 0 || inputs[index].waitingBytes >= SourceRecords.mostBytesWaiting { continue }
+            let capacity = SourceRecords.maxBufferedRecords - inputs[index].waiting
+            if capacity <= 0 || inputs[index].waitingBytes >= SourceRecords.maxBufferedBytes { continue }
             let before = inputs[index].readUpTo
-            let end = try source.take(inputs[index].partition, limit: room, into: &inputs[index].records)
+            let end = try source.take(inputs[index].partition, limit: capacity, into: &inputs[index].records)
             inputs[index].noteRead(end: end)
             if inputs[index].readUpTo != before { didRead = true }
         }
@@ -40,7 +40,7 @@ struct SourceRecords {
         var earliest = Int64.max
         for index in inputs.indices {
             if inputs[index].waiting == 0 {
-                if inputs[index].endedAt(source.end(of: inputs[index].partition), reading: reading) == nil {
+                if inputs[index].caughtUpAt(source.endOffset(of: inputs[index].partition), wallTime: reading) == nil {
                     return nil
                 }
                 continue
@@ -52,12 +52,12 @@ struct SourceRecords {
     }
 
     /// Returns up to `limit` records of this input that are no later than the next record of any other input.
-    func run(of index: Int, reading: Int64, most: Int) -> ArraySlice<RawRecord> {
+    func run(of index: Int, reading: Int64, limit: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
         for other in inputs.indices where other != index && inputs[other].waiting > 0 {
             until = min(until, inputs[other].records[inputs[other].head].timestamp ?? reading)
         }
-        let waiting = inputs[index].records[inputs[index].head...].prefix(most)
+        let waiting = inputs[index].records[inputs[index].head...].prefix(limit)
         var count = 1
         while count < waiting.count, (waiting[waiting.startIndex + count].timestamp ?? reading) <= until { count += 1 }
         return waiting.prefix(count)
@@ -68,11 +68,11 @@ struct SourceRecords {
         let head = inputs[index].head
         release(inputs[index].records[head..<head + count])
         inputs[index].head += count
-        inputs[index].position = inputs[index].records[head + count - 1].offset + 1
+        inputs[index].nextOffset = inputs[index].records[head + count - 1].offset + 1
         if inputs[index].waiting == 0 {
             inputs[index].records.removeAll(keepingCapacity: true)
             inputs[index].head = 0
-            inputs[index].position = inputs[index].readUpTo
+            inputs[index].nextOffset = inputs[index].readUpTo
         } else if inputs[index].head > inputs[index].waiting {
             inputs[index].records.removeSubrange(..<inputs[index].head)
             inputs[index].head = 0
@@ -82,18 +82,18 @@ struct SourceRecords {
     /// Advances each drained input past the transaction markers that follow its last record, and returns the inputs
     /// that moved. If an offset stayed before a marker that retention later deleted, it would look as if a record had
     /// been lost.
-    mutating func passMarkers() -> Set<Int> {
+    mutating func skipTransactionMarkers() -> Set<Int> {
         var moved: Set<Int> = []
-        for index in inputs.indices where inputs[index].waiting == 0 && inputs[index].position < inputs[index].readUpTo
-        {
-            inputs[index].position = inputs[index].readUpTo
+        for index in inputs.indices
+        where inputs[index].waiting == 0 && inputs[index].nextOffset < inputs[index].readUpTo {
+            inputs[index].nextOffset = inputs[index].readUpTo
             moved.insert(index)
         }
         return moved
     }
 
-    mutating func letGo(release: (ArraySlice<RawRecord>) -> Void) {
-        for index in inputs.indices { inputs[index].forgetRecords(release) }
+    mutating func discard(release: (ArraySlice<RawRecord>) -> Void) {
+        for index in inputs.indices { inputs[index].discardRecords(release) }
     }
 
     /// Returns a time, in ms, at which every source had been read to its end. Returns nil unless every input has been
@@ -101,10 +101,10 @@ struct SourceRecords {
     func endedAt(_ source: any RecordSource) -> Int64? {
         var earliest = Int64.max
         for input in inputs {
-            guard let answer = source.end(of: input.partition),
-                (input.waiting == 0 ? input.readUpTo : input.position) >= answer.offset
+            guard let endOffset = source.endOffset(of: input.partition),
+                (input.waiting == 0 ? input.readUpTo : input.nextOffset) >= endOffset.offset
             else { return nil }
-            earliest = min(earliest, answer.askedAt)
+            earliest = min(earliest, endOffset.requestedAt)
         }
         return inputs.isEmpty ? nil : earliest
     }

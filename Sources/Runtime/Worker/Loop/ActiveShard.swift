@@ -5,7 +5,7 @@ import Model
 final class ActiveShard {
     let shard: Shard
     /// The last batch that is known to be committed.
-    private(set) var committed: UInt64
+    private(set) var committedBatch: UInt64
     /// The offsets of journal records, by batch. It covers every batch that recovery read, and each later batch for
     /// which a snapshot was started.
     private(set) var journalOffsets: [UInt64: Int64]
@@ -13,38 +13,41 @@ final class ActiveShard {
     private var nextSnapshotAt: Int64
     private let snapshotEvery: Int64
     private let clock: TrustedClock
-    private var isTidyingDue = false
-    private(set) var lastWritten: WorkerStatus.Snapshot?
+    private var isCleanupDue = false
+    private(set) var lastWrittenSnapshot: WorkerStatus.Snapshot?
     /// When the oldest batch that no snapshot covers was committed. `nextUnsavedSince` is the same for the batches
     /// after the snapshot in progress, and takes over once that snapshot is published.
     private(set) var unsavedSince: Int64?
-    private var unsavedBehind: Int64?
+    private var nextUnsavedSince: Int64?
     /// The longest delay before the first snapshot of a shard that has batches no snapshot covers, in ms.
-    private static let soon: Int64 = 30_000
+    private static let earlySnapshotMilliseconds: Int64 = 30_000
 
     init(_ recovered: RecoveredShard, snapshotEvery: Int64, clock: TrustedClock) {
         shard = recovered.shard
         // Batches that still have to be replayed are already committed.
-        committed = recovered.shard.toRedo.last?.batch ?? recovered.shard.sealed.batch
+        committedBatch = recovered.shard.replayQueue.last?.batch ?? recovered.shard.sealed.batch
         journalOffsets = recovered.journalOffsets
-        if case .snapshot(let batch) = recovered.point { shard.lastSnapshot = batch }
+        if case .snapshot(let batch) = recovered.point { shard.lastSnapshotBatch = batch }
         self.snapshotEvery = snapshotEvery
         self.clock = clock
         // Take the first snapshot early if the newest one is out of date. Otherwise a shard that keeps moving between
         // workers before a snapshot is due would never get one, and each recovery would have more to replay.
-        let isBehind = shard.isRedoing || shard.sealed.batch > 0 && shard.lastSnapshot != shard.sealed.batch
-        nextSnapshotAt = clock.elapsed() + (isBehind ? min(snapshotEvery, ActiveShard.soon) : snapshotEvery)
-        if isBehind { unsavedSince = clock.elapsed() }
+        let hasUnsavedBatches =
+            shard.isReplaying || shard.sealed.batch > 0 && shard.lastSnapshotBatch != shard.sealed.batch
+        nextSnapshotAt =
+            clock.elapsed()
+            + (hasUnsavedBatches ? min(snapshotEvery, ActiveShard.earlySnapshotMilliseconds) : snapshotEvery)
+        if hasUnsavedBatches { unsavedSince = clock.elapsed() }
     }
 
     /// Notes that the batch in flight has been committed and that its journal record is at `offset`.
     func noteCommitted(offset: Int64) {
-        committed = shard.sealed.batch
+        committedBatch = shard.sealed.batch
         unsavedSince = unsavedSince ?? clock.elapsed()
-        if let snapshot, snapshot.batch < committed { unsavedBehind = unsavedBehind ?? clock.elapsed() }
+        if let snapshot, snapshot.batch < committedBatch { nextUnsavedSince = nextUnsavedSince ?? clock.elapsed() }
         // A snapshot starts at the moment its batch is sealed. A batch that has none by now will never get one, so its
         // offset is not needed.
-        if snapshot?.batch == committed { journalOffsets[committed] = offset }
+        if snapshot?.batch == committedBatch { journalOffsets[committedBatch] = offset }
     }
 
     var isSnapshotDue: Bool { snapshot == nil && clock.elapsed() >= nextSnapshotAt }
@@ -52,28 +55,28 @@ final class ActiveShard {
     /// True if the shard is idle and needs an empty batch to trigger a snapshot, because the newest one does not cover
     /// everything it has read. Snapshots only start with a batch. By the time the next record arrives, retention may
     /// have deleted the input records that recovery would need (docs/development/decisions/0025).
-    var needsLastBatch: Bool {
+    var needsIdleBatch: Bool {
         guard isSnapshotDue, shard.pending.isEmpty else { return false }
-        return shard.sealed.batch > 0 && shard.lastSnapshot != shard.sealed.batch || shard.hasPassedMarkers
+        return shard.sealed.batch > 0 && shard.lastSnapshotBatch != shard.sealed.batch || shard.hasTrailingMarkers
     }
 
     /// Schedules the next snapshot. It is called when a snapshot starts, so one that fails is not retried until the
     /// next is due.
-    func planNextSnapshot() {
+    func scheduleNextSnapshot() {
         nextSnapshotAt = clock.elapsed() + snapshotEvery
-        unsavedBehind = nil
+        nextUnsavedSince = nil
     }
 
     func noteSnapshot(_ batch: UInt64, _ written: WorkerStatus.Snapshot) {
-        shard.lastSnapshot = batch
-        (lastWritten, unsavedSince) = (written, unsavedBehind)
-        isTidyingDue = true
+        shard.lastSnapshotBatch = batch
+        (lastWrittenSnapshot, unsavedSince) = (written, nextUnsavedSince)
+        isCleanupDue = true
     }
 
     /// Returns true once after each published snapshot. The worker asks after a commit, so it only cleans up once a
     /// later commit has succeeded in the same group generation.
-    func takeTidying() -> Bool {
-        defer { isTidyingDue = false }
-        return isTidyingDue
+    func takeCleanupDue() -> Bool {
+        defer { isCleanupDue = false }
+        return isCleanupDue
     }
 }

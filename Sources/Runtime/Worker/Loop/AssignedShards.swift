@@ -6,7 +6,7 @@ import Engine
 import Model
 
 final class AssignedShards {
-    let life: SessionContext
+    let session: SessionContext
     let options: WorkerOptions
     let ports: WorkerPorts
     let source: any RecordSource
@@ -17,34 +17,36 @@ final class AssignedShards {
     let shards: [ActiveShard]
     var pace: BatchPace
     /// When the last batch was submitted to the committer, in ms of `TrustedClock.elapsed`.
-    var handedOverAt: Int64 = 0
+    var submittedAt: Int64 = 0
     /// The Kafka timestamp of the oldest record of the batch in flight, in ms.
-    var oldestRecord: Int64?
+    var oldestRecordTimestamp: Int64?
     /// The wall-clock time at which the first slice of the batch in flight was cut, in ms, or nil if the batch has no
     /// records.
-    var takenUpAt: Int64?
-    private let memory: MemoryToucher
-    private var clockWait = Reminder()
+    var firstSliceAt: Int64?
+    private let memoryToucher: MemoryToucher
+    private var clockReminder = Reminder()
 
-    init(_ life: SessionContext, _ membership: any Membership, _ recovered: [RecoveredShard]) {
-        self.life = life
-        (options, ports, source) = (life.options, life.ports, life.member.source)
+    init(_ session: SessionContext, _ membership: any Membership, _ recovered: [RecoveredShard]) {
+        self.session = session
+        (options, ports, source) = (session.options, session.ports, session.member.source)
         self.membership = membership
-        shards = recovered.map { ActiveShard($0, snapshotEvery: life.options.snapshotEvery, clock: life.ports.clock) }
-        pace = BatchPace(life.options.bounds)
-        memory = MemoryToucher(life.ports.lanes, .background)
+        shards = recovered.map {
+            ActiveShard($0, snapshotEvery: session.options.snapshotEvery, clock: session.ports.clock)
+        }
+        pace = BatchPace(session.options.bounds)
+        memoryToucher = MemoryToucher(session.ports.executors, .background)
     }
 
     /// Runs one loop iteration. Returns false if there was nothing to do.
-    func goRound() throws(WorkerFailure) -> Bool {
-        try takeCommit()
+    func runIteration() throws(WorkerFailure) -> Bool {
+        try pollCommit()
         var didWork = false
-        pace.beginRound()
+        pace.beginIteration()
         for active in shards where try advance(active) { didWork = true }
-        if !pace.letsGrow(at: ports.clock.elapsed()) { sealPending() }
+        if !pace.shouldLinger(at: ports.clock.elapsed()) { sealPending() }
         for active in shards {
             continueSnapshot(active)
-            memory.touch(aheadOf: active.shard.engine)
+            memoryToucher.touch(aheadOf: active.shard.engine)
         }
         return didWork
     }
@@ -54,21 +56,21 @@ final class AssignedShards {
         let shard = active.shard
         // During replay, `Shard.read` does not limit the buffered bytes, so read only when the next slice is missing
         // records.
-        if shard.isRedoing {
-            if try redo(shard) { return true }
+        if shard.isReplaying {
+            if try replay(shard) { return true }
             return try read(shard)
         }
         // Leave records that cannot be applied yet in the Kafka client, which limits the memory they use.
         guard hasRoom(shard) else { return false }
         if let snapshot = active.snapshot, snapshot.isFull(shard.engine) {
-            life.control.board.update { $0.totals.snapshotWaits += 1 }
+            session.control.board.update { $0.totals.snapshotWaits += 1 }
             return false
         }
         let didRead = try read(shard)
         guard let slice = try nextSlice(active) else { return didRead }
         pace.noteSlice(at: ports.clock.elapsed())
-        if slice.installs {
-            shard.install(life.current, slice: slice)
+        if slice.installsVersion {
+            shard.install(session.configuredVersion, slice: slice)
         } else {
             let before = shard.pending.records
             shard.apply(slice, headers: source.headers, release: source.release)
@@ -85,10 +87,10 @@ final class AssignedShards {
     /// committed or the worker is lagging. Otherwise a batch is sealed after every iteration.
     private func hasRoom(_ shard: Shard) -> Bool {
         if shard.pending.slices.count >= options.bounds.slices { return false }
-        if pace.isOld(at: ports.clock.elapsed()) { return false }
+        if pace.hasReachedMaxAge(at: ports.clock.elapsed()) { return false }
         var records = 0
         var bytes = 0
-        for other in shards where !other.shard.isRedoing {
+        for other in shards where !other.shard.isReplaying {
             records += other.shard.pending.records
             bytes += other.shard.pending.bytes
         }
@@ -96,39 +98,43 @@ final class AssignedShards {
     }
 
     private func nextSlice(_ active: ActiveShard) throws(WorkerFailure) -> Slice? {
-        let (shard, reading, current) = (active.shard, ports.clock.now(), life.current)
-        if shard.versionDigest != current.digest && shard.engine.isSettled {
-            try shard.check(current, life.versions)
-            if shard.isInHistory(reading: reading) {
-                return shard.leaveHistory(reading: reading, answers: shard.inputs.map { source.end(of: $0.partition) })
+        let (shard, wallTime, configured) = (active.shard, ports.clock.now(), session.configuredVersion)
+        if shard.versionDigest != configured.digest && shard.engine.isSettled {
+            try shard.checkCompatible(configured, session.versions)
+            if shard.isInBackfill(wallTime: wallTime) {
+                return shard.sliceEndingBackfill(
+                    wallTime: wallTime, endOffsets: shard.inputs.map { source.endOffset(of: $0.partition) })
             }
-            var slice = Slice(version: current.digest, reading: reading, endedAt: nil, ranges: [])
-            slice.installs = true
-            life.observe(.versionInForce(shard: shard.index, version: current.digest.short))
+            var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
+            slice.installsVersion = true
+            session.observe(.versionInstalled(shard: shard.index, version: configured.digest.short))
             return slice
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
         // moment. Wait until it is steady instead of rejecting the records.
-        if !ports.clock.isSteady && shard.isAhead(of: reading) {
-            if clockWait.isDue(at: ports.clock.elapsed()) { life.observe(.waitingForClock(shard: shard.index)) }
+        if !ports.clock.isSteady && shard.hasRecordTooFarAhead(of: wallTime) {
+            if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil
         }
-        if let slice = shard.cut(reading: reading, answers: shard.inputs.map { source.end(of: $0.partition) }) {
+        if let slice = shard.cutSlice(
+            wallTime: wallTime, endOffsets: shard.inputs.map { source.endOffset(of: $0.partition) })
+        {
             return slice
         }
-        return active.needsLastBatch ? shard.emptySlice(reading: reading) : nil
+        return active.needsIdleBatch ? shard.emptySlice(wallTime: wallTime) : nil
     }
 
     /// Replays one slice. Returns false if its records have not been fetched yet.
-    private func redo(_ shard: Shard) throws(WorkerFailure) -> Bool {
-        switch shard.redo(life.versions, headers: source.headers, release: source.release) {
-        case .waits: return false
+    private func replay(_ shard: Shard) throws(WorkerFailure) -> Bool {
+        switch shard.replayNextSlice(session.versions, headers: source.headers, release: source.release) {
+        case .needsRecords: return false
         case .applied: return true
-        case .differs(let committed, let made):
+        case .mismatch(let committed, let replayed):
             throw .defect(
-                MismatchReport.keep(expected: committed, made: made, shard, ports.vault, group: options.group))
+                MismatchReport.save(expected: committed, replayed: replayed, shard, ports.storage, group: options.group)
+            )
         case .done:
-            life.observe(.live(shard: shard.index, batch: shard.sealed.batch))
+            session.observe(.live(shard: shard.index, batch: shard.sealed.batch))
             return true
         }
     }

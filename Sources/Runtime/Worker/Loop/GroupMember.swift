@@ -11,11 +11,11 @@ struct Assignment {
 
     /// Returns a partition of `topics` that one of the shards needs but that was not assigned, or nil if the assignment
     /// is complete.
-    func missing(_ topics: [String]) -> TopicPartition? {
+    func missingPartition(_ topics: [String]) -> TopicPartition? {
         for index in shards {
             for topic in topics {
-                let wanted = TopicPartition(topic: topic, partition: index)
-                if !partitions.contains(wanted) { return wanted }
+                let needed = TopicPartition(topic: topic, partition: index)
+                if !partitions.contains(needed) { return needed }
             }
         }
         return nil
@@ -57,7 +57,7 @@ final class GroupMember {
                 return .assigned(Assignment(partitions: partitions, membership: membership))
             case .revoked(let lost): return .revoked(lost: lost)
             case .connection(let problem): noteConnection(problem)
-            case .failed(let failure): throw noted(failure)
+            case .failed(let failure): throw noteFencing(failure)
             }
         }
         return nil
@@ -65,7 +65,7 @@ final class GroupMember {
 
     /// Polls the group between the steps of a long operation such as recovery. Throws if a stop request or a rebalance
     /// has made the operation pointless.
-    func serveWhileBusy() throws(TransportFailure) {
+    func pollWhileBusy() throws(TransportFailure) {
         control.board.tick()
         if control.stopRequested { throw .abort("stopping") }
         if try nextChange(timeout: 0) != nil { throw .abort("the group rebalanced during recovery") }
@@ -74,10 +74,10 @@ final class GroupMember {
     /// Waits briefly and then calls `pollWhileBusy`. Use it between retries.
     func pauseWhileBusy() throws(TransportFailure) {
         source.wait(timeout: 100)
-        try serveWhileBusy()
+        try pollWhileBusy()
     }
 
-    private func noted(_ failure: TransportFailure) -> TransportFailure {
+    private func noteFencing(_ failure: TransportFailure) -> TransportFailure {
         if case .fenced = failure { isReplaced = true }
         return failure
     }
@@ -94,8 +94,8 @@ final class GroupMember {
     /// this producer's own requests may have arrived late. The result is `.fenced` only if the group reports that this
     /// member was replaced too. Any other failure that the consumer reports is returned as it is, and without one the
     /// result is `.abort`.
-    func verdict(onFencing text: String, within limit: Int64) -> TransportFailure {
-        let until = clock.elapsed() + limit
+    func diagnosis(ofFencing text: String, within timeout: Int64) -> TransportFailure {
+        let until = clock.elapsed() + timeout
         while clock.elapsed() < until && !control.stopRequested {
             control.board.tick()
             guard let event = source.poll(timeout: 100) else { continue }

@@ -19,7 +19,7 @@ struct SessionContext {
         self.control = control
         versions = VersionCache(source: options.source)
         do throws(RulesetProblem) {
-            try versions.makeCurrent(options.version)
+            try versions.setConfigured(options.version)
         } catch { preconditionFailure("the configured rules passed validation but do not compile: \(error)") }
         let source = try ports.source()
         member = GroupMember(source, control, ports.clock) { event in
@@ -30,8 +30,8 @@ struct SessionContext {
             let sink = try ports.sink()
             committer = Committer(
                 sink: sink, writer: BatchWriter(sink, topics: options.topics, format: options.format),
-                lane: ports.lanes.lane("committer-\(options.number)", .normal), clock: ports.clock,
-                limit: options.bounds.commitMilliseconds, wake: source.wake)
+                executor: ports.executors.makeExecutor("committer-\(options.number)", .normal), clock: ports.clock,
+                timeout: options.bounds.commitMilliseconds, wake: source.wake)
         } catch {
             source.close()
             throw error
@@ -41,16 +41,16 @@ struct SessionContext {
     func observe(_ event: WorkerEvent) { ports.observer.observe(event, worker: options.number) }
 
     /// The configured rules version, which every shard should be running.
-    var current: KnownVersion { versions.current }
+    var configuredVersion: KnownVersion { versions.configured }
 
     /// The input topics of the configured rules version.
-    var topics: [String] { current.version.mappings.map(\.topic) }
+    var topics: [String] { configuredVersion.version.mappings.map(\.topic) }
 
     /// Picks up the rules version from a configuration reload, if there was one. The shards install it in a later
     /// slice.
-    func takeNextVersion() {
+    func takeReloadedVersion() {
         guard let version = control.nextVersion.take() else { return }
-        do throws(RulesetProblem) { try versions.makeCurrent(version) } catch {
+        do throws(RulesetProblem) { try versions.setConfigured(version) } catch {
             preconditionFailure("the configured rules passed validation but do not compile: \(error)")
         }
     }

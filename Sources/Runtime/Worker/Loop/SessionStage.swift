@@ -15,9 +15,9 @@
 enum SessionStage {
     /// Waiting for the group to assign partitions. `retained` holds the shards of the previous assignment, in case they
     /// are assigned again.
-    case joining(kept: [Int32: Shard])
+    case joining(retained: [Int32: Shard])
     /// Partitions have been assigned, and recovery has not started yet.
-    case assigned(Assignment, kept: [Int32: Shard])
+    case assigned(Assignment, retained: [Int32: Shard])
     /// The shards are being restored from committed data.
     case recovering
     /// The shards are processing records, after replaying their journals if necessary.

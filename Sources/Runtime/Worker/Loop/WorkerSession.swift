@@ -3,11 +3,11 @@
 
 final class WorkerSession {
     let context: SessionContext
-    private(set) var stage = SessionStage.joining(kept: [:]) {
+    private(set) var stage = SessionStage.joining(retained: [:]) {
         willSet { precondition(stage.mayBecome(newValue), "invalid transition between session stages") }
-        didSet { showPhase() }
+        didSet { publishPhase() }
     }
-    private var telling = WorkerReporter()
+    private var reporter = WorkerReporter()
 
     init(_ options: WorkerOptions, _ ports: WorkerPorts, _ control: WorkerControl) throws(TransportFailure) {
         context = try SessionContext(options, ports, control)
@@ -16,35 +16,35 @@ final class WorkerSession {
     /// The shards that are running or stopping.
     var shards: [ActiveShard] { stage.shards?.shards ?? [] }
 
-    private func showPhase() {
+    private func publishPhase() {
         guard let phase = stage.phase else { return }
         context.control.board.update { $0.phase = phase }
     }
 
     /// Runs the session to its end. `failure` is nil after a graceful shutdown. `hadUncommittedWork` is true if some
     /// applied work is not known to be committed.
-    func live() -> (failure: WorkerFailure?, heldWork: Bool) {
+    func run() -> (failure: WorkerFailure?, hadUncommittedWork: Bool) {
         var failure: WorkerFailure?
-        do throws(WorkerFailure) { try run() } catch { failure = error }
-        telling.tellLast(self)
+        do throws(WorkerFailure) { try runUntilStopped() } catch { failure = error }
+        reporter.reportFinal(self)
         if case .transport(.fenced(let text))? = failure {
-            failure = .transport(context.verdict(onFencing: text))
+            failure = .transport(context.diagnosis(ofFencing: text))
         }
         let shards = stage.shards
-        let heldWork = context.committer.hasBatch || shards?.holdsWork == true
-        shards?.letGo()
+        let hadUncommittedWork = context.committer.hasBatchInFlight || shards?.hasPendingWork == true
+        shards?.releaseResources()
         stage = .ended
         context.close()
-        return (failure, heldWork)
+        return (failure, hadUncommittedWork)
     }
 
-    private func run() throws(WorkerFailure) {
-        showPhase()
+    private func runUntilStopped() throws(WorkerFailure) {
+        publishPhase()
         guard try initialize() else { return }
-        while !context.control.stopRequested { try goRound() }
+        while !context.control.stopRequested { try runIteration() }
         let shards = stage.shards
         stage = .stopping(shards)
-        try shards?.finish()
+        try shards?.shutDown()
     }
 
     /// Initialises the transactional producer. Returns false if a stop was requested first, in which case there is
@@ -55,32 +55,32 @@ final class WorkerSession {
             do throws(TransportFailure) {
                 if try context.committer.takeReport() != nil { return true }
             } catch { throw .transport(error) }
-            try serveGroup(timeout: 100)
-            context.reader.serve()
+            try pollGroup(timeout: 100)
+            context.reader.serveCallbacks()
             context.control.board.tick()
         }
         return false
     }
 
-    private func goRound() throws(WorkerFailure) {
+    private func runIteration() throws(WorkerFailure) {
         context.control.board.tick()
-        context.takeNextVersion()
-        try serveGroup(timeout: 0)
-        if case .assigned(let assignment, let kept) = stage { try take(assignment, kept) }
-        let didWork = try stage.shards?.goRound() ?? false
-        telling.tell(self)
+        context.takeReloadedVersion()
+        try pollGroup(timeout: 0)
+        if case .assigned(let assignment, let retained) = stage { try recoverAndStart(assignment, retained) }
+        let didWork = try stage.shards?.runIteration() ?? false
+        reporter.report(self)
         if !didWork { context.member.source.wait(timeout: stage.shards?.isWritingSnapshots == true ? 5 : 50) }
     }
 
     // MARK: Rebalancing
 
-    private func serveGroup(timeout: Int32) throws(WorkerFailure) {
+    private func pollGroup(timeout: Int32) throws(WorkerFailure) {
         var timeout = timeout
         while let change = try nextChange(timeout) {
             timeout = 0
             switch change {
-            case .assigned(let assignment): try note(assignment)
-            case .revoked(let lost): try revoke(lost: lost)
+            case .assigned(let assignment): try handleAssignment(assignment)
+            case .revoked(let lost): try handleRevocation(lost: lost)
             }
         }
     }
@@ -91,22 +91,22 @@ final class WorkerSession {
         }
     }
 
-    private func note(_ assignment: Assignment) throws(WorkerFailure) {
+    private func handleAssignment(_ assignment: Assignment) throws(WorkerFailure) {
         context.control.board.update { $0.totals.rebalances += 1 }
         switch stage {
-        case .joining(let kept), .assigned(_, let kept): stage = .assigned(assignment, kept: kept)
+        case .joining(let retained), .assigned(_, let retained): stage = .assigned(assignment, retained: retained)
         case .recovering, .running, .stopping, .ended:
             throw .transport(.abort("the group assigned partitions before revoking the old ones"))
         }
     }
 
-    private func revoke(lost: Bool) throws(WorkerFailure) {
+    private func handleRevocation(lost: Bool) throws(WorkerFailure) {
         switch stage {
         case .running(let shards):
             context.observe(.revoked(lost: lost))
             if lost { throw .transport(.abort("the group rebalanced without this member")) }
-            stage = .joining(kept: try shards.giveBack())
-        case .assigned(_, let kept): stage = .joining(kept: kept)
+            stage = .joining(retained: try shards.revoke())
+        case .assigned(_, let retained): stage = .joining(retained: retained)
         // No partitions are held, but the client still expects the revocation to be acknowledged.
         case .joining, .recovering, .stopping, .ended: break
         }
@@ -114,23 +114,23 @@ final class WorkerSession {
     }
 
     /// Recovers the shards of an assignment and starts fetching.
-    private func take(_ assignment: Assignment, _ kept: [Int32: Shard]) throws(WorkerFailure) {
-        try checkCounts(assignment.partitions)
+    private func recoverAndStart(_ assignment: Assignment, _ retained: [Int32: Shard]) throws(WorkerFailure) {
+        try checkPartitionCounts(assignment.partitions)
         // While members subscribe to different topics, as during a change of inputs, an assignment can be incomplete.
         // The group rebalances when the last member with the old inputs has left.
-        if let missing = assignment.missing(context.topics) {
-            stage = .joining(kept: kept)
+        if let missing = assignment.missingPartition(context.topics) {
+            stage = .joining(retained: retained)
             context.observe(.assignmentUnusable(missing: missing))
             context.member.source.unassign()
             return
         }
         stage = .recovering
-        telling.noteRecovery(at: context.ports.clock.elapsed())
+        reporter.noteRecovery(at: context.ports.clock.elapsed())
         // The group coordinator has responded, so clear any earlier connection problem.
         context.member.noteConnection(nil)
-        let recovered = try AssignmentRecovery(context, assignment).recover(kept)
+        let recovered = try AssignmentRecovery(context, assignment).recover(retained)
         let shards = AssignedShards(context, assignment.membership, recovered)
-        try shards.begin(recovered)
+        try shards.start(recovered)
         if !recovered.isEmpty { context.control.hasRecovered = true }
         context.observe(.assigned(shards: assignment.shards))
         stage = .running(shards)
@@ -138,11 +138,11 @@ final class WorkerSession {
 
     /// Refuses to continue if partitions were added to an input. Keys would then map to different partitions, which
     /// would split a customer's state across shards.
-    private func checkCounts(_ partitions: [TopicPartition]) throws(WorkerFailure) {
-        let most = context.options.partitions
-        guard let added = partitions.filter({ $0.partition >= most }).map(\.topic).min() else { return }
+    private func checkPartitionCounts(_ partitions: [TopicPartition]) throws(WorkerFailure) {
+        let expectedCount = context.options.partitions
+        guard let added = partitions.filter({ $0.partition >= expectedCount }).map(\.topic).min() else { return }
         throw .refused(
-            "the input topic '\(added)' now has more than \(most) partitions, so customers no longer map to the "
+            "the input topic '\(added)' now has more than \(expectedCount) partitions, so customers no longer map to the "
                 + "partitions that hold their state. Kafka cannot remove partitions: give all inputs the same partition count, "
                 + "then rebuild the state from them with a new kafka.group and new outputs.topics")
     }

@@ -17,7 +17,7 @@ package enum ExecutorPriority: Sendable {
 
 package protocol ExecutorFactory: Sendable {
     /// Creates an executor. `name` is the thread name that tools such as `top -H` show, and has at most 15 bytes.
-    func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor
+    func makeExecutor(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor
     /// Blocks until `isDone` returns true. A job on one of this factory's executors must make it true before that job
     /// ends. Returns false if that can no longer happen because a simulated process was killed. Must not be called from
     /// a job.
@@ -31,7 +31,7 @@ package struct ThreadExecutorFactory: ExecutorFactory {
 
     package init() {}
 
-    package func lane(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
+    package func makeExecutor(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
         ThreadExecutor(progress, name, priority)
     }
 
@@ -48,19 +48,19 @@ private final class ThreadExecutor: BackgroundExecutor, @unchecked Sendable {
     private let lock = ConditionLock()
     private let progress: ConditionLock
     private var queue: [@Sendable () -> Void] = []
-    private var ends = false
+    private var isEnding = false
 
     init(_ progress: ConditionLock, _ name: String, _ priority: ExecutorPriority) {
         self.progress = progress
         SystemThread.detached(name) { [self] in
-            if priority == .background { SystemThread.giveWay() }
+            if priority == .background { SystemThread.lowerPriority() }
             work()
         }
     }
 
     func run(_ work: @escaping @Sendable () -> Void) {
         lock.withLock {
-            precondition(!ends, "a job was submitted after the executor was ended")
+            precondition(!isEnding, "a job was submitted after the executor was ended")
             queue.append(work)
             lock.broadcast()
         }
@@ -68,7 +68,7 @@ private final class ThreadExecutor: BackgroundExecutor, @unchecked Sendable {
 
     func end() {
         lock.withLock {
-            ends = true
+            isEnding = true
             lock.broadcast()
         }
     }
@@ -82,7 +82,7 @@ private final class ThreadExecutor: BackgroundExecutor, @unchecked Sendable {
 
     private func next() -> (@Sendable () -> Void)? {
         lock.withLock {
-            while queue.isEmpty && !ends { lock.wait() }
+            while queue.isEmpty && !isEnding { lock.wait() }
             return queue.isEmpty ? nil : queue.removeFirst()
         }
     }

@@ -140,20 +140,20 @@ package enum GroupEvent: Sendable {
 package protocol Membership: AnyObject, Sendable {}
 
 /// The end offset of a partition, as returned by one request.
-package struct EndAnswer: Sendable {
+package struct EndOffsetSample: Sendable {
     /// The last stable offset. For the intake's topic it is the high watermark, because a shard must not move past
     /// records that an open transaction still hides there.
     package var offset: Int64
     /// The wall-clock time just before the request was sent.
-    package var askedAt: Int64
+    package var requestedAt: Int64
     /// Set only for the intake's topic. Everything that the intake's sources contained at this time (in ms) has been
     /// written below `offset`. It is nil for a partition that is read directly.
-    package var readUntil: Int64?
+    package var sourceWatermark: Int64?
 
-    package init(offset: Int64, askedAt: Int64, readUntil: Int64? = nil) {
+    package init(offset: Int64, requestedAt: Int64, sourceWatermark: Int64? = nil) {
         self.offset = offset
-        self.askedAt = askedAt
-        self.readUntil = readUntil
+        self.requestedAt = requestedAt
+        self.sourceWatermark = sourceWatermark
     }
 }
 
@@ -163,7 +163,7 @@ package protocol RecordSource: AnyObject {
     func poll(timeout: Int32) -> GroupEvent?
 
     /// Starts fetching each partition at the given offset. Call it in response to `.assigned`.
-    func assign(_ positions: [TopicPartition: Int64]) throws(TransportFailure)
+    func assign(_ offsets: [TopicPartition: Int64]) throws(TransportFailure)
     /// Gives up all partitions, in response to `.revoked` or during shutdown. Records that `take` returned must still
     /// be released.
     func unassign()
@@ -193,11 +193,11 @@ package protocol RecordSource: AnyObject {
     /// Returns the latest end offset of an assigned partition, or nil before the first response of this assignment. End
     /// offsets are requested in the background at least twice a second. The intake's topic gets no sample while the
     /// intake is stalled.
-    func end(of partition: TopicPartition) -> EndAnswer?
+    func endOffset(of partition: TopicPartition) -> EndOffsetSample?
 
     /// Returns the group's committed offsets, omitting partitions that have none. Waits at most 5 s for the offsets to
     /// become stable, meaning that no open transaction includes them, and then fails as retriable.
-    func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
+    func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
 }
 
 /// Reads whole partitions without a consumer group. It is used for the journal, rules versions and dead letters, and in
@@ -219,13 +219,13 @@ package protocol LogReader: AnyObject {
     ) throws(TransportFailure)
     /// Serves the client's queued callbacks, which would otherwise accumulate. The owner calls it periodically while it
     /// is not reading.
-    func serve()
+    func serveCallbacks()
     func close()
 }
 
 extension LogReader {
     /// Does nothing, because a reader without a Kafka client has no callbacks.
-    package func serve() {}
+    package func serveCallbacks() {}
 }
 
 /// One message of a transaction. Its key and value are ranges of `MessageRun.bytes`.
@@ -276,19 +276,19 @@ package struct MessageRun {
 }
 
 /// The consumer offsets that a transaction commits together with its messages.
-package struct InputPositions: Sendable {
+package struct InputOffsets: Sendable {
     /// The next offset to read, for every input partition of every shard in the batch. It is empty if the transaction
     /// does not consume on behalf of a group.
-    package var positions: [(TopicPartition, Int64)]
+    package var offsets: [(TopicPartition, Int64)]
     /// The group metadata, or nil if there are no offsets.
     package var membership: (any Membership)?
 
-    package init(positions: [(TopicPartition, Int64)], membership: (any Membership)?) {
-        self.positions = positions
+    package init(offsets: [(TopicPartition, Int64)], membership: (any Membership)?) {
+        self.offsets = offsets
         self.membership = membership
     }
 
-    package static let none = InputPositions(positions: [], membership: nil)
+    package static let none = InputOffsets(offsets: [], membership: nil)
 }
 
 /// A transactional producer, owned by a committer thread. The messages of a transaction become visible atomically, but
@@ -310,16 +310,16 @@ package protocol TransactionSink: AnyObject {
     ///
     /// If a message exceeds the broker's size limit, nothing is committed and the result is `.refused`. The caller then
     /// truncates the message and produces everything again.
-    func commit(_ inputs: InputPositions) throws(TransportFailure) -> CommitOutcome
+    func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome
     /// Sends the produced messages and the offsets, waits until all have arrived, and aborts the transaction. The abort
     /// markers also end any hanging transaction that the same transactional id left in those partitions.
-    func abort(_ inputs: InputPositions) throws(TransportFailure)
+    func abort(_ inputs: InputOffsets) throws(TransportFailure)
     /// Called after a commit. Waits until the brokers have probably written the markers, so that they accept the next
     /// transaction on the first attempt. It may return immediately.
-    func rest()
+    func waitForMarkers()
     /// Serves the client's queued callbacks, such as connection errors, which would otherwise accumulate. The owner
     /// calls it periodically while the producer is idle.
-    func serve()
+    func serveCallbacks()
     /// Destroys the producer without waiting for messages in flight. Idempotent.
     func close()
 }
@@ -332,7 +332,7 @@ package enum CommitOutcome: Equatable, Sendable {
     case refused(tooLarge: [Int])
     /// Nothing was committed, but no message is known to be too large. The sink has adjusted its size limits, and the
     /// caller should produce the same messages again.
-    case again
+    case retry
 }
 
 /// Cleans up after a snapshot by deleting old snapshot files and then trimming the journal. Its methods never block,
@@ -341,7 +341,7 @@ package protocol Housekeeper: AnyObject, Sendable {
     /// Keeps a shard's newest `keep` snapshots, and trims the journal up to the record of the oldest one kept.
     /// `offsets` maps the batches that the caller knows to their offsets in `journal`. Snapshots of another genesis do
     /// not count towards `keep`.
-    func tidy(
+    func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64])
 }
 

@@ -34,7 +34,7 @@ package enum SnapshotFailure: Error, Equatable, Sendable {
     case io(file: String, reason: String)
 
     /// True if the file itself may be intact, so that a later attempt could read it.
-    var mayPass: Bool {
+    var mayBeTransient: Bool {
         switch self {
         case .damaged: false
         case .tooNew, .io: true
@@ -98,5 +98,5 @@ package protocol SnapshotStorage: AnyObject, Sendable {
     func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64?
     /// Saves diagnostic data about a bug next to the snapshots, in a file named after `shard` and `batch`. Returns the
     /// file's path.
-    func keepEvidence(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) throws(SnapshotFailure) -> String
+    func saveDiagnostics(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) throws(SnapshotFailure) -> String
 }

@@ -20,7 +20,7 @@ package final class TrustedClock: Sendable {
 
     /// A change of up to this many ms counts as an ordinary correction (drift or slewing) and is followed immediately.
     private static let tolerance: Int64 = 500
-    private let agreement: Int64
+    private let settleTime: Int64
     /// The monotonic time at which this clock was created, in ms.
     private let startedAt: Int64
     private let state: Mutex<State>
@@ -31,12 +31,12 @@ package final class TrustedClock: Sendable {
     /// `interval` is a monotonic clock that stops while the machine is suspended. `pause` sleeps for the given number
     /// of ms.
     package init(
-        agreement: Int64 = 30_000,
-        sources: @escaping @Sendable () -> (real: Int64, monotonic: Int64) = TrustedClock.machine,
+        settleTime: Int64 = 30_000,
+        sources: @escaping @Sendable () -> (real: Int64, monotonic: Int64) = TrustedClock.systemClocks,
         interval: @escaping @Sendable () -> Int64 = TrustedClock.monotonic,
         pause: @escaping @Sendable (Int64) -> Void = { usleep(useconds_t($0) * 1_000) }
     ) {
-        self.agreement = agreement
+        self.settleTime = settleTime
         self.sources = sources
         self.interval = interval
         self.pause = pause
@@ -45,7 +45,7 @@ package final class TrustedClock: Sendable {
         state = Mutex(State(offset: now.real - now.monotonic))
     }
 
-    package static let machine: @Sendable () -> (real: Int64, monotonic: Int64) = {
+    package static let systemClocks: @Sendable () -> (real: Int64, monotonic: Int64) = {
         (milliseconds(CLOCK_REALTIME), milliseconds(CLOCK_BOOTTIME))
     }
 
@@ -64,7 +64,7 @@ package final class TrustedClock: Sendable {
                 state.offset = offset
                 state.candidate = nil
             } else if let candidate = state.candidate, abs(candidate.offset - offset) <= TrustedClock.tolerance {
-                if monotonic - candidate.since >= agreement {
+                if monotonic - candidate.since >= settleTime {
                     state.offset = offset
                     state.candidate = nil
                 }
@@ -84,7 +84,7 @@ package final class TrustedClock: Sendable {
     /// battery-backed clock only learns the time once it reaches a time server.
     package var isSteady: Bool {
         let monotonic = sources().monotonic
-        return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * agreement
+        return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * settleTime
     }
 
     /// Returns a monotonic time in ms, for timeouts and durations. Its origin is arbitrary.

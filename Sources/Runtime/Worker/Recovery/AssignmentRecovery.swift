@@ -4,7 +4,7 @@ import Codec
 import Model
 
 struct AssignmentRecovery {
-    let life: SessionContext
+    let session: SessionContext
     let membership: any Membership
     let shards: [Int32]
     let inputs: [TopicPartition]
@@ -14,53 +14,54 @@ struct AssignmentRecovery {
     /// How long the brokers may report the journal topic as unknown before it counts as deleted, in ms.
     private static let missingMilliseconds: Int64 = 10_000
 
-    init(_ life: SessionContext, _ assignment: Assignment) {
-        self.life = life
+    init(_ session: SessionContext, _ assignment: Assignment) {
+        self.session = session
         membership = assignment.membership
         let shards = assignment.shards
         self.shards = shards
-        inputs = shards.flatMap { index in life.topics.map { TopicPartition(topic: $0, partition: index) } }
-        var options = life.options
+        inputs = shards.flatMap { index in session.topics.map { TopicPartition(topic: $0, partition: index) } }
+        var options = session.options
         // `--rebuild` only applies to the worker's first recovery in this process. The operator has not accepted any
         // loss that happens later.
-        options.rebuilds = options.rebuilds && !life.control.hasRecovered
+        options.rebuilds = options.rebuilds && !session.control.hasRecovered
         self.options = options
-        let (member, reader) = (life.member, life.reader)
+        let (member, reader) = (session.member, session.reader)
         context = RecoveryContext(
-            group: options.group, topics: options.topics, bounds: options.bounds, inputs: Set(life.topics),
-            clock: life.ports.clock, vault: life.ports.vault, lanes: life.ports.lanes, observe: life.observe,
-            reader: life.reader, versions: life.versions,
-            progress: { () throws(TransportFailure) in try member.serveWhileBusy() },
+            group: options.group, topics: options.topics, bounds: options.bounds, inputs: Set(session.topics),
+            clock: session.ports.clock, storage: session.ports.storage, executors: session.ports.executors,
+            observe: session.observe,
+            reader: session.reader, versions: session.versions,
+            progress: { () throws(TransportFailure) in try member.pollWhileBusy() },
             pause: { () throws(TransportFailure) in
-                try member.serveWhileBusy()
-                reader.serve()
+                try member.pollWhileBusy()
+                reader.serveCallbacks()
                 member.source.wait(timeout: 100)
-            }, tick: { life.control.board.tick() })
+            }, tick: { session.control.board.tick() })
     }
 
     /// Recovers every assigned shard. `retained` holds the shards that are still in memory from the previous
     /// assignment.
-    func recover(_ kept: [Int32: Shard]) throws(WorkerFailure) -> [RecoveredShard] {
-        let committed = try stablePositions()
+    func recover(_ retained: [Int32: Shard]) throws(WorkerFailure) -> [RecoveredShard] {
+        let committed = try stableOffsets()
         var journals: [JournalHistory] = []
         for index in shards { journals.append(try journal(of: index)) }
         do throws(TransportFailure) {
-            try life.versions.readStored(life.options.topics.versions, life.reader, progress: context.progress)
+            try session.versions.readStored(session.options.topics.versions, session.reader, progress: context.progress)
         } catch { throw .transport(error) }
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {
-            let one: RecoveredShard
+            let result: RecoveredShard
             do throws(WorkerFailure) {
-                let facts = ShardFacts(index: index, committed: committed, journal: journal, kept: kept[index])
-                var recovery = ShardRecovery(context, options, facts, randomID: life.ports.randomID)
-                one = try recovery.recover()
+                let facts = ShardFacts(index: index, committed: committed, journal: journal, retained: retained[index])
+                var recovery = ShardRecovery(context, options, facts, randomID: session.ports.randomID)
+                result = try recovery.recover()
             } catch {
-                if case .refused = error { try checkStillTrue(index, journal, committed) }
+                if case .refused = error { try checkUnchanged(index, journal, committed) }
                 throw error
             }
-            if let lost = one.lost { life.observe(.rebuilt(shard: index, lost: lost)) }
-            life.observe(.recovered(shard: index, from: one.point, batches: one.shard.toRedo.count))
-            recovered.append(one)
+            if let lost = result.lost { session.observe(.rebuilt(shard: index, lost: lost)) }
+            session.observe(.recovered(shard: index, from: result.point, batches: result.shard.replayQueue.count))
+            recovered.append(result)
         }
         return recovered
     }
@@ -68,18 +69,18 @@ struct AssignmentRecovery {
     /// Reads a shard's journal. A broker that has just started may not know every topic yet, so a missing journal only
     /// counts as deleted after a timeout.
     private func journal(of index: Int32) throws(WorkerFailure) -> JournalHistory {
-        let journal = life.journal(of: index)
-        let until = life.ports.clock.elapsed() + AssignmentRecovery.missingMilliseconds
+        let journal = session.journal(of: index)
+        let until = session.ports.clock.elapsed() + AssignmentRecovery.missingMilliseconds
         while true {
             do throws(WorkerFailure) {
                 return try JournalHistory.read(
-                    journal, of: life.options.group, life.reader, progress: context.progress)
+                    journal, of: session.options.group, session.reader, progress: context.progress)
             } catch {
                 guard case .transport(.missing) = error else { throw error }
-                if life.ports.clock.elapsed() > until {
+                if session.ports.clock.elapsed() > until {
                     throw .refused(
                         "the journal '\(journal.topic)' no longer exists, and no shard can be recovered without it. "
-                            + Worker.howToAcceptALoss)
+                            + Worker.rebuildInstructions)
                 }
             }
             do throws(TransportFailure) { try context.pause() } catch { throw .transport(error) }
@@ -91,17 +92,17 @@ struct AssignmentRecovery {
     ///
     /// A refusal stops the worker for good, so it must not result from reads that were made at different times. If this
     /// member was paused for long enough, another member owns the shard by now and has kept committing.
-    private func checkStillTrue(
+    private func checkUnchanged(
         _ index: Int32, _ journal: JournalHistory, _ committed: [TopicPartition: Int64]
     ) throws(WorkerFailure) {
         do throws(TransportFailure) {
             let end = try retrying(context.pause) { () throws(TransportFailure) in
-                try life.reader.range(of: life.journal(of: index)).end
+                try session.reader.range(of: session.journal(of: index)).end
             }
-            let positions = try retrying(context.pause) { () throws(TransportFailure) in
-                try life.member.source.committed(inputs)
+            let offsets = try retrying(context.pause) { () throws(TransportFailure) in
+                try session.member.source.committedOffsets(inputs)
             }
-            guard end == journal.end, positions == committed else {
+            guard end == journal.end, offsets == committed else {
                 throw .abort("another member has taken over shard \(index)")
             }
         } catch { throw .transport(error) }

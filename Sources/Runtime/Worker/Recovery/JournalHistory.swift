@@ -73,11 +73,13 @@ struct JournalHistory {
     }
 
     private func checkChain(_ partition: TopicPartition) throws(WorkerFailure) {
-        for (before, entry) in zip(entries, entries.dropFirst()) {
-            if entry.record.batch == before.record.batch + 1 && entry.record.follows(before.record.chain) { continue }
+        for (previous, entry) in zip(entries, entries.dropFirst()) {
+            if entry.record.batch == previous.record.batch + 1 && entry.record.follows(previous.record.chain) {
+                continue
+            }
             throw .refused(
-                "\(partition), offset \(entry.offset): batch \(entry.record.batch) does not follow batch \(before.record.batch): "
-                    + "another client wrote to the journal or deleted records from it. To rebuild the state from the inputs, \(Worker.howToBeginAnew)"
+                "\(partition), offset \(entry.offset): batch \(entry.record.batch) does not follow batch \(previous.record.batch): "
+                    + "another client wrote to the journal or deleted records from it. To rebuild the state from the inputs, \(Worker.resetInstructions)"
             )
         }
     }

@@ -7,25 +7,26 @@ import Model
 enum MismatchReport {
     /// Saves both journal records and the replayed effects next to the snapshots, and returns the error message for the
     /// operator.
-    static func keep(
-        expected: JournalRecord, made: JournalRecord, _ shard: Shard, _ vault: any SnapshotStorage, group: String
+    static func save(
+        expected: JournalRecord, replayed: JournalRecord, _ shard: Shard, _ storage: any SnapshotStorage, group: String
     ) -> String {
         let text = """
             shard \(expected.shard), batch \(expected.batch), genesis \(expected.genesis.id)
             committed: \(expected)
-            replayed:  \(made)
+            replayed:  \(replayed)
             state now: \(shard.engine.stateDigest())
             the replayed effects follow as raw bytes:
 
             """
         let bytes = Array(text.utf8) + shard.pending.effects.array
-        var sentence =
+        var message =
             "shard \(expected.shard): the replay of batch \(expected.batch) differs from what was committed (effects digest "
-            + "\(made.effects), committed \(expected.effects)). This is a bug in rfmd; nothing was sent. Keep the snapshots and report it"
+            + "\(replayed.effects), committed \(expected.effects)). This is a bug in rfmd; nothing was sent. Keep the snapshots and report it"
         do throws(SnapshotFailure) {
-            let path = try vault.keepEvidence(group: group, shard: expected.shard, batch: expected.batch, bytes: bytes)
-            sentence += " with \(path)"
-        } catch { sentence += " (the diagnostic file could not be written: \(error.text))" }
-        return sentence
+            let path = try storage.saveDiagnostics(
+                group: group, shard: expected.shard, batch: expected.batch, bytes: bytes)
+            message += " with \(path)"
+        } catch { message += " (the diagnostic file could not be written: \(error.text))" }
+        return message
     }
 }

@@ -10,7 +10,7 @@ enum RecoveryError: Error {
     case lost(String)
     /// A build of rfmd with a different engine has to finish the remaining work. `remedy` tells the operator of a
     /// worker how to proceed.
-    case otherEngine(String, wayOut: String)
+    case otherEngine(String, remedy: String)
     case failure(WorkerFailure)
 }
 
@@ -21,8 +21,8 @@ struct RecoveryContext {
     /// The input topics of the configured rules version. The set is empty for a follower.
     let inputs: Set<String>
     let clock: TrustedClock
-    let vault: any SnapshotStorage
-    let lanes: any ExecutorFactory
+    let storage: any SnapshotStorage
+    let executors: any ExecutorFactory
     let observe: (WorkerEvent) -> Void
     let reader: any LogReader
     let versions: VersionCache
@@ -35,11 +35,11 @@ struct RecoveryContext {
 
     /// How long a broker may report a missing topic, or an end offset below what was already read, before recovery
     /// believes it, in ms.
-    private static let endMilliseconds: Int64 = 10_000
+    private static let staleMetadataMilliseconds: Int64 = 10_000
 
     /// Returns the log start offset and the high watermark of a partition.
     func range(of partition: TopicPartition) throws(RecoveryError) -> (first: Int64, end: Int64) {
-        let until = clock.elapsed() + RecoveryContext.endMilliseconds
+        let until = clock.elapsed() + RecoveryContext.staleMetadataMilliseconds
         while true {
             do throws(TransportFailure) {
                 return try retrying(pause) { () throws(TransportFailure) in try reader.range(of: partition) }
@@ -61,7 +61,7 @@ struct RecoveryContext {
 
     /// Returns the latest decision time among the events that a shard has sent to the warnings topic and to these
     /// ladders' topics.
-    func sentUpTo(_ shard: Int32, ladders: [String]) throws(RecoveryError) -> Int64? {
+    func latestSentAt(_ shard: Int32, ladders: [String]) throws(RecoveryError) -> Int64? {
         let topics = topics.eventTopics(ladders: ladders)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }
         do throws(TransportFailure) { return try SentEvents.latest(in: partitions, reader, progress: progress) } catch {
@@ -74,18 +74,18 @@ struct RecoveryContext {
     ///
     /// A newly elected leader reports a lower high watermark until it knows how far its replicas have got, so the
     /// request is retried for a while first.
-    func range(of partition: TopicPartition, readUpTo position: Int64) throws(RecoveryError) -> (
+    func range(of partition: TopicPartition, readUpTo offset: Int64) throws(RecoveryError) -> (
         first: Int64, end: Int64
     ) {
-        let until = clock.elapsed() + RecoveryContext.endMilliseconds
+        let until = clock.elapsed() + RecoveryContext.staleMetadataMilliseconds
         while true {
             let range = try range(of: partition)
-            if range.end >= position { return range }
+            if range.end >= offset { return range }
             if clock.elapsed() > until {
                 throw .failure(
                     .refused(
-                        "\(partition) ends at offset \(range.end), but was read up to \(position): it was deleted and recreated, or lost records. "
-                            + "Continuing would mix its new records with the old ones. To rebuild the state from the inputs, \(Worker.howToBeginAnew)"
+                        "\(partition) ends at offset \(range.end), but was read up to \(offset): it was deleted and recreated, or lost records. "
+                            + "Continuing would mix its new records with the old ones. To rebuild the state from the inputs, \(Worker.resetInstructions)"
                     ))
             }
             do throws(TransportFailure) { try pause() } catch { throw .failure(.transport(error)) }
@@ -116,7 +116,9 @@ struct RecoveryContext {
     }
 
     /// Creates a shard that has no customers and is positioned at this journal record.
-    func shard(_ record: JournalRecord, _ version: KnownVersion, sealed: JournalPosition, versionBefore: Digest? = nil)
+    func shard(
+        _ record: JournalRecord, _ version: KnownVersion, sealed: JournalPosition, previousVersion: Digest? = nil
+    )
         -> Shard
     {
         let genesis = record.genesis
@@ -125,7 +127,7 @@ struct RecoveryContext {
             rebuiltUpTo: genesis.rebuiltUpTo)
         return Shard(
             index: record.shard, genesis: genesis, applier: RecordApplier(engine: engine, version: version.version),
-            bounds: bounds, versionDigest: version.digest, versionBefore: versionBefore,
-            positions: record.positions, sealed: sealed)
+            bounds: bounds, versionDigest: version.digest, previousVersion: previousVersion,
+            offsets: record.offsets, sealed: sealed)
     }
 }

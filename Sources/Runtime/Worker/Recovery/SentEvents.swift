@@ -5,10 +5,10 @@ import Model
 enum SentEvents {
     /// How many offsets at the end of each partition are scanned. The tail is enough, because events are written almost
     /// in order of decision time.
-    private static let offsets: Int64 = 10_000
-    private static let mark = Array("\"decided_at\":\"".utf8)
+    private static let tailLength: Int64 = 10_000
+    private static let fieldPrefix = Array("\"decided_at\":\"".utf8)
     /// The length of a timestamp such as `2026-11-23T10:00:00.123Z`.
-    private static let instantLength = 24
+    private static let timestampLength = 24
 
     /// Returns the latest `decided_at` among the newest events of these partitions, in ms, or nil if there is none.
     static func latest(
@@ -17,7 +17,7 @@ enum SentEvents {
         var latest: Int64?
         for partition in partitions {
             let (first, end) = try reader.range(of: partition)
-            try reader.read(partition, from: max(first, end - offsets), end: end, progress: progress) {
+            try reader.read(partition, from: max(first, end - tailLength), end: end, progress: progress) {
                 (raw: RawRecord) throws(TransportFailure) in
                 guard let decided = raw.value.flatMap(decidedAt) else { return }
                 latest = max(latest ?? decided, decided)
@@ -29,11 +29,12 @@ enum SentEvents {
     /// Extracts `decided_at` from an event. The field is near the end, so the search runs backwards. Quotes inside JSON
     /// strings are escaped, so the prefix cannot match anywhere else.
     private static func decidedAt(_ event: UnsafeRawBufferPointer) -> Int64? {
-        var start = event.endIndex - mark.count - instantLength
+        var start = event.endIndex - fieldPrefix.count - timestampLength
         while start >= event.startIndex {
-            if event[start] == mark[0] && event[start..<start + mark.count].elementsEqual(mark) {
-                let place = start + mark.count
-                return CivilTime.parse(UnsafeRawBufferPointer(rebasing: event[place..<place + instantLength]))
+            if event[start] == fieldPrefix[0] && event[start..<start + fieldPrefix.count].elementsEqual(fieldPrefix) {
+                let valueStart = start + fieldPrefix.count
+                return CivilTime.parse(
+                    UnsafeRawBufferPointer(rebasing: event[valueStart..<valueStart + timestampLength]))
             }
             start -= 1
         }

@@ -23,13 +23,13 @@ struct ShardFacts {
     let committed: [TopicPartition: Int64]
     let journal: JournalHistory
     /// The shard's in-memory state, if it was revoked from this worker and has now been assigned to it again.
-    let kept: Shard?
+    let retained: Shard?
 
-    init(index: Int32, committed: [TopicPartition: Int64], journal: JournalHistory, kept: Shard?) {
+    init(index: Int32, committed: [TopicPartition: Int64], journal: JournalHistory, retained: Shard?) {
         self.index = index
         self.committed = committed.filter { $0.key.partition == index }
         self.journal = journal
-        self.kept = kept
+        self.retained = retained
     }
 }
 
@@ -56,7 +56,7 @@ struct ShardRecovery {
         (self.context, self.options, self.facts, self.randomID) = (context, options, facts, randomID)
         restore = ShardRestore(
             context, shard: facts.index, facts.journal,
-            context.vault.list(group: context.group, shard: facts.index))
+            context.storage.list(group: context.group, shard: facts.index))
     }
 
     mutating func recover() throws(WorkerFailure) -> RecoveredShard {
@@ -65,12 +65,12 @@ struct ShardRecovery {
             if journal.wasNeverCommitted && restore.snapshots.isEmpty && facts.committed.isEmpty {
                 return RecoveredShard(shard: try newShard(after: nil), point: .newGenesis)
             }
-            let (shard, point) = try fromWhatWasCommitted()
+            let (shard, point) = try restoreCommittedState()
             return RecoveredShard(shard: shard, point: point, journalOffsets: journal.offsets)
         } catch {
             switch error {
             case .failure(let failure): throw failure
-            case .otherEngine(let reason, let wayOut): throw .refused("\(reason): \(wayOut)")
+            case .otherEngine(let reason, let remedy): throw .refused("\(reason): \(remedy)")
             case .lost(let reason): return try rebuild(reason)
             }
         }
@@ -78,26 +78,26 @@ struct ShardRecovery {
 
     // MARK: Restoring committed state
 
-    private mutating func fromWhatWasCommitted() throws(RecoveryError) -> (Shard, RecoveryPoint) {
+    private mutating func restoreCommittedState() throws(RecoveryError) -> (Shard, RecoveryPoint) {
         guard let last = facts.journal.last?.record else {
             throw .lost(
                 facts.journal.wasNeverCommitted
                     ? "its journal is empty, although it has run before (there are committed offsets or snapshots)"
                     : "its journal no longer contains any records")
         }
-        try comparePositions(last)
-        try checkUnread(last)
+        try checkCommittedOffsets(last)
+        try checkUnreadRecords(last)
         let (shard, point): (Shard, RecoveryPoint)
-        if let kept = facts.kept, kept.genesis == last.genesis, kept.sealed.chain == last.chain {
-            try restore.planRedo(kept, [], upTo: last)
-            (shard, point) = (kept, .memory(batch: kept.sealed.batch))
+        if let retained = facts.retained, retained.genesis == last.genesis, retained.sealed.chain == last.chain {
+            try restore.planReplay(retained, [], upTo: last)
+            (shard, point) = (retained, .memory(batch: retained.sealed.batch))
         } else {
             (shard, point) = try restore.restore(upTo: last)
         }
         // Inputs that the configured rules version adds are read from their log start offset.
-        for topic in context.versions.current.version.mappings.map(\.topic)
-        where last.positions[topic] == nil && shard.starts[topic] == nil {
-            shard.starts[topic] = try context.range(of: input(topic)).first
+        for topic in context.versions.configured.version.mappings.map(\.topic)
+        where last.offsets[topic] == nil && shard.startOffsets[topic] == nil {
+            shard.startOffsets[topic] = try context.range(of: input(topic)).first
         }
         return (shard, point)
     }
@@ -106,29 +106,29 @@ struct ShardRecovery {
 
     /// Refuses to continue if a committed offset differs from the last journal record. The journal is the source of
     /// truth, so a different offset means that something other than rfmd changed it.
-    private func comparePositions(_ last: JournalRecord) throws(RecoveryError) {
-        for (topic, position) in last.positions.sorted(by: { $0.key < $1.key }) {
+    private func checkCommittedOffsets(_ last: JournalRecord) throws(RecoveryError) {
+        for (topic, offset) in last.offsets.sorted(by: { $0.key < $1.key }) {
             let partition = input(topic)
-            guard let other = facts.committed[partition], other != position else { continue }
+            guard let committedOffset = facts.committed[partition], committedOffset != offset else { continue }
             throw .failure(
                 .refused(
-                    "\(partition): the group's committed offset is \(other), but the journal's is \(position) (batch \(last.batch)). Someone "
+                    "\(partition): the group's committed offset is \(committedOffset), but the journal's is \(offset) (batch \(last.batch)). Someone "
                         + "may have moved the offset. If it is ahead, the brokers may instead have lost the end of the journal, and the output "
                         + "for the records in between will be sent again. Stop every rfmd of this group, wait until its members are gone "
                         + "(session.timeout.ms, 45 s by default), and reset the offset: "
                         + "kafka-consumer-groups.sh --bootstrap-server \(options.bootstrap) --group \(options.group) "
-                        + "--topic \(topic):\(last.shard) --reset-offsets --to-offset \(position) --execute"))
+                        + "--topic \(topic):\(last.shard) --reset-offsets --to-offset \(offset) --execute"))
         }
     }
 
     /// Checks that no input was recreated, and that retention has not deleted any record that is still unread.
-    private func checkUnread(_ last: JournalRecord) throws(RecoveryError) {
+    private func checkUnreadRecords(_ last: JournalRecord) throws(RecoveryError) {
         var lost: String?
-        for topic in context.versions.current.version.mappings.map(\.topic) {
-            guard let position = last.positions[topic] else { continue }
-            let first = try context.range(of: input(topic), readUpTo: position).first
-            if first > position && lost == nil {
-                lost = "records \(position) to \(first - 1) of \(input(topic)) were deleted before they were read"
+        for topic in context.versions.configured.version.mappings.map(\.topic) {
+            guard let offset = last.offsets[topic] else { continue }
+            let first = try context.range(of: input(topic), readUpTo: offset).first
+            if first > offset && lost == nil {
+                lost = "records \(offset) to \(first - 1) of \(input(topic)) were deleted before they were read"
             }
         }
         if let lost { throw .lost(lost) }
@@ -141,28 +141,29 @@ struct ShardRecovery {
     private func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
         // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
         // yet.
-        if let unread = restore.unread {
+        if let unreadable = restore.unreadable {
             throw .refused(
-                "shard \(facts.index) cannot be recovered: \(reason). A snapshot that may contain the missing state cannot be read: \(unread.text). "
+                "shard \(facts.index) cannot be recovered: \(reason). A snapshot that may contain the missing state cannot be read: \(unreadable.text). "
                     + "Fix that problem or delete the file, then start rfmd again")
         }
         guard options.rebuilds else {
-            throw .refused("shard \(facts.index) cannot be recovered: \(reason). \(Worker.howToAcceptALoss)")
+            throw .refused("shard \(facts.index) cannot be recovered: \(reason). \(Worker.rebuildInstructions)")
         }
         // Without a journal, use the newest snapshot. Compare by genesis first, because batch numbers restart with each
         // genesis.
-        let before =
+        let previous =
             facts.journal.last?.record
             ?? restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
-            .max { ($0.genesis.at, $0.batch) < ($1.genesis.at, $1.batch) }
+            .max { ($0.genesis.createdAt, $0.batch) < ($1.genesis.createdAt, $1.batch) }
         do throws(RecoveryError) {
             // Without a journal, only the output topics show how far the shard's clock had advanced. Even the newest
             // snapshot is older than the last events.
-            let sentUpTo =
+            let latestSentAt =
                 try facts.journal.last == nil
-                ? context.sentUpTo(facts.index, ladders: context.versions.current.version.ladders.map(\.name)) : nil
+                ? context.latestSentAt(facts.index, ladders: context.versions.configured.version.ladders.map(\.name))
+                : nil
             return RecoveredShard(
-                shard: try newShard(after: before, sentUpTo: sentUpTo), point: .newGenesis, lost: reason)
+                shard: try newShard(after: previous, latestSentAt: latestSentAt), point: .newGenesis, lost: reason)
         } catch {
             guard case .failure(let failure) = error else {
                 preconditionFailure("creating a new genesis failed with an unexpected error")
@@ -174,30 +175,30 @@ struct ShardRecovery {
     /// Creates a shard with a new genesis. For a rebuild, `previous` is the last known journal record of the discarded
     /// state. `latestSentAt` is the latest decision time found in the output topics, and is only given when the journal
     /// is lost.
-    private func newShard(after before: JournalRecord?, sentUpTo: Int64? = nil) throws(RecoveryError) -> Shard {
-        let version = context.versions.current
-        var starts: [String: Int64] = [:]
+    private func newShard(after previous: JournalRecord?, latestSentAt: Int64? = nil) throws(RecoveryError) -> Shard {
+        let version = context.versions.configured
+        var startOffsets: [String: Int64] = [:]
         for mapping in version.version.mappings {
-            starts[mapping.topic] = try context.range(of: input(mapping.topic)).first
+            startOffsets[mapping.topic] = try context.range(of: input(mapping.topic)).first
         }
         let now = context.clock.now()
         var genesis = Genesis(
-            id: randomID(), group: options.group, at: now,
-            emitFrom: before?.genesis.emitFrom ?? options.emitFrom ?? now, starts: starts)
-        for (partition, position) in facts.committed { genesis.rebuiltPositions[partition.topic] = position }
-        if let before {
-            genesis.rebuiltPositions.merge(before.positions) { max($0, $1) }
-            genesis.rebuiltPositions.merge(before.genesis.rebuiltPositions) { max($0, $1) }
-            genesis.rebuiltUpTo = max(before.clock ?? .min, before.genesis.rebuiltUpTo)
+            id: randomID(), group: options.group, createdAt: now,
+            emitFrom: previous?.genesis.emitFrom ?? options.emitFrom ?? now, startOffsets: startOffsets)
+        for (partition, offset) in facts.committed { genesis.rebuiltOffsets[partition.topic] = offset }
+        if let previous {
+            genesis.rebuiltOffsets.merge(previous.offsets) { max($0, $1) }
+            genesis.rebuiltOffsets.merge(previous.genesis.rebuiltOffsets) { max($0, $1) }
+            genesis.rebuiltUpTo = max(previous.clock ?? .min, previous.genesis.rebuiltUpTo)
         }
-        if let sentUpTo { genesis.rebuiltUpTo = max(genesis.rebuiltUpTo, sentUpTo) }
+        if let latestSentAt { genesis.rebuiltUpTo = max(genesis.rebuiltUpTo, latestSentAt) }
         // Refuse a topic that was recreated and ends before these offsets. No events were ever sent for its records, so
         // they must not be muted as if they had been.
-        for (topic, position) in genesis.rebuiltPositions.sorted(by: { $0.key < $1.key }) where starts[topic] != nil {
-            _ = try context.range(of: input(topic), readUpTo: position)
+        for (topic, offset) in genesis.rebuiltOffsets.sorted(by: { $0.key < $1.key }) where startOffsets[topic] != nil {
+            _ = try context.range(of: input(topic), readUpTo: offset)
         }
         var record = JournalRecord(
-            genesis: genesis, shard: facts.index, batch: 0, slices: [], positions: starts, version: version.digest,
+            genesis: genesis, shard: facts.index, batch: 0, slices: [], offsets: startOffsets, version: version.digest,
             clock: nil, effects: ShardBatch().digest)
         let bytes = record.seal(after: .zero)
         return context.shard(record, version, sealed: JournalPosition(batch: 0, chain: record.chain, record: bytes))

@@ -15,7 +15,7 @@ struct ShardRestore {
     let snapshots: [SnapshotIdentity]
     /// The failure of a snapshot that is unreadable now but may be readable later. While there is one, the state does
     /// not count as lost.
-    private(set) var unread: SnapshotFailure?
+    private(set) var unreadable: SnapshotFailure?
 
     /// `found` is the listing of this shard's snapshot directory.
     init(
@@ -24,47 +24,47 @@ struct ShardRestore {
     ) {
         (self.context, self.index, self.journal) = (context, index, journal)
         snapshots = found.usable
-        unread = found.damaged.first(where: \.mayPass)
-        for failure in found.damaged { tellUnusable(failure.text) }
+        unreadable = found.damaged.first(where: \.mayBeTransient)
+        for failure in found.damaged { reportUnusable(failure.text) }
     }
 
-    private func tellUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
+    private func reportUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
 
     /// Returns the shard as of its newest usable snapshot, or else its genesis. The batches from there to `last`, the
     /// journal's last record, are queued for replay.
     mutating func restore(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
         for identity in snapshots {
-            guard let place = journal.index(of: identity) else {
-                tellUnusable("batch \(identity.batch): the committed journal does not contain this batch")
+            guard let entryIndex = journal.index(of: identity) else {
+                reportUnusable("batch \(identity.batch): the committed journal does not contain this batch")
                 continue
             }
-            let record = journal.entries[place].record
+            let record = journal.entries[entryIndex].record
             // Run these checks before the slow load of the file, because a follower retries a failed restore
             // repeatedly.
-            try checkRetained(record.positions, after: record.batch, to: last)
-            try context.checkMaker(of: ArraySlice(journal.entries[(place + 1)...].map(\.record)), upTo: last)
+            try checkRetained(record.offsets, after: record.batch, to: last)
+            try context.checkEngine(of: ArraySlice(journal.entries[(entryIndex + 1)...].map(\.record)), upTo: last)
             guard let shard = try load(identity, record) else { continue }
-            try planRedo(shard, journal.entries[(place + 1)...], upTo: last)
+            try planReplay(shard, journal.entries[(entryIndex + 1)...], upTo: last)
             return (shard, .snapshot(batch: identity.batch))
         }
         guard let first = journal.entries.first, first.record.batch == 0 else {
             throw .lost("there is no usable snapshot, and its journal no longer starts with its genesis")
         }
-        try checkRetained(first.record.positions, after: 0, to: last)
+        try checkRetained(first.record.offsets, after: 0, to: last)
         let version = try context.version(first.record.version)
         let shard = context.shard(
             first.record, version, sealed: JournalPosition(batch: 0, chain: first.record.chain, record: first.bytes))
-        try planRedo(shard, journal.entries.dropFirst(), upTo: last)
+        try planReplay(shard, journal.entries.dropFirst(), upTo: last)
         return (shard, .genesis)
     }
 
     // MARK: Planning the replay
 
     /// Queues these journal entries for replay, and checks that the replay is possible.
-    func planRedo(
+    func planReplay(
         _ shard: Shard, _ entries: ArraySlice<JournalHistory.Entry>, upTo last: JournalRecord
     ) throws(RecoveryError) {
-        let added = try context.planRedo(shard, ArraySlice(entries.map(\.record)), upTo: last)
+        let added = try context.planReplay(shard, ArraySlice(entries.map(\.record)), upTo: last)
         try checkSettled(shard)
         try checkRetained(added, after: shard.sealed.batch, to: last)
     }
@@ -72,26 +72,26 @@ struct ShardRestore {
     /// Throws if an incompatible engine left work unfinished, such as timers that were due. That work has to finish
     /// before a new rules version can be installed, so this engine would do it under the other engine's rules version.
     private func checkSettled(_ shard: Shard) throws(RecoveryError) {
-        guard let other = context.versions[shard.versionDigest]?.version, !other.isDecidedAlike,
+        guard let other = context.versions[shard.versionDigest]?.version, !other.hasCompatibleEngine,
             !shard.engine.isSettled
         else { return }
         throw .otherEngine(
-            "shard \(index): an rfmd with \(other.engine) was stopped while timers were due, but this one has engine \(Engine.number)",
-            wayOut: "start that rfmd again, let it process them, and stop it gracefully, so that it writes a snapshot"
+            "shard \(index): an rfmd with \(other.engineDescription) was stopped while timers were due, but this one has engine \(Engine.number)",
+            remedy: "start that rfmd again, let it process them, and stop it gracefully, so that it writes a snapshot"
         )
     }
 
     /// Checks that the inputs still hold the records that replay needs, from `offsets` up to the offsets in `last`.
     private func checkRetained(
-        _ positions: [String: Int64], after batch: UInt64, to last: JournalRecord
+        _ offsets: [String: Int64], after batch: UInt64, to last: JournalRecord
     ) throws(RecoveryError) {
-        for (topic, position) in positions.sorted(by: { $0.key < $1.key }) where last.positions[topic] != position {
+        for (topic, offset) in offsets.sorted(by: { $0.key < $1.key }) where last.offsets[topic] != offset {
             let partition = TopicPartition(topic: topic, partition: index)
             // This includes inputs that are no longer configured.
-            let first = try context.range(of: partition, readUpTo: last.positions[topic] ?? position).first
-            if first > position {
+            let first = try context.range(of: partition, readUpTo: last.offsets[topic] ?? offset).first
+            if first > offset {
                 throw .lost(
-                    "records \(position) to \(first - 1) of \(partition) were deleted, and the batches after \(batch) need them"
+                    "records \(offset) to \(first - 1) of \(partition) were deleted, and the batches after \(batch) need them"
                 )
             }
         }
@@ -105,45 +105,46 @@ struct ShardRestore {
         let context = context
         let version = try context.version(record.version)
         var shard: Shard?
-        var obstacle: RecoveryError?
-        let place = JournalPosition(batch: identity.batch, chain: identity.chain, record: identity.journalRecord)
+        var recoveryError: RecoveryError?
+        let journalPosition = JournalPosition(
+            batch: identity.batch, chain: identity.chain, record: identity.journalRecord)
         let file = "batch \(identity.batch)"
-        let memory = MemoryToucher(context.lanes, .normal)
-        let index = BackgroundIndexer(context.lanes)
+        let memoryToucher = MemoryToucher(context.executors, .normal)
+        let indexer = BackgroundIndexer(context.executors)
         do throws(SnapshotFailure) {
-            try context.vault.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
+            try context.storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 context.tick()
                 do throws(Engine.DamagedState) {
                     if let shard {
                         try shard.engine.restoreCustomers(chunk)
-                        index.index(shard.engine)
-                        return memory.touch(aheadOf: shard.engine)
+                        indexer.index(shard.engine)
+                        return memoryToucher.touch(aheadOf: shard.engine)
                     }
                     let (digest, header) = try SnapshotProgress.split(header: chunk)
-                    var before: KnownVersion?
+                    var previous: KnownVersion?
                     if let digest {
-                        do throws(RecoveryError) { before = try context.version(digest) } catch {
-                            obstacle = error
+                        do throws(RecoveryError) { previous = try context.version(digest) } catch {
+                            recoveryError = error
                             throw Engine.DamagedState(reason: "the previous rules version is unknown")
                         }
                     }
-                    let new = context.shard(record, version, sealed: place, versionBefore: before?.digest)
-                    try new.engine.restoreHeader(header, oldRules: before?.rules)
+                    let new = context.shard(record, version, sealed: journalPosition, previousVersion: previous?.digest)
+                    try new.engine.restoreHeader(header, oldRules: previous?.rules)
                     shard = new
                 } catch { throw .damaged(file: file, reason: error.reason) }
             }
             guard let shard else { throw .damaged(file: file, reason: "the snapshot contains no state") }
-            guard index.wait() else { throw .io(file: file, reason: "loading was cancelled") }
+            guard indexer.wait() else { throw .io(file: file, reason: "loading was cancelled") }
             do throws(Engine.DamagedState) { try shard.engine.finishRestore() } catch {
                 throw .damaged(file: file, reason: error.reason)
             }
         } catch {
             // Wait for the indexer. It may still be working on this state, and would keep its memory alive while the
             // next snapshot loads.
-            _ = index.wait()
-            if let obstacle { throw obstacle }
-            tellUnusable(error.text)
-            if error.mayPass { unread = error }
+            _ = indexer.wait()
+            if let recoveryError { throw recoveryError }
+            reportUnusable(error.text)
+            if error.mayBeTransient { unreadable = error }
             return nil
         }
         return shard

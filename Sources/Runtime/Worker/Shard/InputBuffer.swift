@@ -8,28 +8,28 @@ struct InputBuffer {
     /// The index in `records` of the first record that has not been applied.
     var head = 0
     /// The next offset to apply.
-    var position: Int64
+    var nextOffset: Int64
     /// The offset just past everything that has been fetched, including control records.
     var readUpTo: Int64
 
-    init(_ partition: TopicPartition, from position: Int64) {
+    init(_ partition: TopicPartition, from nextOffset: Int64) {
         self.partition = partition
-        self.position = position
-        readUpTo = position
+        self.nextOffset = nextOffset
+        readUpTo = nextOffset
     }
 
     var waiting: Int { records.count - head }
 
     /// The timestamp of the next buffered record in ms, or nil if the buffer is empty.
-    var waitsSince: Int64? { waiting > 0 ? records[head].timestamp : nil }
+    var waitingSince: Int64? { waiting > 0 ? records[head].timestamp : nil }
 
     /// Returns the lag between the applied offset and the end of the partition, or nil if the end offset is unknown.
     func lag(_ source: any RecordSource) -> PartitionLag? {
-        guard let end = source.end(of: partition) else { return nil }
+        guard let end = source.endOffset(of: partition) else { return nil }
         // Control records after the last data record would otherwise look like a permanent lag.
         let isDone = readUpTo >= end.offset && waiting == 0
         return PartitionLag(
-            partition: partition, records: isDone ? 0 : max(0, end.offset - position), since: waitsSince)
+            partition: partition, records: isDone ? 0 : max(0, end.offset - nextOffset), since: waitingSince)
     }
 
     /// The total size of the buffered keys and values.
@@ -37,10 +37,10 @@ struct InputBuffer {
 
     /// Returns how many of the next records fit into one slice. It counts at most `maxRecords`, and stops after the
     /// record that brings their size to `maxBytes`.
-    func count(most: Int, bytes: Int) -> Int {
-        var (count, left) = (0, bytes)
-        while count < min(most, waiting) && left > 0 {
-            left -= records[head + count].bytes
+    func count(maxRecords: Int, maxBytes: Int) -> Int {
+        var (count, bytesLeft) = (0, maxBytes)
+        while count < min(maxRecords, waiting) && bytesLeft > 0 {
+            bytesLeft -= records[head + count].bytes
             count += 1
         }
         return count
@@ -53,9 +53,9 @@ struct InputBuffer {
     ///
     /// A slice of `maxRecords` records is the exception. On replay it may fill the buffer, which leaves no room for the
     /// next record, and only that record would show that the markers have been passed.
-    func end(taking taken: Int, most: Int) -> Int64 {
-        if taken == waiting && taken < most { return readUpTo }
-        return taken == 0 ? position : records[head + taken - 1].offset + 1
+    func end(taking taken: Int, maxRecords: Int) -> Int64 {
+        if taken == waiting && taken < maxRecords { return readUpTo }
+        return taken == 0 ? nextOffset : records[head + taken - 1].offset + 1
     }
 
     /// Updates `readUpTo` after records were appended. `end` is the partition's end offset, if the read reached it.
@@ -65,26 +65,27 @@ struct InputBuffer {
     }
 
     /// Releases the records that have not been applied. Fetching must resume at `nextOffset`.
-    mutating func forgetRecords(_ release: (ArraySlice<RawRecord>) -> Void) {
+    mutating func discardRecords(_ release: (ArraySlice<RawRecord>) -> Void) {
         release(records[head...])
-        self = InputBuffer(partition, from: position)
+        self = InputBuffer(partition, from: nextOffset)
     }
 
     /// Returns the time as of which this input is known to be completely fetched. Returns nil if fetching has not
     /// reached the sampled end offset, or if the sample is too old at `wallTime`. For the intake's topic, the result is
     /// limited to the time up to which the intake has read its sources.
-    func endedAt(_ answer: EndAnswer?, reading: Int64) -> Int64? {
-        guard let answer, readUpTo >= answer.offset, reading - answer.askedAt <= Limits.endAnswerMilliseconds else {
+    func caughtUpAt(_ sample: EndOffsetSample?, wallTime: Int64) -> Int64? {
+        guard let sample, readUpTo >= sample.offset, wallTime - sample.requestedAt <= Limits.endOffsetMaxAgeMilliseconds
+        else {
             return nil
         }
-        return min(answer.askedAt, answer.readUntil ?? .max)
+        return min(sample.requestedAt, sample.sourceWatermark ?? .max)
     }
 }
 
 extension [InputBuffer] {
     /// Returns the lag of each input whose end offset is known, and the total in records. The total is nil if any end
     /// offset is unknown.
-    func lag(_ source: any RecordSource) -> (each: [PartitionLag], records: Int64?) {
+    func lag(_ source: any RecordSource) -> (partitions: [PartitionLag], records: Int64?) {
         let known = compactMap { $0.lag(source) }
         return (known, known.count == count ? known.reduce(0) { $0 + $1.records } : nil)
     }

@@ -12,38 +12,38 @@ package struct RecordContext {
     /// The Kafka timestamp in ms, or nil if the broker supplied none.
     package var timestamp: Int64?
     /// The wall-clock time at which the record's slice was cut, in ms.
-    package var reading: Int64
+    package var wallTime: Int64
     /// True if the record is below the offset that had been committed before a rebuild, so its events were already
     /// sent.
     package var wasSentBefore = false
     /// True if the record has the `rfm-backfill` header.
     package var isBackfill = false
     /// True if that header has the value `told`. The import sets it on an order that rfmd may have received before.
-    package var isToldAgain = false
+    package var isReimported = false
     /// True if the record has the `rfm-adds-to-order` header. The purchase is then another line of a known order,
     /// regardless of how its input is configured.
     package var addsToOrder = false
     /// The CloudEvents attributes from the record's headers, if it has any and its input is configured to read them.
     package var attributes: CloudEventAttributes?
 
-    package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, reading: Int64) {
+    package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, wallTime: Int64) {
         self.input = input
         self.key = key
         self.timestamp = timestamp
-        self.reading = reading
+        self.wallTime = wallTime
     }
 
     /// Sets the fields that come from headers. CloudEvents headers are only read if `mapping` asks for them.
-    package mutating func take(_ headers: [RecordHeader], _ mapping: Mapping) {
+    package mutating func readHeaders(_ headers: [RecordHeader], _ mapping: Mapping) {
         for header in headers {
             switch header.name {
             case "rfm-backfill":
                 isBackfill = true
-                isToldAgain = header.value?.elementsEqual("told".utf8) == true
+                isReimported = header.value?.elementsEqual("told".utf8) == true
             case "rfm-adds-to-order": addsToOrder = true
             case let name where name.hasPrefix("ce_") && mapping.readsCloudEventHeaders:
                 var attributes = self.attributes ?? CloudEventAttributes()
-                attributes.take(name, header.value)
+                attributes.addHeader(name, header.value)
                 self.attributes = attributes
             default: break
             }
@@ -58,7 +58,7 @@ package final class RecordApplier {
     package let version: Version
     /// One decoder per input.
     package let decoders: [RecordDecoder]
-    private let followsTheWall: Bool
+    private let usesWallClock: Bool
     private let maxFuture: Int64
     /// How far the local clock may be behind before it causes a record to be rejected, in ms. One day is more than any
     /// time zone error.
@@ -68,7 +68,7 @@ package final class RecordApplier {
         self.engine = engine
         self.version = version
         decoders = version.mappings.map { RecordDecoder($0, money: version.money) }
-        followsTheWall = version.clockMode == .wall
+        usesWallClock = version.clockMode == .wall
         maxFuture = version.maxFuture
     }
 
@@ -88,22 +88,22 @@ package final class RecordApplier {
             guard let key = context.key, key.isSame(as: event.pointee.customer) else {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
             }
-            let timestamp = context.timestamp ?? context.reading
-            let known = followsTheWall ? min(timestamp, context.reading) : timestamp
+            let timestamp = context.timestamp ?? context.wallTime
+            let knownAt = usesWallClock ? min(timestamp, context.wallTime) : timestamp
             // If a timestamp is minutes ahead of the local clock, it is most likely the local clock that is wrong
             // (docs/development/decisions/0026).
             let latest =
-                followsTheWall ? min(timestamp, context.reading + RecordApplier.clockTolerance) : timestamp
+                usesWallClock ? min(timestamp, context.wallTime + RecordApplier.clockTolerance) : timestamp
             if event.pointee.occurredAt > latest + maxFuture {
                 return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
             }
-            if followsTheWall && isUpdated(decoder, after: context.reading + RecordApplier.clockTolerance + maxFuture) {
+            if usesWallClock && isUpdated(decoder, after: context.wallTime + RecordApplier.clockTolerance + maxFuture) {
                 return .rejected(RecordApplier.updatedInFuture)
             }
             let isBackfill = timestamp < engine.emitFrom || context.isBackfill || event.pointee.isBackfill
             let mute: Mute = isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none
             return apply(
-                decoder, at: followsTheWall ? known : event.pointee.occurredAt, mute: mute, context)
+                decoder, at: usesWallClock ? knownAt : event.pointee.occurredAt, mute: mute, context)
         }
     }
 
@@ -111,7 +111,7 @@ package final class RecordApplier {
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
-    package func applyAlone(
+    package func applyStandalone(
         _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool
     ) -> Disposition {
         let decoder = decoders[context.input]
@@ -123,7 +123,7 @@ package final class RecordApplier {
             if isKeyed, context.key?.isSame(as: event.pointee.customer) != true {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
             }
-            let latest = context.reading + maxFuture
+            let latest = context.wallTime + maxFuture
             if event.pointee.occurredAt > latest {
                 return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
             }
@@ -139,7 +139,7 @@ package final class RecordApplier {
     /// because it would override every other update of the order until that time.
     @inline(__always)
     private func isUpdated(_ decoder: RecordDecoder, after latest: Int64) -> Bool {
-        guard decoder.event.pointee.kind == .order, let updated = decoder.standing.pointee.updatedAt else {
+        guard decoder.event.pointee.kind == .order, let updated = decoder.orderState.pointee.updatedAt else {
             return false
         }
         return updated > latest
@@ -147,7 +147,7 @@ package final class RecordApplier {
 
     /// Applies the event that `decoder` has just decoded.
     private func apply(
-        _ decoder: RecordDecoder, at instant: Int64, mute: Mute, _ context: RecordContext
+        _ decoder: RecordDecoder, at time: Int64, mute: Mute, _ context: RecordContext
     ) -> Disposition {
         let event = decoder.event
         let input = EngineInput(
@@ -156,9 +156,9 @@ package final class RecordApplier {
             amount: event.pointee.amount, addsToOrder: decoder.mapping.addsToOrder || context.addsToOrder,
             clickDeduplication: decoder.mapping.clickDeduplication, mute: mute,
             paid: event.pointee.isForeign ? decoder.paid : nil,
-            standing: event.pointee.kind == .order ? decoder.standing : nil,
-            isHistory: context.isBackfill && !context.isToldAgain, isToldAgain: context.isToldAgain)
-        switch engine.apply(input, at: instant) {
+            orderState: event.pointee.kind == .order ? decoder.orderState : nil,
+            isBackfill: context.isBackfill && !context.isReimported, isReimported: context.isReimported)
+        switch engine.apply(input, at: time) {
         case .accepted: return .accepted
         case .unmatchedRefund: return .unmatchedRefund
         case .duplicate: return .duplicate

@@ -20,24 +20,26 @@ extension Shard {
         let oldest = inputs.indices.compactMap {
             starts[$0] < ends[$0] ? inputs[$0].records[starts[$0]].timestamp : nil
         }
-        pending.oldestRecord = (oldest + [pending.oldestRecord].compactMap(\.self)).min()
-        var places = inputs.indices.map { Place(at: starts[$0], end: ends[$0], sentUpTo: sentUpTo(inputs[$0])) }
+        pending.oldestRecordTimestamp = (oldest + [pending.oldestRecordTimestamp].compactMap(\.self)).min()
+        var cursors = inputs.indices.map {
+            InputCursor(nextIndex: starts[$0], end: ends[$0], sentUpTo: sentUpTo(inputs[$0]))
+        }
         if inputs.count == 1 {
-            apply(upTo: ends[0], of: 0, &places[0], slice.reading, headers)
+            apply(upTo: ends[0], of: 0, &cursors[0], slice.wallTime, headers)
         } else {
-            var at = starts
-            while let input = next(at, ends, slice.reading) {
-                at[input] += 1
-                apply(upTo: at[input], of: input, &places[input], slice.reading, headers)
+            var nextIndex = starts
+            while let input = nextInput(nextIndex, ends, slice.wallTime) {
+                nextIndex[input] += 1
+                apply(upTo: nextIndex[input], of: input, &cursors[input], slice.wallTime, headers)
             }
         }
-        engine.finishSlice(advancingTo: slice.endedAt)
+        engine.finishSlice(advancingTo: slice.caughtUpAt)
         for index in inputs.indices {
-            counts.add(places[index].counts.records)
-            self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(places[index].counts)
+            counts.add(cursors[index].counts.records)
+            self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(cursors[index].counts)
             release(inputs[index].records[starts[index]..<ends[index]])
             inputs[index].head = ends[index]
-            inputs[index].position = slice.ranges[index].upperBound
+            inputs[index].nextOffset = slice.ranges[index].upperBound
             if inputs[index].head == inputs[index].records.count {
                 inputs[index].records.removeAll(keepingCapacity: true)
                 inputs[index].head = 0
@@ -52,8 +54,8 @@ extension Shard {
     }
 
     /// The progress of a slice through the buffered records of one input.
-    private struct Place {
-        var at: Int
+    private struct InputCursor {
+        var nextIndex: Int
         let end: Int
         /// Records below this offset were committed before a rebuild.
         let sentUpTo: Int64
@@ -62,42 +64,42 @@ extension Shard {
         var readAhead: Int
         var counts = TopicRecordCounts()
 
-        init(at: Int, end: Int, sentUpTo: Int64) {
-            (self.at, self.end, self.sentUpTo) = (at, end, sentUpTo)
-            (announced, readAhead) = (at, at)
+        init(nextIndex: Int, end: Int, sentUpTo: Int64) {
+            (self.nextIndex, self.end, self.sentUpTo) = (nextIndex, end, sentUpTo)
+            (announced, readAhead) = (nextIndex, nextIndex)
         }
     }
 
     /// Applies the next records of one input, stopping before the buffer index `last`.
     private func apply(
-        upTo last: Int, of input: Int, _ place: inout Place, _ reading: Int64,
+        upTo last: Int, of input: Int, _ cursor: inout InputCursor, _ wallTime: Int64,
         _ headers: (RawRecord) -> [RecordHeader]
     ) {
         let (applier, engine, decoder) = (applier, engine, applier.decoders[input])
         let lookahead = Engine.lookahead
         inputs[input].records.withUnsafeBufferPointer { records in
-            while place.at < last {
-                let at = place.at
-                if place.readAhead == at {
-                    place.readAhead += decoder.readAhead(place.end - at) { records[at + $0].value }
+            while cursor.nextIndex < last {
+                let nextIndex = cursor.nextIndex
+                if cursor.readAhead == nextIndex {
+                    cursor.readAhead += decoder.readAhead(cursor.end - nextIndex) { records[nextIndex + $0].value }
                 }
-                announce(to: engine, records, &place.announced, upTo: min(place.end, at + 1 + lookahead))
-                place.at += 1
-                let record = records[at]
+                announce(to: engine, records, &cursor.announced, upTo: min(cursor.end, nextIndex + 1 + lookahead))
+                cursor.nextIndex += 1
+                let record = records[nextIndex]
                 var context = RecordContext(
-                    input: input, key: record.key, timestamp: record.timestamp, reading: reading)
-                context.wasSentBefore = record.offset < place.sentUpTo
-                let texts = headers(record)
-                if !texts.isEmpty { context.take(texts, decoder.mapping) }
+                    input: input, key: record.key, timestamp: record.timestamp, wallTime: wallTime)
+                context.wasSentBefore = record.offset < cursor.sentUpTo
+                let recordHeaders = headers(record)
+                if !recordHeaders.isEmpty { context.readHeaders(recordHeaders, decoder.mapping) }
                 let disposition = applier.apply(record.value, context, decoder)
-                place.counts.records.count(disposition)
+                cursor.counts.records.count(disposition)
                 switch disposition {
                 case .accepted, .unmatchedRefund, .duplicate:
-                    place.counts[decoder.event.pointee.kind] &+= 1
+                    cursor.counts[decoder.event.pointee.kind] &+= 1
                     // Sample only the input's last record in each slice. That costs almost nothing, and at low traffic
                     // it covers every record.
-                    if place.at == place.end && !context.isBackfill {
-                        noteLateness(decoder, record.timestamp ?? reading)
+                    if cursor.nextIndex == cursor.end && !context.isBackfill {
+                        noteLateness(decoder, record.timestamp ?? wallTime)
                     }
                 case .rejected(let rejection): reject(record, input, rejection, headers)
                 case .skipped: break
@@ -110,8 +112,8 @@ extension Shard {
     /// from the time of the update.
     private func noteLateness(_ decoder: RecordDecoder, _ timestamp: Int64) {
         let event = decoder.event.pointee
-        let happened = event.kind == .order ? decoder.standing.pointee.updatedAt : event.occurredAt
-        if let happened, !event.isBackfill { lateness.add(max(0, timestamp - max(0, happened))) }
+        let occurredAt = event.kind == .order ? decoder.orderState.pointee.updatedAt : event.occurredAt
+        if let occurredAt, !event.isBackfill { lateness.add(max(0, timestamp - max(0, occurredAt))) }
     }
 
     /// Tells the engine which customers are coming up, so that it can prefetch their state. This needs no decoding,
@@ -121,8 +123,8 @@ extension Shard {
         to engine: Engine, _ records: UnsafeBufferPointer<RawRecord>, _ announced: inout Int, upTo end: Int
     ) {
         while announced < end {
-            if announced + Shard.prefetchedAhead < records.count {
-                Shard.prefetch(records[announced + Shard.prefetchedAhead])
+            if announced + Shard.prefetchDistance < records.count {
+                Shard.prefetch(records[announced + Shard.prefetchDistance])
             }
             if let key = records[announced].key { engine.announce(key) }
             announced += 1
@@ -131,31 +133,31 @@ extension Shard {
 
     /// How many records ahead of its announcement a record's bytes are prefetched. Another thread wrote them some time
     /// ago, so they are unlikely to be in this CPU's cache.
-    private static let prefetchedAhead = 8
+    private static let prefetchDistance = 8
     /// The maximum number of cache lines to prefetch from a record's value.
-    private static let mostLinesAhead = 4
+    private static let maxPrefetchLines = 4
 
     @inline(__always)
     private static func prefetch(_ record: RawRecord) {
         guard let key = record.key, let value = record.value else { return }
         rfmd_prefetch_to_read(key.baseAddress)
-        rfmd_prefetch_lines_to_read(value.baseAddress, value.count, mostLinesAhead)
+        rfmd_prefetch_lines_to_read(value.baseAddress, value.count, maxPrefetchLines)
     }
 
     /// Returns the offset up to which an input had been committed before a rebuild.
-    private func sentUpTo(_ input: InputBuffer) -> Int64 { genesis.rebuiltPositions[input.partition.topic] ?? .min }
+    private func sentUpTo(_ input: InputBuffer) -> Int64 { genesis.rebuiltOffsets[input.partition.topic] ?? .min }
 
     private func reject(
         _ record: RawRecord, _ input: Int, _ rejection: Rejection, _ headers: (RawRecord) -> [RecordHeader]
     ) {
         let source = inputs[input].partition
-        pending.marks.append(UInt8(input))
-        pending.marks.append(record.offset)
-        pending.marks.append(rejection.reason.rawValue)
+        pending.outcomes.append(UInt8(input))
+        pending.outcomes.append(record.offset)
+        pending.outcomes.append(rejection.reason.rawValue)
         // A record that was committed before a rebuild already has its dead letter. Backfill records do get one,
         // although they emit no events.
         if record.offset < sentUpTo(inputs[input]) { return }
-        if isRedoing { return }
+        if isReplaying { return }
         pending.add(
             DeadLetter(
                 source: source, offset: record.offset, timestamp: record.timestamp, key: record.key.map { [UInt8]($0) },
@@ -174,7 +176,7 @@ extension Shard {
         engine.effects.removeAll()
         engine.effectCount = 0
         for count in [counts.accepted, counts.duplicates, counts.skipped, counts.rejected] {
-            pending.marks.append(count)
+            pending.outcomes.append(count)
         }
         pending.records += Int(counts.consumed)
     }

@@ -6,81 +6,83 @@ import Model
 extension Shard {
     /// Returns the next slice, or nil if no record can be applied and no timer is due. `endOffsets` has the latest
     /// sample for each input.
-    func cut(reading: Int64, answers: [EndAnswer?]) -> Slice? {
-        let ended = zip(inputs, answers).map { $0.endedAt($1, reading: reading) }
-        let taken = available(reading: reading, ended: ended)
-        let ranges = zip(inputs, taken).map { $0.position..<$0.end(taking: $1, most: bounds.recordsPerSlice) }
-        var endedAt: Int64?
-        let isAtEnd = inputs.indices.allSatisfy { inputs[$0].waiting == taken[$0] && ended[$0] != nil }
+    func cutSlice(wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
+        let caughtUpTimes = zip(inputs, endOffsets).map { $0.caughtUpAt($1, wallTime: wallTime) }
+        let taken = applicableCounts(wallTime: wallTime, caughtUpTimes: caughtUpTimes)
+        let ranges = zip(inputs, taken).map { $0.nextOffset..<$0.end(taking: $1, maxRecords: bounds.recordsPerSlice) }
+        var caughtUpAt: Int64?
+        let isAtEnd = inputs.indices.allSatisfy { inputs[$0].waiting == taken[$0] && caughtUpTimes[$0] != nil }
         // In event-time mode, only records advance the clock.
-        if isAtEnd && applier.version.clockMode == .wall { endedAt = ended.compactMap { $0 }.min() }
-        let slice = Slice(version: versionDigest, reading: reading, endedAt: endedAt, ranges: ranges)
+        if isAtEnd && applier.version.clockMode == .wall { caughtUpAt = caughtUpTimes.compactMap { $0 }.min() }
+        let slice = Slice(version: versionDigest, wallTime: wallTime, caughtUpAt: caughtUpAt, ranges: ranges)
         if taken.contains(where: { $0 > 0 }) { return slice }
         guard let clock = engine.clock else { return nil }
-        return engine.hasDue(at: max(clock, endedAt ?? clock)) ? slice : nil
+        return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil
     }
 
     /// Returns true if the shard has only seen backfill, so that its clock is still before `emitFrom` although the wall
     /// clock has passed it. A rules version installed now would emit no events, so the clock must first advance to the
     /// end of the backfill period.
-    func isInHistory(reading: Int64) -> Bool {
+    func isInBackfill(wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
-        return clock < engine.emitFrom && engine.emitFrom <= reading && inputs.allSatisfy { $0.waiting == 0 }
+        return clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy { $0.waiting == 0 }
     }
 
     /// Returns an empty slice that advances the clock to the end of the backfill period or beyond. Returns nil until
     /// all inputs are known to be completely read up to that time.
-    func leaveHistory(reading: Int64, answers: [EndAnswer?]) -> Slice? {
-        let ended = zip(inputs, answers).compactMap { $0.endedAt($1, reading: reading) }
-        guard ended.count == inputs.count, let endedAt = ended.min(), endedAt >= engine.emitFrom else { return nil }
-        var slice = emptySlice(reading: reading)
-        slice.endedAt = endedAt
+    func sliceEndingBackfill(wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
+        let caughtUpTimes = zip(inputs, endOffsets).compactMap { $0.caughtUpAt($1, wallTime: wallTime) }
+        guard caughtUpTimes.count == inputs.count, let caughtUpAt = caughtUpTimes.min(), caughtUpAt >= engine.emitFrom
+        else { return nil }
+        var slice = emptySlice(wallTime: wallTime)
+        slice.caughtUpAt = caughtUpAt
         return slice
     }
 
     /// True if transaction markers were fetched after an input's last record, and its next offset is still before them.
-    var hasPassedMarkers: Bool { inputs.contains { $0.waiting == 0 && $0.readUpTo > $0.position } }
+    var hasTrailingMarkers: Bool { inputs.contains { $0.waiting == 0 && $0.readUpTo > $0.nextOffset } }
 
     /// Returns a slice without records, which only moves the offsets past trailing transaction markers.
-    func emptySlice(reading: Int64) -> Slice {
+    func emptySlice(wallTime: Int64) -> Slice {
         Slice(
-            version: versionDigest, reading: reading, endedAt: nil,
-            ranges: inputs.map { $0.position..<$0.end(taking: 0, most: bounds.recordsPerSlice) })
+            version: versionDigest, wallTime: wallTime, caughtUpAt: nil,
+            ranges: inputs.map { $0.nextOffset..<$0.end(taking: 0, maxRecords: bounds.recordsPerSlice) })
     }
 
     /// Returns true if a buffered record is so far ahead of `wallTime` that it would be rejected.
-    func isAhead(of reading: Int64) -> Bool {
+    func hasRecordTooFarAhead(of wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall else { return false }
-        let latest = reading + RecordApplier.clockTolerance
+        let latest = wallTime + RecordApplier.clockTolerance
         return inputs.contains { input in input.records[input.head...].contains { ($0.timestamp ?? .min) > latest } }
     }
 
     /// Returns how many records of each input can be applied now. To merge the inputs by timestamp, a record has to
     /// wait until every other input either has a buffered record or is known to be at its end.
-    private func available(reading: Int64, ended: [Int64?]) -> [Int] {
+    private func applicableCounts(wallTime: Int64, caughtUpTimes: [Int64?]) -> [Int] {
         let isDue = engine.clock.map { engine.hasDue(at: $0) } ?? false
-        let most = isDue ? min(bounds.recordsPerSlice, Limits.recordsPerSliceWhileDue) : bounds.recordsPerSlice
-        if inputs.count == 1 { return [inputs[0].count(most: most, bytes: bounds.recordBytesPerSlice)] }
-        var at = inputs.map(\.head)
+        let maxRecords = isDue ? min(bounds.recordsPerSlice, Limits.recordsPerSliceWhileDue) : bounds.recordsPerSlice
+        if inputs.count == 1 { return [inputs[0].count(maxRecords: maxRecords, maxBytes: bounds.recordBytesPerSlice)] }
+        var nextIndex = inputs.map(\.head)
         let ends = inputs.map(\.records.count)
-        var (left, bytesLeft) = (most, bounds.recordBytesPerSlice)
-        while left > 0, bytesLeft > 0, inputs.indices.allSatisfy({ at[$0] < ends[$0] || ended[$0] != nil }),
-            let next = next(at, ends, reading)
+        var (recordsLeft, bytesLeft) = (maxRecords, bounds.recordBytesPerSlice)
+        while recordsLeft > 0, bytesLeft > 0,
+            inputs.indices.allSatisfy({ nextIndex[$0] < ends[$0] || caughtUpTimes[$0] != nil }),
+            let nextInput = nextInput(nextIndex, ends, wallTime)
         {
-            bytesLeft -= inputs[next].records[at[next]].bytes
-            at[next] += 1
-            left -= 1
+            bytesLeft -= inputs[nextInput].records[nextIndex[nextInput]].bytes
+            nextIndex[nextInput] += 1
+            recordsLeft -= 1
         }
-        return inputs.indices.map { at[$0] - inputs[$0].head }
+        return inputs.indices.map { nextIndex[$0] - inputs[$0].head }
     }
 
     /// Returns the input whose next record has the earliest Kafka timestamp, or nil if no input has a record left. Ties
     /// are broken by topic name.
-    func next(_ at: [Int], _ ends: [Int], _ reading: Int64) -> Int? {
+    func nextInput(_ nextIndex: [Int], _ ends: [Int], _ wallTime: Int64) -> Int? {
         var first: Int?
         var earliest = Int64.max
-        for index in inputs.indices where at[index] < ends[index] {
-            let timestamp = inputs[index].records[at[index]].timestamp ?? reading
+        for index in inputs.indices where nextIndex[index] < ends[index] {
+            let timestamp = inputs[index].records[nextIndex[index]].timestamp ?? wallTime
             if first == nil || timestamp < earliest { (first, earliest) = (index, timestamp) }
         }
         return first

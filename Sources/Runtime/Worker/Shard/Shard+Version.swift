@@ -6,16 +6,16 @@ import Model
 extension Shard {
     /// The rules version that a new one must be compatible with. During replay, this is the version that will be active
     /// when the replay ends.
-    var versionToFollow: Digest { toRedo.last?.version ?? versionDigest }
+    var lastVersion: Digest { replayQueue.last?.version ?? versionDigest }
 
     /// Throws if `next` is incompatible with the shard's state. The error says how to resolve the problem.
-    func check(_ next: KnownVersion, _ versions: VersionCache) throws(WorkerFailure) {
+    func checkCompatible(_ next: KnownVersion, _ versions: VersionCache) throws(WorkerFailure) {
         // The clock starts with the first customer, so a journal record that has a clock implies that there are
         // customers.
-        let hasCustomers = engine.customerCount > 0 || toRedo.last?.clock != nil
-        guard hasCustomers, let before = versions[versionToFollow] else { return }
+        let hasCustomers = engine.customerCount > 0 || replayQueue.last?.clock != nil
+        guard hasCustomers, let previous = versions[lastVersion] else { return }
         let problem = VersionSuccession.problem(
-            of: (next.version, next.rules), after: (before.version, before.rules))
+            of: (next.version, next.rules), after: (previous.version, previous.rules))
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 
@@ -24,11 +24,11 @@ extension Shard {
     func install(_ known: KnownVersion, slice: Slice) {
         engine.install(known.rules, limits: known.version.limits)
         applier = RecordApplier(engine: engine, version: known.version)
-        (versionBefore, versionDigest) = (versionDigest, known.digest)
-        for input in inputs { removed[input.partition.topic] = input }
+        (previousVersion, versionDigest) = (versionDigest, known.digest)
+        for input in inputs { removedInputs[input.partition.topic] = input }
         inputs = known.version.mappings.map { mapping in
-            if let input = removed.removeValue(forKey: mapping.topic) { return input }
-            guard let start = starts[mapping.topic] else {
+            if let input = removedInputs.removeValue(forKey: mapping.topic) { return input }
+            guard let start = startOffsets[mapping.topic] else {
                 preconditionFailure("an added input has no start offset")
             }
             return InputBuffer(TopicPartition(topic: mapping.topic, partition: index), from: start)

@@ -20,60 +20,60 @@ final class Shard {
     let bounds: BatchBounds
     var versionDigest: Digest
     /// The previous rules version. It is needed until the active one has been applied to every customer.
-    var versionBefore: Digest?
+    var previousVersion: Digest?
     /// The input buffers, sorted by topic name like the mappings of the rules version.
     var inputs: [InputBuffer]
     /// The inputs that an earlier rules version had and the active one does not, by topic. They keep the offset at
     /// which they would resume.
-    var removed: [String: InputBuffer] = [:]
+    var removedInputs: [String: InputBuffer] = [:]
     /// The topics that are being fetched, or nil for all inputs. Only their offsets are committed. A topic that was
     /// removed from the configuration may be deleted before the new rules version is installed, and the brokers would
     /// then reject an offset for it.
-    var topicsRead: Set<String>?
+    var fetchedTopics: Set<String>?
     /// The start offsets of inputs that a later rules version adds.
-    var starts: [String: Int64] = [:]
+    var startOffsets: [String: Int64] = [:]
     /// The last sealed batch. It is committed unless it is still in flight.
     private(set) var sealed: JournalPosition
     /// The newest batch that has a snapshot, as far as this process knows.
-    var lastSnapshot: UInt64?
+    var lastSnapshotBatch: UInt64?
     /// The journal batches that still have to be replayed. They are committed, but not yet part of this state.
-    var toRedo: ArraySlice<JournalRecord> = []
+    var replayQueue: ArraySlice<JournalRecord> = []
     var pending = ShardBatch()
     /// The record counts since the status was last published, by topic.
     var counts: [String: TopicRecordCounts] = [:]
     var lateness = DurationHistogram(bounds: DurationHistogram.long)
     /// How many of the engine's fired timers have already been added to the metrics.
-    var toldDeadlines: UInt64 = 0
+    var reportedDeadlines: UInt64 = 0
 
     var engine: Engine { applier.engine }
-    var isRedoing: Bool { !toRedo.isEmpty }
+    var isReplaying: Bool { !replayQueue.isEmpty }
 
     init(
         index: Int32, genesis: Genesis, applier: RecordApplier, bounds: BatchBounds, versionDigest: Digest,
-        versionBefore: Digest?,
-        positions: [String: Int64], sealed: JournalPosition
+        previousVersion: Digest?,
+        offsets: [String: Int64], sealed: JournalPosition
     ) {
         self.index = index
         self.genesis = genesis
         self.applier = applier
         self.bounds = bounds
         self.versionDigest = versionDigest
-        self.versionBefore = versionBefore
+        self.previousVersion = previousVersion
         self.sealed = sealed
         inputs = applier.version.mappings.map { mapping in
-            guard let position = positions[mapping.topic] else {
+            guard let offset = offsets[mapping.topic] else {
                 preconditionFailure("the journal has no offset for an input")
             }
-            return InputBuffer(TopicPartition(topic: mapping.topic, partition: index), from: position)
+            return InputBuffer(TopicPartition(topic: mapping.topic, partition: index), from: offset)
         }
-        for (topic, position) in positions where !inputs.contains(where: { $0.partition.topic == topic }) {
-            removed[topic] = InputBuffer(TopicPartition(topic: topic, partition: index), from: position)
+        for (topic, offset) in offsets where !inputs.contains(where: { $0.partition.topic == topic }) {
+            removedInputs[topic] = InputBuffer(TopicPartition(topic: topic, partition: index), from: offset)
         }
     }
 
     /// The next offset of every current or removed input, by topic, as stored in the journal.
-    var positions: [String: Int64] {
-        removed.mapValues(\.position).merging(inputs.map { ($0.partition.topic, $0.position) }) { $1 }
+    var offsets: [String: Int64] {
+        removedInputs.mapValues(\.nextOffset).merging(inputs.map { ($0.partition.topic, $0.nextOffset) }) { $1 }
     }
 
     // MARK: Reading
@@ -84,7 +84,7 @@ final class Shard {
         for index in inputs.indices {
             let room = bounds.recordsWaiting - inputs[index].waiting
             if room <= 0 { continue }
-            if !isRedoing && inputs[index].waitingBytes >= bounds.recordBytesWaiting { continue }
+            if !isReplaying && inputs[index].waitingBytes >= bounds.recordBytesWaiting { continue }
             let before = inputs[index].readUpTo
             let end = try source.take(inputs[index].partition, limit: room, into: &inputs[index].records)
             inputs[index].noteRead(end: end)
@@ -95,15 +95,15 @@ final class Shard {
 
     /// The Kafka timestamp of the oldest buffered record, in ms. If no record is buffered yet, the shard's clock serves
     /// as the estimate of how far behind it is.
-    var waitsSince: Int64? {
-        let known = inputs.compactMap(\.waitsSince).min()
+    var waitingSince: Int64? {
+        let known = inputs.compactMap(\.waitingSince).min()
         return known ?? engine.clock
     }
 
     /// Releases the records that have not been applied. Fetching must resume at each input's `nextOffset`.
-    func forgetRecords(release: (ArraySlice<RawRecord>) -> Void) {
-        for index in inputs.indices { inputs[index].forgetRecords(release) }
-        for topic in removed.keys { removed[topic]?.forgetRecords(release) }
+    func discardRecords(release: (ArraySlice<RawRecord>) -> Void) {
+        for index in inputs.indices { inputs[index].discardRecords(release) }
+        for topic in removedInputs.keys { removedInputs[topic]?.discardRecords(release) }
     }
 
     // MARK: Sealing
@@ -111,7 +111,7 @@ final class Shard {
     /// Returns the journal record of the pending batch, and its encoding.
     func journalRecord() -> (record: JournalRecord, bytes: [UInt8]) {
         var record = JournalRecord(
-            genesis: genesis, shard: index, batch: sealed.batch + 1, slices: pending.slices, positions: positions,
+            genesis: genesis, shard: index, batch: sealed.batch + 1, slices: pending.slices, offsets: offsets,
             version: versionDigest, clock: engine.clock, effects: pending.digest)
         let bytes = record.seal(after: sealed.chain)
         return (record, bytes)
@@ -125,19 +125,19 @@ final class Shard {
         return SealedBatch.Part(
             shard: index, genesis: genesis.id, batch: record.batch, effects: pending.effects,
             sections: pending.sections,
-            letters: pending.letters, journal: bytes, positions: groupPositions)
+            deadLetters: pending.deadLetters, journal: bytes, offsets: offsetsToCommit)
     }
 
     /// The offsets to commit for the consumer group. Every batch must include at least one, because the offset commit
     /// is how the group fences a zombie. If none of the active inputs is being fetched, this uses the offsets of the
     /// topics that are.
-    private var groupPositions: [(TopicPartition, Int64)] {
-        guard let topicsRead else { return inputs.map { ($0.partition, $0.position) } }
-        let read = inputs.filter { topicsRead.contains($0.partition.topic) }.map { ($0.partition, $0.position) }
+    private var offsetsToCommit: [(TopicPartition, Int64)] {
+        guard let fetchedTopics else { return inputs.map { ($0.partition, $0.nextOffset) } }
+        let read = inputs.filter { fetchedTopics.contains($0.partition.topic) }.map { ($0.partition, $0.nextOffset) }
         if !read.isEmpty { return read }
-        return topicsRead.sorted().compactMap { topic in
-            let position = removed[topic]?.position ?? starts[topic]
-            return position.map { (TopicPartition(topic: topic, partition: index), $0) }
+        return fetchedTopics.sorted().compactMap { topic in
+            let offset = removedInputs[topic]?.nextOffset ?? startOffsets[topic]
+            return offset.map { (TopicPartition(topic: topic, partition: index), $0) }
         }
     }
 
@@ -145,19 +145,20 @@ final class Shard {
     /// created.
     var genesisPart: SealedBatch.Part {
         SealedBatch.Part(
-            shard: index, genesis: genesis.id, batch: 0, effects: ByteBuffer(capacity: 16), sections: [], letters: [],
-            journal: sealed.record, positions: inputs.map { ($0.partition, $0.position) })
+            shard: index, genesis: genesis.id, batch: 0, effects: ByteBuffer(capacity: 16), sections: [],
+            deadLetters: [],
+            journal: sealed.record, offsets: inputs.map { ($0.partition, $0.nextOffset) })
     }
 
     /// Seals a replayed batch, which is already committed, and returns nil. If the batch differs from the committed
     /// one, returns its journal record instead and changes nothing.
-    func sealRedone() -> JournalRecord? {
-        guard let expected = toRedo.first else { preconditionFailure("no batch is being replayed") }
+    func sealReplayed() -> JournalRecord? {
+        guard let expected = replayQueue.first else { preconditionFailure("no batch is being replayed") }
         let (record, bytes) = journalRecord()
         guard record.chain == expected.chain else { return record }
         sealed = JournalPosition(batch: record.batch, chain: record.chain, record: bytes)
         pending = ShardBatch()
-        toRedo.removeFirst()
+        replayQueue.removeFirst()
         return nil
     }
 }

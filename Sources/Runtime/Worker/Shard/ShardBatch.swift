@@ -28,28 +28,28 @@ struct ShardBatch {
     /// to them.
     var effects = ByteBuffer(capacity: 1 << 14)
     var sections: [(from: Int, version: Digest)] = []
-    var letters: [DeadLetter] = []
+    var deadLetters: [DeadLetter] = []
     /// The rejections and record counts, which the batch digest covers in addition to the effects.
-    var marks = ByteBuffer(capacity: 256)
+    var outcomes = ByteBuffer(capacity: 256)
     var records = 0
     /// The Kafka timestamp of the batch's oldest record, in ms.
-    var oldestRecord: Int64?
+    var oldestRecordTimestamp: Int64?
 
     var isEmpty: Bool { slices.isEmpty }
 
     /// The memory that the effects and dead letters hold until they are committed, in bytes.
-    var bytes: Int { effects.count + letterBytes }
-    private(set) var letterBytes = 0
+    var bytes: Int { effects.count + deadLetterBytes }
+    private(set) var deadLetterBytes = 0
 
-    mutating func add(_ letter: DeadLetter) {
-        letters.append(letter)
-        letterBytes += letter.recordBytes + 512
+    mutating func add(_ deadLetter: DeadLetter) {
+        deadLetters.append(deadLetter)
+        deadLetterBytes += deadLetter.recordBytes + 512
     }
 
     var digest: Digest {
         let both = ByteBuffer(capacity: 64)
         both.append(Digest(of: effects.bytes))
-        both.append(Digest(of: marks.bytes))
+        both.append(Digest(of: outcomes.bytes))
         return Digest(of: both.bytes)
     }
 }

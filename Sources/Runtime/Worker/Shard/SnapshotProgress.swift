@@ -4,7 +4,7 @@ import Model
 
 final class SnapshotProgress {
     /// The time budget of one step, in ms.
-    private static let partMilliseconds: Int64 = 2
+    private static let stepMilliseconds: Int64 = 2
     /// A slice that fires this many timers takes several ms, during which no record is applied. To avoid making that
     /// pause longer, the step after it encodes only one chunk.
     private static let manyDeadlines: UInt64 = 500
@@ -28,7 +28,7 @@ final class SnapshotProgress {
     }
 
     /// Starts a snapshot of the current state. `shard` must have just been sealed, with nothing applied since.
-    init(_ shard: Shard, group: String, vault: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
+    init(_ shard: Shard, group: String, storage: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
         precondition(shard.pending.isEmpty, "a snapshot must start at the end of a batch")
         batch = shard.sealed.batch
         bounds = shard.bounds
@@ -36,13 +36,13 @@ final class SnapshotProgress {
         startedAt = clock.elapsed()
         fired = shard.engine.firedDeadlines
         customers = shard.engine.customerCount
-        sink = try vault.begin(
+        sink = try storage.begin(
             SnapshotIdentity(
                 group: group, topics: shard.inputs.map(\.partition.topic), shard: shard.index,
                 batch: shard.sealed.batch,
                 chain: shard.sealed.chain, journalRecord: shard.sealed.record))
         let header = ByteBuffer(capacity: 256)
-        header.append(shard.versionBefore ?? .zero)
+        header.append(shard.previousVersion ?? .zero)
         shard.engine.beginSnapshot(into: header)
         sink.write(header)
     }
@@ -50,7 +50,7 @@ final class SnapshotProgress {
     /// Splits a snapshot's first chunk into the digest of the previous rules version, if there is one, and the engine's
     /// own header.
     static func split(header: UnsafeRawBufferPointer) throws(Engine.DamagedState) -> (
-        versionBefore: Digest?, engine: UnsafeRawBufferPointer
+        previousVersion: Digest?, engine: UnsafeRawBufferPointer
     ) {
         do throws(ByteReader.Damaged) {
             var reader = ByteReader(header)
@@ -60,7 +60,7 @@ final class SnapshotProgress {
     }
 
     /// Returns true if the snapshot buffer is full. No slice may then be applied until the writer has caught up.
-    func isFull(_ engine: Engine) -> Bool { engine.snapshotHeld + sink.pending > bounds.snapshotBufferBytes }
+    func isFull(_ engine: Engine) -> Bool { engine.snapshotBufferedBytes + sink.pending > bounds.snapshotBufferBytes }
 
     /// Encodes the next chunks and queues them for writing. Publishes the file once it is on disk and its batch is
     /// committed.
@@ -68,11 +68,11 @@ final class SnapshotProgress {
         if let failure = sink.failure { return .failed(failure) }
         // Shorten the step after many timers, unless the engine is holding many copies of changed customers. The
         // snapshot must then keep going, or its buffer would fill up and block the worker.
-        let isLate =
+        let shortensStep =
             engine.firedDeadlines - fired >= SnapshotProgress.manyDeadlines
-            && engine.snapshotHeld < bounds.snapshotBufferBytes / 8
+            && engine.snapshotBufferedBytes < bounds.snapshotBufferBytes / 8
         fired = engine.firedDeadlines
-        let until = clock.elapsed() + (isLate ? 0 : SnapshotProgress.partMilliseconds)
+        let until = clock.elapsed() + (shortensStep ? 0 : SnapshotProgress.stepMilliseconds)
         while !isEncoded && sink.pending < bounds.snapshotBufferBytes / 2 {
             encodeChunk(of: engine)
             if clock.elapsed() >= until { break }
@@ -89,10 +89,10 @@ final class SnapshotProgress {
     }
 
     private func encodeChunk(of engine: Engine) {
-        let chunk = ByteBuffer(capacity: bounds.snapshotPartBytes + 4_096)
-        let goesOn = engine.continueSnapshot(into: chunk, limit: bounds.snapshotPartBytes)
+        let chunk = ByteBuffer(capacity: bounds.snapshotChunkTargetBytes + 4_096)
+        let hasMore = engine.continueSnapshot(into: chunk, limit: bounds.snapshotChunkTargetBytes)
         if chunk.count > 0 { sink.write(chunk) }
-        if !goesOn {
+        if !hasMore {
             engine.endSnapshot()
             sink.finish()
             isEncoded = true

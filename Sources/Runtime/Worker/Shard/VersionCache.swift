@@ -20,7 +20,7 @@ final class VersionCache {
     /// The contents of rfm.versions when it was last read, by digest. An entry is only decoded when it is needed.
     var stored: [Digest: [UInt8]] = [:]
     private var written: Set<Digest> = []
-    private var wanted: KnownVersion?
+    private var configuredVersion: KnownVersion?
 
     /// `source` is the CloudEvents `source` attribute.
     init(source: String) { self.source = source }
@@ -28,19 +28,21 @@ final class VersionCache {
     subscript(digest: Digest) -> KnownVersion? { known[digest] }
 
     /// The configured rules version, which every shard should be running.
-    var current: KnownVersion {
-        guard let wanted else { preconditionFailure("a follower has no configured rules version") }
-        return wanted
+    var configured: KnownVersion {
+        guard let configuredVersion else { preconditionFailure("a follower has no configured rules version") }
+        return configuredVersion
     }
 
-    func makeCurrent(_ version: Version) throws(RulesetProblem) { wanted = try add(version, bytes: version.encoded) }
+    func setConfigured(_ version: Version) throws(RulesetProblem) {
+        configuredVersion = try add(version, bytes: version.encoded)
+    }
 
     /// Compiles and caches a rules version, and returns it. Throws if this build rejects its rules, even though the
     /// build that wrote them accepted them.
     @discardableResult
     func add(_ version: Version, bytes: [UInt8]) throws(RulesetProblem) -> KnownVersion {
         let digest = Digest(of: bytes)
-        if let same = known[digest] { return same }
+        if let cached = known[digest] { return cached }
         let rules = try version.ruleset()
         let entry = KnownVersion(
             digest: digest, version: version, rules: rules, bytes: bytes,

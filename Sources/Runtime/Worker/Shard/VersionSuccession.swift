@@ -5,27 +5,27 @@ import Engine
 import Rules
 
 package enum VersionSuccession {
-    package typealias Rulebook = (version: Version, rules: Ruleset)
+    package typealias CompiledVersion = (version: Version, rules: Ruleset)
 
     /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are
     /// compatible.
-    package static func problem(of next: Rulebook, after before: Rulebook) -> String? {
-        let (old, new) = (before.version.money.currency, next.version.money.currency)
+    package static func problem(of next: CompiledVersion, after previous: CompiledVersion) -> String? {
+        let (old, new) = (previous.version.money.currency, next.version.money.currency)
         if old != new {
             return
                 "money.currency cannot change from \(old) to \(new) while amounts are stored in \(old). Change it back, or rebuild the state from the inputs: "
-                + Worker.howToBeginAnew
+                + Worker.resetInstructions
         }
-        do throws(Engine.VersionRefusal) { try Engine.check(next.rules, after: before.rules) } catch {
+        do throws(Engine.VersionRefusal) { try Engine.check(next.rules, after: previous.rules) } catch {
             switch error {
             case .longerWindow(let days, let rules):
                 return
                     "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of history that are kept. Use at most \(days) days, or "
-                    + "rebuild the state from the inputs: \(Worker.howToBeginAnew)"
+                    + "rebuild the state from the inputs: \(Worker.resetInstructions)"
             case .otherHalfLives:
                 return
                     "activity.half_lives cannot change while stored click counts use the old values. Change them back, or rebuild the state from the inputs: "
-                    + Worker.howToBeginAnew
+                    + Worker.resetInstructions
             }
         }
         return nil

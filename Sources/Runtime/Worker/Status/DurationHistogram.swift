@@ -22,13 +22,13 @@ package struct DurationHistogram: Sendable, Equatable {
     }
 
     package mutating func add(_ milliseconds: Int64) {
-        if let place = bounds.firstIndex(where: { milliseconds <= $0 }) { counts[place] += 1 }
+        if let index = bounds.firstIndex(where: { milliseconds <= $0 }) { counts[index] += 1 }
         (count, sum) = (count + 1, sum + Double(milliseconds))
     }
 
     package mutating func add(_ other: DurationHistogram) {
         precondition(bounds == other.bounds, "histograms with different buckets cannot be added")
-        for place in counts.indices { counts[place] += other.counts[place] }
+        for index in counts.indices { counts[index] += other.counts[index] }
         (count, sum) = (count + other.count, sum + other.sum)
     }
 }

@@ -4,33 +4,33 @@ import Model
 
 struct InputSilence {
     /// How long an input may go without a fresh end offset before that is reported, in ms.
-    private static let patience: Int64 = 15_000
+    private static let graceMilliseconds: Int64 = 15_000
 
     /// The inputs that have no end offset sample, and when that was first noticed.
-    private var unanswered: [TopicPartition: Int64] = [:]
+    private var missingSince: [TopicPartition: Int64] = [:]
     private var reminder = Reminder()
 
     /// Returns the event to report about these inputs now, if any. `now` is monotonic time and `wallTime` is wall-clock
     /// time, both in ms.
     mutating func event(
-        of partitions: [TopicPartition], at now: Int64, reading: Int64, end: (TopicPartition) -> EndAnswer?
+        of partitions: [TopicPartition], at now: Int64, wallTime: Int64, endOffset: (TopicPartition) -> EndOffsetSample?
     ) -> WorkerEvent? {
         var silent: [TopicPartition] = []
         var longest: Int64 = 0
         for partition in partitions {
-            let since: Int64
-            if let answer = end(partition) {
-                unanswered[partition] = nil
-                since = reading - answer.askedAt
+            let age: Int64
+            if let sample = endOffset(partition) {
+                missingSince[partition] = nil
+                age = wallTime - sample.requestedAt
             } else {
-                since = now - (unanswered[partition] ?? now)
-                unanswered[partition] = now - since
+                age = now - (missingSince[partition] ?? now)
+                missingSince[partition] = now - age
             }
-            if since <= InputSilence.patience { continue }
+            if age <= InputSilence.graceMilliseconds { continue }
             silent.append(partition)
-            longest = max(longest, since)
+            longest = max(longest, age)
         }
-        if silent.isEmpty { return reminder.end() && !partitions.isEmpty ? .inputsAnswer : nil }
+        if silent.isEmpty { return reminder.end() && !partitions.isEmpty ? .inputsResponding : nil }
         return reminder.isDue(at: now) ? .inputsSilent(silent, milliseconds: longest) : nil
     }
 }

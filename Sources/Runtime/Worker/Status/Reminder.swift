@@ -1,26 +1,26 @@
 // Rate-limits the reports of an ongoing condition. The first is due immediately, and the rest at growing intervals.
 
 package struct Reminder: Sendable {
-    private static let first: Int64 = 30_000
-    private static let longest: Int64 = 3_600_000
+    private static let firstInterval: Int64 = 30_000
+    private static let maxInterval: Int64 = 3_600_000
 
     private var nextAt: Int64?
-    private var interval = Reminder.first
+    private var interval = Reminder.firstInterval
 
     package init() {}
 
     /// Returns true if a report is due. `now` is a monotonic time in ms.
     package mutating func isDue(at now: Int64) -> Bool {
         if let nextAt, now < nextAt { return false }
-        if nextAt != nil { interval = min(interval * 2, Reminder.longest) }
+        if nextAt != nil { interval = min(interval * 2, Reminder.maxInterval) }
         nextAt = now + interval
         return true
     }
 
     /// Resets the reminder because the condition has ended. Returns true if the condition was ever reported.
     package mutating func end() -> Bool {
-        let wasSaid = nextAt != nil
+        let wasReported = nextAt != nil
         self = Reminder()
-        return wasSaid
+        return wasReported
     }
 }

@@ -36,8 +36,8 @@ package struct WorkerStatus: Sendable, Equatable {
         package var lag: Int64?
         /// The Kafka timestamp of the oldest waiting record in ms, or the shard's clock if none is buffered. It is nil if
         /// there is no lag or the time is unknown.
-        package var waitsSince: Int64?
-        package var isRedoing: Bool
+        package var waitingSince: Int64?
+        package var isReplaying: Bool
         /// The last snapshot of this shard that the worker wrote.
         package var snapshot: Snapshot?
         /// When the oldest batch that no snapshot covers was committed, in ms of `TrustedClock.elapsed`. It is nil if
@@ -63,7 +63,7 @@ package struct WorkerStatus: Sendable, Equatable {
         package var batches: UInt64 = 0
         /// The number of committed events and dead letters.
         package var events: UInt64 = 0
-        package var letters: UInt64 = 0
+        package var deadLetters: UInt64 = 0
         /// How often the worker started a new session after a failure.
         package var recoveries: UInt64 = 0
         /// How often a shard had to wait for a slow snapshot before applying more records.
@@ -90,7 +90,7 @@ package struct WorkerStatus: Sendable, Equatable {
         package mutating func add(_ other: Totals) {
             batches += other.batches
             events += other.events
-            letters += other.letters
+            deadLetters += other.deadLetters
             recoveries += other.recoveries
             snapshotWaits += other.snapshotWaits
             snapshotFailures += other.snapshotFailures

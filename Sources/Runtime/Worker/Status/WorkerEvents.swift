@@ -16,13 +16,13 @@ package enum WorkerEvent: Sendable, Equatable {
     case live(shard: Int32, batch: UInt64)
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
-    case versionInForce(shard: Int32, version: String)
+    case versionInstalled(shard: Int32, version: String)
     case snapshotUnusable(shard: Int32, reason: String)
     case snapshotFailed(shard: Int32, reason: String)
     case snapshotWritten(shard: Int32, batch: UInt64, customers: Int, milliseconds: Int64)
     /// Transactions are hanging in these output partitions, or the group's offsets are not becoming stable. The worker
     /// aborts any transaction that it may have left there.
-    case leftOpen([TopicPartition])
+    case hangingTransactions([TopicPartition])
     /// The brokers are unreachable, or reachable again if `problem` is nil.
     case connection(problem: String?)
     /// The worker has discarded its shards and clients, and starts a new session after `delay` ms.
@@ -38,7 +38,7 @@ package enum WorkerEvent: Sendable, Equatable {
     /// it happens.
     case limitReached(RejectionReason, shards: [Int32])
     /// Dead letters were truncated because they were too large.
-    case truncated(letters: Int)
+    case truncated(deadLetters: Int)
     /// The system time jumped by this many ms, and the new time is not trusted yet.
     case clockJumped(by: Int64)
     /// This shard has records that are more than a day ahead of the local clock. They wait until the clock is steady.
@@ -47,15 +47,15 @@ package enum WorkerEvent: Sendable, Equatable {
     /// is the longest wait. This is repeated at growing intervals.
     case inputsSilent([TopicPartition], milliseconds: Int64)
     /// All inputs are responding again.
-    case inputsAnswer
+    case inputsResponding
     /// This process now runs the intake.
-    case intakeBegun
+    case intakeStarted
     /// Many records of a source were read, and none of them produced an event.
     case sourceWithoutEvents(topic: String, records: UInt64)
     /// The intake has taken over a source that the shards used to read directly, and continues from their offsets.
     case sourceTakenOver(topic: String)
     /// A source record cannot be decoded yet and blocks the records after it. This is repeated at growing intervals.
-    case intakeWaits(TopicPartition, offset: Int64, reason: String)
+    case intakeBlocked(TopicPartition, offset: Int64, reason: String)
     /// The operator accepted the loss of source records, and the intake continues at another offset.
     case sourceLost(TopicPartition, from: Int64, to: Int64)
 }

@@ -5,7 +5,7 @@ import Synchronization
 final class Mailbox<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
 
-    func leave(_ new: Value) { value.withLock { $0 = new } }
+    func put(_ new: Value) { value.withLock { $0 = new } }
 
     func take() -> Value? {
         value.withLock { value in

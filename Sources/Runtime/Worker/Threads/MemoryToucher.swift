@@ -4,23 +4,23 @@ import Engine
 
 /// Only one thread may call this class. The executor is created on first use, so a small state never needs one.
 final class MemoryToucher {
-    private let lanes: any ExecutorFactory
+    private let executors: any ExecutorFactory
     private let priority: ExecutorPriority
-    private var lane: (any BackgroundExecutor)?
+    private var executor: (any BackgroundExecutor)?
 
-    init(_ lanes: any ExecutorFactory, _ priority: ExecutorPriority) {
-        self.lanes = lanes
+    init(_ executors: any ExecutorFactory, _ priority: ExecutorPriority) {
+        self.executors = executors
         self.priority = priority
     }
 
-    deinit { lane?.end() }
+    deinit { executor?.end() }
 
     /// Submits any pages that the engine will need soon. Call it repeatedly while the state grows. It costs almost
     /// nothing when there are none.
     func touch(aheadOf engine: Engine) {
-        guard let ahead = engine.takeMemoryAhead() else { return }
-        let lane = lane ?? lanes.lane("page-toucher", priority)
-        self.lane = lane
-        lane.run { ahead.touch() }
+        guard let ahead = engine.takePrefaultRequest() else { return }
+        let executor = executor ?? executors.makeExecutor("page-toucher", priority)
+        self.executor = executor
+        executor.run { ahead.touch() }
     }
 }

@@ -24,7 +24,7 @@ package struct SystemThread: Sendable {
 
     /// Lowers the calling thread's priority, so that it gets about a tenth of a CPU when it competes with a normal
     /// thread. On Linux, each thread has its own nice value.
-    package static func giveWay() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
+    package static func lowerPriority() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
 
     /// Blocks until the thread has ended.
     package func join() { pthread_join(handle, nil) }

@@ -7,30 +7,32 @@ import Worker
 extension Cockpit {
     func customer(_ id: String, _ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let isText = request.parameters["as"] == "text"
-        let found = Found()
-        let standpoint = shards.ask { shard in
-            guard let answer = CustomerAnswer(Array(id.utf8), shard) else { return }
+        let result = ResultBox()
+        let metadata = shards.query { shard in
+            guard let details = CustomerDetails(Array(id.utf8), shard) else { return }
             let json = JSONWriter()
-            if !isText { json.object { answer.write(to: json) } }
-            let bytes = isText ? Array(answer.text().utf8) : json.out.array
-            found.bytes.withLock { $0 = bytes }
+            if !isText { json.object { details.write(to: json) } }
+            let bytes = isText ? Array(details.text().utf8) : json.out.array
+            result.bytes.withLock { $0 = bytes }
         }
-        if standpoint.answering == 0 { throw .nobodyAnswers(shards) }
-        guard let bytes = found.bytes.withLock({ $0 }) else {
-            let isPartial = standpoint.answering < standpoint.all
+        if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
+        guard let bytes = result.bytes.withLock({ $0 }) else {
+            let isPartial = metadata.respondingShards < metadata.shardCount
             throw Problem(
                 404, "there is no customer '\(id)'",
-                isPartial ? "\(standpoint.all - standpoint.answering) of \(standpoint.all) shards are unavailable" : nil
+                isPartial
+                    ? "\(metadata.shardCount - metadata.respondingShards) of \(metadata.shardCount) shards are unavailable"
+                    : nil
             )
         }
-        if isText { return HTTPResponse(200, .whole(bytes), type: RowFormat.table.type) }
+        if isText { return HTTPResponse(200, .whole(bytes), type: RowFormat.table.contentType) }
         return json { json in
-            standpoint.write(to: json)
+            metadata.write(to: json)
             json.members(bytes.dropFirst().dropLast())
         }
     }
 
-    private final class Found: Sendable {
+    private final class ResultBox: Sendable {
         let bytes = Mutex<[UInt8]?>(nil)
     }
 }

@@ -7,7 +7,7 @@ extension Cockpit {
         let route = Route.find(request, on: transport.listener)
         let (principal, role) = transport.authenticate(request)
         if role == .anyone && route.role != .anyone {
-            return Problem.authenticationRequired(hasUsers: transport.hasUsers).answer
+            return Problem.authenticationRequired(hasUsers: transport.hasUsers).response
         }
         do throws(Problem) {
             if role < route.role {
@@ -19,7 +19,7 @@ extension Cockpit {
             return try route.handler(call)
         } catch {
             let isForTerminal = request.path.hasSuffix(".txt") || request.parameters["as"] == "text"
-            return isForTerminal ? error.text(asked: request.parameters) : error.answer
+            return isForTerminal ? error.textResponse(input: request.parameters) : error.response
         }
     }
 }
@@ -80,10 +80,10 @@ struct RouteCall {
             switch self {
             case .socket, .inProcess: return (Principal.local, .administrator)
             case .tcp(let server):
-                guard let principal = server.gate.visitor(request) else {
-                    return (Principal(name: nil, mayWork: false), .anyone)
+                guard let principal = server.authenticator.principal(request) else {
+                    return (Principal(name: nil, canEdit: false), .anyone)
                 }
-                return (principal, principal.mayWork ? .editor : .viewer)
+                return (principal, principal.canEdit ? .editor : .viewer)
             }
         }
     }
@@ -103,7 +103,7 @@ struct RouteCall {
 
     func createLink() throws(Problem) -> HTTPResponse {
         guard case .socket(let server, let address) = transport else { throw Problem.unknownPath(request.path) }
-        return HTTPResponse(200, address + server.gate.newLink() + "\n")
+        return HTTPResponse(200, address + server.authenticator.newLink() + "\n")
     }
 
     /// Starts a session. Local clients need none, so for them it succeeds without doing anything.
@@ -113,7 +113,7 @@ struct RouteCall {
     }
 
     func signOut() -> HTTPResponse {
-        if case .tcp(let server) = transport { server.gate.end(request) }
+        if case .tcp(let server) = transport { server.authenticator.endSession(request) }
         return HTTPResponse(204, "")
     }
 }
@@ -129,6 +129,6 @@ extension Problem {
             hasUsers
             ? "sign in with your name and password"
             : "run 'rfmd cockpit link' on the server and open the link in this browser"
-        return Problem(401, "authentication required", advice, more: { $0.flag("people", hasUsers) })
+        return Problem(401, "authentication required", advice, extraMembers: { $0.bool("people", hasUsers) })
     }
 }

@@ -10,14 +10,14 @@ import Worker
 
 extension Cockpit {
     func names() throws(Problem) -> HTTPResponse {
-        let known = Known()
-        shards.ask { shard in known.version.withLock { $0 = $0 ?? (shard.version, shard.engine.rules) } }
-        guard let (version, rules) = known.version.withLock({ $0 }) else { throw .nobodyAnswers(shards) }
+        let box = VersionBox()
+        shards.query { shard in box.version.withLock { $0 = $0 ?? (shard.version, shard.engine.rules) } }
+        guard let (version, rules) = box.version.withLock({ $0 }) else { throw .noShardsAvailable(shards) }
         return json { json in
             json.array("ladders") {
                 for ladder in version.ladders {
                     json.object {
-                        json.text("name", ladder.name)
+                        json.string("name", ladder.name)
                         json.array("rungs") { for rung in ladder.rungs { Cockpit.write(rung, to: json) } }
                     }
                 }
@@ -25,9 +25,9 @@ extension Cockpit {
             json.array("warnings") {
                 for warning in version.warnings {
                     json.object {
-                        json.text("name", warning.name)
-                        json.text("severity", warning.severity.rawValue)
-                        json.text("rule", warning.rule)
+                        json.string("name", warning.name)
+                        json.string("severity", warning.severity.rawValue)
+                        json.string("rule", warning.rule)
                     }
                 }
             }
@@ -35,58 +35,58 @@ extension Cockpit {
                 for feature in Feature.allCases {
                     let descriptor = feature.descriptor
                     json.object {
-                        json.text("name", descriptor.name)
-                        json.text("unit", descriptor.unit.rawValue)
-                        json.flag("window", descriptor.takesWindow)
+                        json.string("name", descriptor.name)
+                        json.string("unit", descriptor.unit.rawValue)
+                        json.bool("window", descriptor.takesWindow)
                     }
                 }
             }
-            json.text("zone", version.zone.name)
-            json.text("currency", version.money.currency)
+            json.string("zone", version.zone.name)
+            json.string("currency", version.money.currency)
             json.number("currency_digits", Int64(version.money.exponent))
             json.array("windows") { for days in rules.windows.sorted() { json.number(nil, Int64(days)) } }
-            json.text("customer_link", options.customerLink)
+            json.string("customer_link", options.customerLink)
         }
     }
 
-    private final class Known: Sendable {
+    private final class VersionBox: Sendable {
         let version = Mutex<(Version, Ruleset)?>(nil)
     }
 
     private static func write(_ rung: LadderSource.Rung, to json: JSONWriter) {
         json.object {
-            json.text("name", rung.name)
+            json.string("name", rung.name)
             json.object("labels") {
-                for (language, label) in rung.labels.sorted(by: { $0.key < $1.key }) { json.text(language, label) }
+                for (language, label) in rung.labels.sorted(by: { $0.key < $1.key }) { json.string(language, label) }
             }
-            json.text("rule", rung.rule)
+            json.string("rule", rung.rule)
         }
     }
 
     func apiDescription() -> HTTPResponse {
-        HTTPResponse(200, .whole(Assets.file("openapi.json") ?? []), type: RowFormat.json.type)
+        HTTPResponse(200, .whole(Assets.file("openapi.json") ?? []), type: RowFormat.json.contentType)
     }
 
     func status() -> HTTPResponse {
         let followers = shards.status
-        let all = followers.flatMap(\.shards).sorted { $0.index < $1.index }
+        let allShards = followers.flatMap(\.shards).sorted { $0.index < $1.index }
         return json { json in
-            json.text("version", options.version)
-            json.instant("started", options.startedAt)
-            json.text("connection_problem", followers.compactMap(\.connectionProblem).first)
-            json.decimal("behind_seconds", all.compactMap(\.behind).max().map { Int128($0) }, digits: 3)
-            json.number("compared", Int64(followers.reduce(0) { $0 + $1.compared }))
-            json.number("defects", Int64(followers.reduce(0) { $0 + $1.differences }))
+            json.string("version", options.version)
+            json.timestamp("started", options.startedAt)
+            json.string("connection_problem", followers.compactMap(\.connectionProblem).first)
+            json.decimal("behind_seconds", allShards.compactMap(\.lagMilliseconds).max().map { Int128($0) }, digits: 3)
+            json.number("compared", Int64(followers.reduce(0) { $0 + $1.verifiedBatches }))
+            json.number("defects", Int64(followers.reduce(0) { $0 + $1.mismatches }))
             json.array("shards") {
-                for shard in all {
+                for shard in allShards {
                     json.object {
                         json.number("shard", Int64(shard.index))
-                        json.text("state", shard.problem == nil ? "following" : "away")
-                        json.text("reason", shard.problem)
+                        json.string("state", shard.problem == nil ? "following" : "away")
+                        json.string("reason", shard.problem)
                         json.number("customers", Int64(shard.customers))
                         json.number("batch", Int64(shard.batch))
-                        json.instant("as_of", shard.instant)
-                        json.decimal("behind_seconds", shard.behind.map { Int128($0) }, digits: 3)
+                        json.timestamp("as_of", shard.asOf)
+                        json.decimal("behind_seconds", shard.lagMilliseconds.map { Int128($0) }, digits: 3)
                     }
                 }
             }

@@ -7,7 +7,7 @@ final class JSONWriter {
     private var isFirst = true
 
     /// Starts a value. Inside an object, it also writes the key.
-    private func begin(_ key: String?) {
+    private func startValue(_ key: String?) {
         if !isFirst { out.append(contentsOf: ",") }
         isFirst = false
         guard let key else { return }
@@ -20,7 +20,7 @@ final class JSONWriter {
     func array(_ key: String? = nil, _ body: () -> Void) { enclose(key, "[", "]", body) }
 
     private func enclose(_ key: String?, _ opening: StaticString, _ closing: StaticString, _ body: () -> Void) {
-        begin(key)
+        startValue(key)
         out.append(contentsOf: opening)
         isFirst = true
         body()
@@ -30,65 +30,65 @@ final class JSONWriter {
 
     /// Writes a value that is already encoded as JSON.
     func raw(_ key: String? = nil, _ bytes: some Collection<UInt8>) {
-        begin(key)
+        startValue(key)
         out.append(contentsOf: Array(bytes))
     }
 
     /// Writes object members that are already encoded as JSON, without the enclosing braces.
     func members(_ bytes: some Collection<UInt8>) { raw(nil, bytes) }
 
-    func text(_ key: String? = nil, _ value: String?) {
-        begin(key)
+    func string(_ key: String? = nil, _ value: String?) {
+        startValue(key)
         if let value { out.appendJSON(value) } else { out.append(contentsOf: "null") }
     }
 
     func number(_ key: String? = nil, _ value: Int64?) {
-        begin(key)
+        startValue(key)
         if let value { out.appendDecimal(value) } else { out.append(contentsOf: "null") }
     }
 
-    func flag(_ key: String? = nil, _ value: Bool) {
-        begin(key)
+    func bool(_ key: String? = nil, _ value: Bool) {
+        startValue(key)
         out.append(text: value ? "true" : "false")
     }
 
-    func instant(_ key: String? = nil, _ value: Int64?) {
-        begin(key)
-        out.appendInstant(value)
+    func timestamp(_ key: String? = nil, _ value: Int64?) {
+        startValue(key)
+        out.appendTimestamp(value)
     }
 
     /// Writes an amount of a single customer. The amount is a string, so that no JSON parser rounds it.
     func money(_ key: String? = nil, _ minorUnits: Int64?, exponent: Int) {
-        begin(key)
+        startValue(key)
         guard let minorUnits else { return out.append(contentsOf: "null") }
         out.appendMoney(minorUnits, exponent: exponent)
     }
 
     /// Writes a fixed-point number with at most `digits` decimal places and no trailing zeros.
     func decimal(_ key: String? = nil, _ value: Int128?, digits: Int) {
-        begin(key)
+        startValue(key)
         guard let value else { return out.append(contentsOf: "null") }
         out.append(text: JSONWriter.decimal(value, digits: digits))
     }
 
     static func decimal(_ value: Int128, digits: Int) -> String {
-        let all = String(value.magnitude)
-        let padded = String(repeating: "0", count: max(0, digits + 1 - all.count)) + all
+        let allDigits = String(value.magnitude)
+        let padded = String(repeating: "0", count: max(0, digits + 1 - allDigits.count)) + allDigits
         var fraction = padded.suffix(digits)
         while fraction.last == "0" { fraction.removeLast() }
         return (value < 0 ? "-" : "") + padded.dropLast(digits) + (fraction.isEmpty ? "" : "." + fraction)
     }
 }
 
-extension Standpoint {
+extension QueryMetadata {
     /// Writes the fields that start every response with customer data.
     func write(to json: JSONWriter) {
-        json.instant("as_of", asOf)
-        json.text("rules_version", version?.short)
+        json.timestamp("as_of", asOf)
+        json.string("rules_version", version?.short)
         json.object("shards") {
-            json.number("all", Int64(all))
-            json.number("answering", Int64(answering))
-            json.array("stale") { for shard in stale { json.number(nil, Int64(shard)) } }
+            json.number("all", Int64(shardCount))
+            json.number("answering", Int64(respondingShards))
+            json.array("stale") { for shard in staleShards { json.number(nil, Int64(shard)) } }
         }
     }
 }

@@ -9,13 +9,13 @@ extension Route {
     static let table: [Route] = [
         // Sessions.
         Route(.get, "/enter", parameters: ["token"], role: .anyone, only: .tcp, compatibility: .unchecked) {
-            call throws(Problem) in try call.requireServer().gate.enter(call.request)
+            call throws(Problem) in try call.requireServer().authenticator.enter(call.request)
         },
         Route(.post, "/v1/session", parameters: [], role: .anyone, compatibility: .unchecked) {
             call in call.signIn()
         },
         Route(.get, "/v1/session", parameters: [], role: .viewer, compatibility: .unchecked) {
-            call in call.cockpit.session(call.principal, hasPeople: call.transport.hasUsers)
+            call in call.cockpit.session(call.principal, hasUsers: call.transport.hasUsers)
         },
         Route(.post, "/v1/session/end", parameters: [], role: .viewer, compatibility: .unchecked) {
             call in call.signOut()
@@ -84,10 +84,10 @@ extension Route {
             call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .table)
         },
         Route(.post, "/v1/follow-up", parameters: ["id"], role: .editor, compatibility: .legacy) {
-            call throws(Problem) in try call.cockpit.tick(call.id, call.request, call.principal)
+            call throws(Problem) in try call.cockpit.setFollowUpMark(call.id, call.request, call.principal)
         },
         Route(.post, "/v1/follow-up/{id}", parameters: [], role: .editor, compatibility: .legacyParametersOr404) {
-            call throws(Problem) in try call.cockpit.tick(call.id, call.request, call.principal)
+            call throws(Problem) in try call.cockpit.setFollowUpMark(call.id, call.request, call.principal)
         },
 
         // Rules. The two POST routes only compute a preview and change nothing.

@@ -4,9 +4,9 @@ package struct Principal: Sendable, Equatable {
     /// The user's name. It is nil for a user who opened a sign-in link or connected to the Unix socket.
     package var name: String?
     /// Whether the user may mark follow-ups as done and export lists.
-    package var mayWork: Bool
+    package var canEdit: Bool
 
-    package init(name: String?, mayWork: Bool) { (self.name, self.mayWork) = (name, mayWork) }
+    package init(name: String?, canEdit: Bool) { (self.name, self.canEdit) = (name, canEdit) }
 
-    package static let local = Principal(name: nil, mayWork: true)
+    package static let local = Principal(name: nil, canEdit: true)
 }

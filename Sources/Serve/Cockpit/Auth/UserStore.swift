@@ -10,33 +10,33 @@ package final class UserStore: Sendable {
         package var text: String
     }
 
-    private struct Person {
+    private struct User {
         var hash: String
-        var mayWork: Bool
+        var canEdit: Bool
     }
 
     private struct State {
-        var people: [String: Person] = [:]
+        var users: [String: User] = [:]
         /// For each name, the number of consecutive failed attempts and the time in milliseconds at which its lockout
         /// ends.
-        var mistakes: [String: (count: Int, until: Int64)] = [:]
+        var failedAttempts: [String: (count: Int, lockedUntil: Int64)] = [:]
     }
 
-    package enum Answer: Equatable {
-        case welcome(Principal)
-        case wrong
-        case wait(seconds: Int64)
+    package enum SignInResult: Equatable {
+        case success(Principal)
+        case invalidCredentials
+        case lockedOut(seconds: Int64)
     }
 
     private let path: String
     private let state = Mutex(State())
     /// Serialises hashing, because each hash briefly needs 64 MiB.
     private let hashing = Mutex(())
-    private static let mostMistakes = 5
+    private static let maxFailedAttempts = 5
     /// The duration of a lockout, in milliseconds.
-    private static let pause: Int64 = 60_000
-    private static let mostNames = 10_000
-    package static let (leastPassword, mostNameBytes) = (8, 64)
+    private static let lockoutDuration: Int64 = 60_000
+    private static let maxTrackedNames = 10_000
+    package static let (minPasswordLength, maxNameBytes) = (8, 64)
 
     /// Loads the users from the file at `path`, which need not exist. The file has one line per user, and only its
     /// owner can read it.
@@ -49,61 +49,61 @@ package final class UserStore: Sendable {
         }
         defer { fclose(file) }
         var line: UnsafeMutablePointer<CChar>?
-        var room = 0
+        var capacity = 0
         defer { free(line) }
-        while getline(&line, &room, file) > 0, let line {
+        while getline(&line, &capacity, file) > 0, let line {
             let parts = String(cString: line).split(separator: "\t").map { $0.filter { !$0.isNewline } }
             guard parts.count == 3 else {
                 throw Failure(text: "\(path) is damaged: move it aside and create its users again")
             }
-            state.withLock { $0.people[parts[0]] = Person(hash: parts[2], mayWork: parts[1] == "work") }
+            state.withLock { $0.users[parts[0]] = User(hash: parts[2], canEdit: parts[1] == "work") }
         }
     }
 
-    package var isEmpty: Bool { state.withLock { $0.people.isEmpty } }
+    package var isEmpty: Bool { state.withLock { $0.users.isEmpty } }
 
     /// All users, sorted by name.
     package var all: [Principal] {
         state.withLock { state in
-            state.people.sorted { $0.key < $1.key }.map { Principal(name: $0.key, mayWork: $0.value.mayWork) }
+            state.users.sorted { $0.key < $1.key }.map { Principal(name: $0.key, canEdit: $0.value.canEdit) }
         }
     }
 
     // MARK: Managing users
 
     /// Creates a user, or replaces the password and role of an existing user.
-    package func set(_ name: String, password: String, mayWork: Bool) throws(Failure) {
-        guard !name.isEmpty, name.utf8.count <= UserStore.mostNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
+    package func set(_ name: String, password: String, canEdit: Bool) throws(Failure) {
+        guard !name.isEmpty, name.utf8.count <= UserStore.maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
         else {
             throw Failure(
-                text: "a name must be 1 to \(UserStore.mostNameBytes) bytes long and must not start or end with a space"
+                text: "a name must be 1 to \(UserStore.maxNameBytes) bytes long and must not start or end with a space"
             )
         }
-        guard password.count >= UserStore.leastPassword else {
-            throw Failure(text: "a password must have at least \(UserStore.leastPassword) characters")
+        guard password.count >= UserStore.minPasswordLength else {
+            throw Failure(text: "a password must have at least \(UserStore.minPasswordLength) characters")
         }
         guard let hash = hash(password) else { throw Failure(text: "not enough memory to hash the password (64 MiB)") }
-        try change { state in
-            state.people[name] = Person(hash: hash, mayWork: mayWork)
-            state.mistakes[name] = nil
+        try update { state in
+            state.users[name] = User(hash: hash, canEdit: canEdit)
+            state.failedAttempts[name] = nil
         }
     }
 
     package func remove(_ name: String) throws(Failure) {
-        guard state.withLock({ $0.people[name] != nil }) else {
+        guard state.withLock({ $0.users[name] != nil }) else {
             throw Failure(text: "there is no user called '\(name)'")
         }
-        try change { $0.people[name] = nil }
+        try update { $0.users[name] = nil }
     }
 
     /// Applies a change. The change takes effect only after it has been written to disk.
-    private func change(_ body: (inout State) -> Void) throws(Failure) {
+    private func update(_ body: (inout State) -> Void) throws(Failure) {
         try state.withLock { state throws(Failure) in
             var next = state
             body(&next)
-            let lines = next.people.sorted { $0.key < $1.key }.map { name, person in
-                "\(name)\t\(person.mayWork ? "work" : "look")\t\(person.hash)\n"
+            let lines = next.users.sorted { $0.key < $1.key }.map { name, user in
+                "\(name)\t\(user.canEdit ? "work" : "look")\t\(user.hash)\n"
             }
             try write(lines.joined())
             state = next
@@ -111,14 +111,14 @@ package final class UserStore: Sendable {
     }
 
     private func write(_ text: String) throws(Failure) {
-        let new = "\(path).new"
-        let descriptor = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        let temporaryPath = "\(path).new"
+        let descriptor = open(temporaryPath, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         let isWritten =
             descriptor >= 0 && Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count
             && fsync(descriptor) == 0
         let reason = errno
         if descriptor >= 0 { close(descriptor) }
-        guard isWritten, rename(new, path) == 0 else {
+        guard isWritten, rename(temporaryPath, path) == 0 else {
             throw Failure(text: "\(path) cannot be written: \(String(cString: strerror(isWritten ? errno : reason)))")
         }
     }
@@ -127,29 +127,29 @@ package final class UserStore: Sendable {
 
     /// Checks a password. After five wrong passwords the name is locked out for a minute, whether or not the user
     /// exists.
-    package func signIn(_ name: String, password: String) -> Answer {
+    package func signIn(_ name: String, password: String) -> SignInResult {
         let now = TrustedClock.monotonic()
         // Count the attempt before checking the password, so that concurrent attempts cannot exceed the limit.
-        let (person, wait) = state.withLock { state -> (Person?, Int64) in
-            let known = state.mistakes[name] ?? (0, 0)
-            if known.until > now { return (nil, known.until - now) }
-            if state.mistakes.count >= UserStore.mostNames {
-                state.mistakes = state.mistakes.filter { $0.value.until > now }
+        let (user, remainingLockout) = state.withLock { state -> (User?, Int64) in
+            let attempts = state.failedAttempts[name] ?? (0, 0)
+            if attempts.lockedUntil > now { return (nil, attempts.lockedUntil - now) }
+            if state.failedAttempts.count >= UserStore.maxTrackedNames {
+                state.failedAttempts = state.failedAttempts.filter { $0.value.lockedUntil > now }
             }
-            let isLast = known.count + 1 >= UserStore.mostMistakes
-            state.mistakes[name] = (isLast ? 0 : known.count + 1, isLast ? now + UserStore.pause : 0)
-            return (state.people[name], 0)
+            let isLast = attempts.count + 1 >= UserStore.maxFailedAttempts
+            state.failedAttempts[name] = (isLast ? 0 : attempts.count + 1, isLast ? now + UserStore.lockoutDuration : 0)
+            return (state.users[name], 0)
         }
-        if wait > 0 { return .wait(seconds: (wait + 999) / 1_000) }
+        if remainingLockout > 0 { return .lockedOut(seconds: (remainingLockout + 999) / 1_000) }
         // Verify a hash for unknown names too. Otherwise the response time would reveal which users exist.
-        let isRight = isRight(password, person?.hash ?? UserStore.nobody)
-        guard let person, isRight else { return .wrong }
-        state.withLock { $0.mistakes[name] = nil }
-        return .welcome(Principal(name: name, mayWork: person.mayWork))
+        let isValidPassword = isValidPassword(password, user?.hash ?? UserStore.dummyHash)
+        guard let user, isValidPassword else { return .invalidCredentials }
+        state.withLock { $0.failedAttempts[name] = nil }
+        return .success(Principal(name: name, canEdit: user.canEdit))
     }
 
     /// A hash that no password matches. It stands in for the hash of an unknown user.
-    private static let nobody =
+    private static let dummyHash =
         "$argon2id$v=19$m=65536,t=2,p=1$c29tZSBzYWx0IGhlcmUxMg$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
     private func hash(_ password: String) -> String? {
@@ -163,7 +163,7 @@ package final class UserStore: Sendable {
         }
     }
 
-    private func isRight(_ password: String, _ hash: String) -> Bool {
+    private func isValidPassword(_ password: String, _ hash: String) -> Bool {
         hashing.withLock { _ in crypto_pwhash_str_verify(hash, password, UInt64(password.utf8.count)) == 0 }
     }
 }

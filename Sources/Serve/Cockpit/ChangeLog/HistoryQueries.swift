@@ -17,19 +17,19 @@ package final class HistoryQueries: Sendable {
         var hour: Int64 = .min
         var prunedDay: Int64 = .min
         var problem: String?
-        var askedAt: Int64 = .min / 2
+        var lastDueAt: Int64 = .min / 2
         /// Whether the last attempt saved everything.
-        var isKept = false
+        var isSaved = false
     }
     private let state = Mutex(State())
-    private let counted = Mutex<[String: (value: Int64, until: Int64)]>([:])
-    private let observe: @Sendable (String) -> Void
+    private let cachedCounts = Mutex<[String: (value: Int64, until: Int64)]>([:])
+    private let reportProblem: @Sendable (String) -> Void
 
     /// Aggregates are not saved if the followers lag the daemon by this many milliseconds or more.
-    private static let mostBehind: Int64 = 2_000
+    private static let maxLag: Int64 = 2_000
 
-    package init(_ store: HistoryStore, _ feed: HistoryFeed, observe: @escaping @Sendable (String) -> Void) {
-        (self.store, self.feed, self.observe) = (store, feed, observe)
+    package init(_ store: HistoryStore, _ feed: HistoryFeed, reportProblem: @escaping @Sendable (String) -> Void) {
+        (self.store, self.feed, self.reportProblem) = (store, feed, reportProblem)
     }
 
     /// Whether it is time for another scan. Scans are frequent until today's starting counts are saved, and then run a
@@ -37,46 +37,48 @@ package final class HistoryQueries: Sendable {
     var isDue: Bool {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
-            let rest: Int64 = state.isKept ? 600_000 : 3_000
-            guard now - state.askedAt >= rest else { return false }
-            state.askedAt = now
+            let interval: Int64 = state.isSaved ? 600_000 : 3_000
+            guard now - state.lastDueAt >= interval else { return false }
+            state.lastDueAt = now
             return true
         }
     }
 
     /// Returns a count that is expensive to compute. The result is cached for ten times as long as it took to compute.
-    func remembered(
+    func cached(
         _ name: String, _ count: () throws(DatabaseFailure) -> Int64
     ) throws(DatabaseFailure) -> Int64 {
         let now = TrustedClock.monotonic()
-        if let known = counted.withLock({ $0[name] }), known.until > now { return known.value }
+        if let entry = cachedCounts.withLock({ $0[name] }), entry.until > now { return entry.value }
         let value = try count()
-        let over = TrustedClock.monotonic()
-        counted.withLock { $0[name] = (value, over + 10 * (over - now)) }
+        let finishedAt = TrustedClock.monotonic()
+        cachedCounts.withLock { $0[name] = (value, finishedAt + 10 * (finishedAt - now)) }
         return value
     }
 
     /// Saves the aggregates of today and of earlier days from a scan. Anything that fails is retried after the next
     /// scan.
-    func keep(_ census: CustomerAggregates) {
+    func save(_ aggregates: CustomerAggregates) {
         // A follower that is still catching up has outdated state.
-        guard census.standpoint.answering == census.standpoint.all, census.behind < HistoryQueries.mostBehind else {
+        guard aggregates.metadata.respondingShards == aggregates.metadata.shardCount,
+            aggregates.lag < HistoryQueries.maxLag
+        else {
             return
         }
         do throws(DatabaseFailure) {
-            try keepOrders(census)
-            try keepStanding(census)
-            try keepRates(census)
-            try prune(census)
+            try saveOrderAggregates(aggregates)
+            try saveRungCounts(aggregates)
+            try saveMoveCounts(aggregates)
+            try prune(aggregates)
             state.withLock { state in
-                (state.problem, state.isKept) = (nil, state.day == census.today)
+                (state.problem, state.isSaved) = (nil, state.day == aggregates.today)
             }
         } catch {
-            let isNews = state.withLock { state in
+            let hasChanged = state.withLock { state in
                 defer { state.problem = error.text }
                 return state.problem != error.text
             }
-            if isNews { observe("the history cannot be written: \(error.text)") }
+            if hasChanged { reportProblem("the history cannot be written: \(error.text)") }
         }
     }
 
@@ -87,27 +89,29 @@ package final class HistoryQueries: Sendable {
     static func buyers(_ period: Int) -> String { "buyers \(period)d" }
     static func repeaters(_ period: Int) -> String { "repeaters \(period)d" }
 
-    private func keepOrders(_ census: CustomerAggregates) throws(DatabaseFailure) {
-        let hour = TrustedClock.machine().real / 3_600_000
+    private func saveOrderAggregates(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
+        let hour = TrustedClock.systemClocks().real / 3_600_000
         // Refunds can change days far in the past. Rewriting those days once an hour is enough.
-        let isAll = state.withLock { state in
+        let rewritesAllDays = state.withLock { state in
             defer { state.hour = hour }
             return state.hour != hour
         }
-        let first = isAll ? Int64.min : census.today - 1
-        let days = census.days
+        let first = rewritesAllDays ? Int64.min : aggregates.today - 1
+        let days = aggregates.days
         var revenue: [Int64: Int64] = [:]
-        for (place, value) in days.revenue.enumerated() where days.first + Int64(place) >= first {
-            revenue[days.first + Int64(place)] = value
+        for (index, value) in days.revenue.enumerated() where days.first + Int64(index) >= first {
+            revenue[days.first + Int64(index)] = value
         }
-        try store.set(HistoryQueries.revenue(census.currency), revenue)
-        try store.set(HistoryQueries.atRisk(census.currency), [census.today: Int64(clamping: census.followUp.value)])
-        for (place, length) in CustomerAggregates.periods.enumerated() {
-            let known = days.repeats(place).filter { $0.day >= first }
-            try store.set(
-                HistoryQueries.buyers(length), Dictionary(uniqueKeysWithValues: known.map { ($0.day, $0.buyers) }))
-            try store.set(
-                HistoryQueries.repeaters(length), Dictionary(uniqueKeysWithValues: known.map { ($0.day, $0.repeaters) })
+        try store.setDailyValues(HistoryQueries.revenue(aggregates.currency), revenue)
+        try store.setDailyValues(
+            HistoryQueries.atRisk(aggregates.currency), [aggregates.today: Int64(clamping: aggregates.followUp.value)])
+        for (index, length) in CustomerAggregates.periods.enumerated() {
+            let counts = days.buyerCounts(index).filter { $0.day >= first }
+            try store.setDailyValues(
+                HistoryQueries.buyers(length), Dictionary(uniqueKeysWithValues: counts.map { ($0.day, $0.buyers) }))
+            try store.setDailyValues(
+                HistoryQueries.repeaters(length),
+                Dictionary(uniqueKeysWithValues: counts.map { ($0.day, $0.repeaters) })
             )
         }
     }
@@ -116,43 +120,46 @@ package final class HistoryQueries: Sendable {
 
     /// Saves how many customers were on each rung at the end of earlier days, by working backwards from this scan. The
     /// scan and the stored changes must cover the same batches.
-    private func keepStanding(_ census: CustomerAggregates) throws(DatabaseFailure) {
-        guard state.withLock({ $0.day != census.today }) else { return }
+    private func saveRungCounts(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
+        guard state.withLock({ $0.day != aggregates.today }) else { return }
         // The followers' batches were committed before the scan started. The feed must have read that far, and must
         // have caught up once before the scan.
         let deadline = TrustedClock.monotonic() + 5_000
-        while (feed.caughtUp?.at ?? .min) < census.countedAt {
+        while (feed.caughtUp?.at ?? .min) < aggregates.wallClockStart {
             if TrustedClock.monotonic() > deadline { return }
             usleep(100_000)
         }
-        guard let first = feed.caughtUp?.first, first + HistoryQueries.mostBehind < census.countedAt else { return }
-        let late = feed.recent(behind: census.batches)
-        let toldFrom = census.toldFrom == .min ? Int64.min : census.rules.zone.day(of: census.toldFrom)
-        let begins = try store.fact(HistoryFeed.firstDay) ?? .min
-        for (place, ladder) in census.rules.ladders.enumerated() {
+        guard let first = feed.caughtUp?.first, first + HistoryQueries.maxLag < aggregates.wallClockStart else {
+            return
+        }
+        let unapplied = feed.recent(after: aggregates.batches)
+        let firstEmittedDay =
+            aggregates.emitFrom == .min ? Int64.min : aggregates.rules.zone.day(of: aggregates.emitFrom)
+        let firstKnownDay = try store.fact(HistoryFeed.firstDayKey) ?? .min
+        for (index, ladder) in aggregates.rules.ladders.enumerated() {
             let name = ladder.source.name
-            var counts = census.counts(place)
-            for (move, count) in try store.flows(on: name, from: census.today) {
+            var counts = aggregates.counts(index)
+            for (move, count) in try store.flows(on: name, from: aggregates.today) {
                 if let from = move.from { counts[from, default: 0] += count }
                 counts[move.to, default: 0] -= count
             }
-            for one in late where one.ladder == name {
-                if let from = one.move.from { counts[from, default: 0] -= 1 }
-                counts[one.move.to, default: 0] += 1
+            for change in unapplied where change.ladder == name {
+                if let from = change.move.from { counts[from, default: 0] -= 1 }
+                counts[change.move.to, default: 0] += 1
             }
-            let firstChange = try store.firstChange(on: name) ?? census.today
-            let back = max(toldFrom, begins, firstChange, census.today - 400)
-            try store.complete(name, back: back, from: census.today, counts)
+            let firstChange = try store.firstChange(on: name) ?? aggregates.today
+            let earliestDay = max(firstEmittedDay, firstKnownDay, firstChange, aggregates.today - 400)
+            try store.fillInRungCounts(name, backTo: earliestDay, from: aggregates.today, counts)
         }
-        state.withLock { $0.day = census.today }
+        state.withLock { $0.day = aggregates.today }
     }
 
     // MARK: Arrivals and departures
 
     /// Returns the rung for lost customers, if the rules have a rung called `lost` or `churned`.
-    static func lost(_ census: CustomerAggregates) -> (ladder: String, rung: String)? {
+    static func lostRung(_ aggregates: CustomerAggregates) -> (ladder: String, rung: String)? {
         for name in ["lost", "churned"] {
-            for ladder in census.rules.ladders where ladder.source.rungs.contains(where: { $0.name == name }) {
+            for ladder in aggregates.rules.ladders where ladder.source.rungs.contains(where: { $0.name == name }) {
                 return (ladder.source.name, name)
             }
         }
@@ -160,64 +167,68 @@ package final class HistoryQueries: Sendable {
     }
 
     /// Returns the first rung of the first ladder.
-    static func best(_ census: CustomerAggregates) -> (ladder: String, rung: String)? {
-        guard let ladder = census.rules.ladders.first?.source, let rung = ladder.rungs.first else { return nil }
+    static func topRung(_ aggregates: CustomerAggregates) -> (ladder: String, rung: String)? {
+        guard let ladder = aggregates.rules.ladders.first?.source, let rung = ladder.rungs.first else { return nil }
         return (ladder.name, rung.name)
     }
 
-    static func lostFigure(_ at: (ladder: String, rung: String), _ period: Int) -> String {
-        "to \(at.ladder)/\(at.rung) \(period)d"
+    static func arrivalsKey(_ target: (ladder: String, rung: String), _ period: Int) -> String {
+        "to \(target.ladder)/\(target.rung) \(period)d"
     }
 
-    static func leftFigure(_ at: (ladder: String, rung: String)) -> String { "from \(at.ladder)/\(at.rung) 7d" }
+    static func departuresKey(_ origin: (ladder: String, rung: String)) -> String {
+        "from \(origin.ladder)/\(origin.rung) 7d"
+    }
 
     /// The number of weeks that charts cover.
     static let weeks: Int64 = 12
 
     /// Saves the arrivals and departures of periods that ended on earlier days. Each period is counted only once.
-    private func keepRates(_ census: CustomerAggregates) throws(DatabaseFailure) {
-        let zone = census.rules.zone
+    private func saveMoveCounts(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
+        let zone = aggregates.rules.zone
         func fill(
             _ name: String, _ ladder: String, period: Int64,
             _ count: (_ after: Int64, _ until: Int64) throws(DatabaseFailure) -> Int
         ) throws(DatabaseFailure) {
-            guard let begins = try store.firstStanding(on: ladder) else { return }
+            guard let firstKnownDay = try store.firstDayWithRungCounts(on: ladder) else { return }
             // The weekly values feed the charts. The other two days are those that the current period is compared with.
             let days =
-                (1...HistoryQueries.weeks).map { census.today - 7 * $0 } + [census.today - period, census.today - 365]
-            let known = try store.figures(name, from: days.min() ?? 0, to: census.today)
+                (1...HistoryQueries.weeks).map { aggregates.today - 7 * $0 } + [
+                    aggregates.today - period, aggregates.today - 365,
+                ]
+            let stored = try store.dailyValues(name, from: days.min() ?? 0, to: aggregates.today)
             for day in Set(days) {
-                guard known[day] == nil, day - period >= begins else { continue }
+                guard stored[day] == nil, day - period >= firstKnownDay else { continue }
                 let value = try count(zone.end(of: day - period), zone.end(of: day))
-                try store.set(name, [day: Int64(value)])
+                try store.setDailyValues(name, [day: Int64(value)])
             }
         }
-        if let lost = HistoryQueries.lost(census) {
+        if let lostRung = HistoryQueries.lostRung(aggregates) {
             for period in CustomerAggregates.periods {
-                try fill(HistoryQueries.lostFigure(lost, period), lost.ladder, period: Int64(period)) {
+                try fill(HistoryQueries.arrivalsKey(lostRung, period), lostRung.ladder, period: Int64(period)) {
                     (after, until) throws(DatabaseFailure) in
-                    try store.arrivals(on: lost.ladder, at: lost.rung, after: after, until: until)
+                    try store.arrivals(on: lostRung.ladder, at: lostRung.rung, after: after, until: until)
                 }
             }
         }
-        if let best = HistoryQueries.best(census) {
-            try fill(HistoryQueries.leftFigure(best), best.ladder, period: 7) {
+        if let topRung = HistoryQueries.topRung(aggregates) {
+            try fill(HistoryQueries.departuresKey(topRung), topRung.ladder, period: 7) {
                 (after, until) throws(DatabaseFailure) in
-                try store.departures(on: best.ladder, from: best.rung, after: after, until: until)
+                try store.departures(on: topRung.ladder, from: topRung.rung, after: after, until: until)
             }
         }
     }
 
-    private func prune(_ census: CustomerAggregates) throws(DatabaseFailure) {
-        guard state.withLock({ $0.prunedDay != census.today }) else { return }
-        _ = try store.prune(today: census.today) { census.rules.zone.start(of: $0) }
-        state.withLock { $0.prunedDay = census.today }
+    private func prune(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
+        guard state.withLock({ $0.prunedDay != aggregates.today }) else { return }
+        _ = try store.prune(today: aggregates.today) { aggregates.rules.zone.start(of: $0) }
+        state.withLock { $0.prunedDay = aggregates.today }
     }
 }
 
 extension ZoneTable {
     /// Returns the first millisecond of a day.
-    func start(of day: Int64) -> Int64 { instant(ofLocal: day * CivilTime.millisecondsPerDay) }
+    func start(of day: Int64) -> Int64 { timestamp(ofLocal: day * CivilTime.millisecondsPerDay) }
 
     /// Returns the last millisecond of a day.
     func end(of day: Int64) -> Int64 { start(of: day + 1) - 1 }

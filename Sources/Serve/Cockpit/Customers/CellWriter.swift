@@ -9,7 +9,7 @@ struct CellWriter {
         case number(Int64?)
         /// An amount in minor units, and its number of decimal places.
         case money(Int64?, Int)
-        case instant(Int64?)
+        case timestamp(Int64?)
     }
 
     /// If true, rows are CSV (RFC 4180). Otherwise cells are separated by tabs.
@@ -18,8 +18,8 @@ struct CellWriter {
     let zone: ZoneTable
 
     func append(_ cells: [Cell], to out: ByteBuffer) {
-        for (place, cell) in cells.enumerated() {
-            if place > 0 { out.append(UInt8(isForSpreadsheet ? 0x2C : 0x09)) }
+        for (index, cell) in cells.enumerated() {
+            if index > 0 { out.append(UInt8(isForSpreadsheet ? 0x2C : 0x09)) }
             append(cell, to: out)
         }
         if isForSpreadsheet { out.append(UInt8(0x0D)) }
@@ -32,9 +32,9 @@ struct CellWriter {
         case .text(let text): append(text: Array(text.utf8), to: out)
         case .number(let value): if let value { out.appendDecimal(value) }
         case .money(let value, let exponent): if let value { Decimal.append(value, exponent: exponent, to: out) }
-        case .instant(let instant):
-            guard let instant else { return }
-            let text = Array(CivilTime.text(zone.local(instant)).utf8)
+        case .timestamp(let timestamp):
+            guard let timestamp else { return }
+            let text = Array(CivilTime.text(zone.local(timestamp)).utf8)
             out.append(contentsOf: Array(text.prefix(10)) + [0x20] + Array(text[11..<16]))
         }
     }

@@ -13,9 +13,9 @@ struct MovementQuery: Hashable, Sendable {
     var to: String?
 
     /// The maximum number of days that a query can look back.
-    private static let mostDays: Int64 = 400
+    private static let maxDays: Int64 = 400
     /// The values of `from` that do not name a rung.
-    private static let (newcomers, others) = ("none", "any")
+    private static let (newCustomers, existingCustomers) = ("none", "any")
 
     init(days: Int64, ladder: String?, from: HistoryStore.Origin, to: String?) {
         (self.days, self.ladder, self.from, self.to) = (days, ladder, from, to)
@@ -23,52 +23,55 @@ struct MovementQuery: Hashable, Sendable {
 
     /// Parses the parameters `moved`, `on`, `from` and `to`. Returns nil if the request has none of them.
     init?(_ parameters: [String: String]) throws(Problem) {
-        func given(_ name: String) -> String? { parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
-        guard let text = given("moved") else {
-            if let name = ["on", "from", "to"].first(where: { given($0) != nil }) {
+        func parameter(_ name: String) -> String? { parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
+        guard let text = parameter("moved") else {
+            if let name = ["on", "from", "to"].first(where: { parameter($0) != nil }) {
                 throw Problem(
                     400, "missing parameter", "'\(name)' requires 'moved', a number of days such as 30d",
                     parameter: name)
             }
             return nil
         }
-        guard text.hasSuffix("d"), let days = Int64(text.dropLast()), days > 0, days <= MovementQuery.mostDays else {
-            throw .unknown("moved", text, "expected a number of days up to \(MovementQuery.mostDays)d, such as 30d")
+        guard text.hasSuffix("d"), let days = Int64(text.dropLast()), days > 0, days <= MovementQuery.maxDays else {
+            throw .invalidParameter(
+                "moved", text, "expected a number of days up to \(MovementQuery.maxDays)d, such as 30d")
         }
         let from: HistoryStore.Origin =
-            switch given("from") {
+            switch parameter("from") {
             case nil: .anywhere
-            case MovementQuery.newcomers?: .nowhere
-            case MovementQuery.others?: .somewhere
+            case MovementQuery.newCustomers?: .nowhere
+            case MovementQuery.existingCustomers?: .somewhere
             case let name?: .rung(name)
             }
-        self.init(days: days, ladder: given("on"), from: from, to: given("to"))
+        self.init(days: days, ladder: parameter("on"), from: from, to: parameter("to"))
     }
 
     /// Writes the query as an object of its request parameters.
-    static func write(_ question: MovementQuery?, to json: JSONWriter) {
-        guard let question else { return json.text("moved", nil) }
+    static func write(_ query: MovementQuery?, to json: JSONWriter) {
+        guard let query else { return json.string("moved", nil) }
         json.object("moved") {
-            json.text("moved", "\(question.days)d")
-            if let ladder = question.ladder { json.text("on", ladder) }
-            switch question.from {
+            json.string("moved", "\(query.days)d")
+            if let ladder = query.ladder { json.string("on", ladder) }
+            switch query.from {
             case .anywhere: break
-            case .nowhere: json.text("from", newcomers)
-            case .somewhere: json.text("from", others)
-            case .rung(let name): json.text("from", name)
+            case .nowhere: json.string("from", newCustomers)
+            case .somewhere: json.string("from", existingCustomers)
+            case .rung(let name): json.string("from", name)
             }
-            if let to = question.to { json.text("to", to) }
+            if let to = query.to { json.string("to", to) }
         }
     }
 
     /// Returns the sorted ids of the matching customers.
-    func customers(_ past: HistoryQueries, _ census: CustomerAggregates) throws(Problem) -> [[UInt8]] {
-        let names = census.rules.ladders.map(\.source.name)
+    func customers(_ history: HistoryQueries, _ aggregates: CustomerAggregates) throws(Problem) -> [[UInt8]] {
+        let names = aggregates.rules.ladders.map(\.source.name)
         guard let ladder = ladder ?? names.first else { throw Problem(404, "no ladder is configured") }
-        if !names.contains(ladder) { throw .unknown("on", ladder, "expected one of \(names.joined(separator: ", "))") }
-        let after = census.rules.zone.end(of: census.today - days)
+        if !names.contains(ladder) {
+            throw .invalidParameter("on", ladder, "expected one of \(names.joined(separator: ", "))")
+        }
+        let after = aggregates.rules.zone.end(of: aggregates.today - days)
         do throws(DatabaseFailure) {
-            return try past.store.customers(on: ladder, after: after, from: from, to: to)
+            return try history.store.customers(on: ladder, after: after, from: from, to: to)
         } catch { throw .history(error) }
     }
 }
@@ -88,10 +91,10 @@ enum Candidates: Sendable {
 
     /// Returns the ordinal of the candidate at `index`, or nil if that customer belongs to another shard.
     @inline(__always)
-    func ordinal(_ place: Int, _ reader: CustomerReader) -> Int? {
+    func ordinal(_ index: Int, _ reader: CustomerReader) -> Int? {
         switch self {
-        case .all: place
-        case .listed(let ids): ids[place].withUnsafeBytes { reader.ordinal(of: $0) }
+        case .all: index
+        case .listed(let ids): ids[index].withUnsafeBytes { reader.ordinal(of: $0) }
         }
     }
 }

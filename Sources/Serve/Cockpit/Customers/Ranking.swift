@@ -9,55 +9,55 @@ enum IDOrder: Sendable {
     case ascending, descending
 
     @inline(__always)
-    func puts<Bytes: Sequence<UInt8>>(_ one: Bytes, before other: Bytes) -> Bool {
+    func sorts<Bytes: Sequence<UInt8>>(_ one: Bytes, before other: Bytes) -> Bool {
         self == .ascending ? one.lexicographicallyPrecedes(other) : other.lexicographicallyPrecedes(one)
     }
 }
 
 /// Collects the top customers of one shard during a scan. A smaller key ranks higher.
 struct ShardRanking {
-    private struct Place {
+    private struct Entry {
         var key: Int64
         var ordinal: UInt32
     }
 
     private let reader: CustomerReader
-    private let most: Int
-    private let ids: IDOrder
-    private var places: [Place] = []
+    private let limit: Int
+    private let idOrder: IDOrder
+    private var entries: [Entry] = []
     /// A customer whose key is greater than this can no longer be among the top rows.
-    private var worst: Int64
+    private var cutoff: Int64
 
     /// Creates a ranking. `cutoff` is the greatest key that can still qualify, given the shards that were already
     /// scanned.
-    init(_ reader: CustomerReader, most: Int, _ ids: IDOrder, worst: Int64) {
-        (self.reader, self.most, self.ids, self.worst) = (reader, most, ids, worst)
+    init(_ reader: CustomerReader, limit: Int, _ idOrder: IDOrder, cutoff: Int64) {
+        (self.reader, self.limit, self.idOrder, self.cutoff) = (reader, limit, idOrder, cutoff)
     }
 
     mutating func add(_ ordinal: Int, key: Int64) {
-        if key > worst { return }
-        places.append(Place(key: key, ordinal: UInt32(ordinal)))
+        if key > cutoff { return }
+        entries.append(Entry(key: key, ordinal: UInt32(ordinal)))
         // Sort only occasionally, which keeps the amortised cost per customer low.
-        if places.count >= 2 * most + 1_024 { cut() }
+        if entries.count >= 2 * limit + 1_024 { trim() }
     }
 
-    private mutating func cut() {
-        places.sort { a, b in
+    private mutating func trim() {
+        entries.sort { a, b in
             if a.key != b.key { return a.key < b.key }
             return reader.withID(Int(a.ordinal)) { left in
-                reader.withID(Int(b.ordinal)) { right in ids.puts(left, before: right) }
+                reader.withID(Int(b.ordinal)) { right in idOrder.sorts(left, before: right) }
             }
         }
-        if places.count >= most {
-            places.removeSubrange(most...)
-            worst = min(worst, places.last?.key ?? worst)
+        if entries.count >= limit {
+            entries.removeSubrange(limit...)
+            cutoff = min(cutoff, entries.last?.key ?? cutoff)
         }
     }
 
     /// Returns the top customers in sorted order.
     mutating func finish() -> [(key: Int64, ordinal: Int)] {
-        cut()
-        return places.map { ($0.key, Int($0.ordinal)) }
+        trim()
+        return entries.map { ($0.key, Int($0.ordinal)) }
     }
 }
 
@@ -72,23 +72,23 @@ final class Ranking: @unchecked Sendable {
 
     // The lock guards `topRows`.
     private let lock = ConditionLock()
-    private var best: [Row] = []
-    let most: Int
-    let ids: IDOrder
+    private var topRows: [Row] = []
+    let limit: Int
+    let idOrder: IDOrder
 
-    init(most: Int, _ ids: IDOrder = .ascending) { (self.most, self.ids) = (most, ids) }
+    init(limit: Int, _ idOrder: IDOrder = .ascending) { (self.limit, self.idOrder) = (limit, idOrder) }
 
     /// The greatest key that can still be among the top rows.
-    var worst: Int64 { lock.withLock { best.count < most ? .max : best.last?.key ?? .max } }
+    var cutoff: Int64 { lock.withLock { topRows.count < limit ? .max : topRows.last?.key ?? .max } }
 
     func merge(_ rows: [Row]) {
         lock.withLock {
-            best += rows
-            best.sort { a, b in a.key != b.key ? a.key < b.key : ids.puts(a.id, before: b.id) }
-            if best.count > most { best.removeSubrange(most...) }
+            topRows += rows
+            topRows.sort { a, b in a.key != b.key ? a.key < b.key : idOrder.sorts(a.id, before: b.id) }
+            if topRows.count > limit { topRows.removeSubrange(limit...) }
         }
     }
 
     /// The top rows. Read them after all shards have responded.
-    var rows: [Row] { lock.withLock { best } }
+    var rows: [Row] { lock.withLock { topRows } }
 }

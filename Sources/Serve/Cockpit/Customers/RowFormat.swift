@@ -9,7 +9,7 @@ enum RowFormat: String, Sendable {
     /// Tab-separated text for a terminal. Cells never contain tabs.
     case table
 
-    var type: String {
+    var contentType: String {
         switch self {
         case .json: "application/json"
         case .ndjson: "application/x-ndjson"
@@ -38,10 +38,12 @@ struct RowWriter {
     }
 
     /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id.
-    func head(_ more: [String] = []) -> [UInt8] {
+    func header(_ extraColumns: [String] = []) -> [UInt8] {
         guard format == .csv || format == .table else { return [] }
         let names =
-            ["customer_id"] + more + rules.ladders.map(\.source.name) + ["recency", "orders_total", "spend_total"]
+            ["customer_id"] + extraColumns + rules.ladders.map(\.source.name) + [
+                "recency", "orders_total", "spend_total",
+            ]
             + windows.flatMap { ["orders_\($0.days)d", "spend_\($0.days)d"] }
             + ["first_seen", "last_order", "last_event", "warnings"]
         let out = ByteBuffer(capacity: 512)
@@ -54,11 +56,11 @@ struct RowWriter {
     /// Appends a customer's row. `fields` adds members to a JSON row, and `cells` adds cells to a table row.
     func append(
         _ customer: CustomerView, to out: ByteBuffer, fields: ((JSONWriter) -> Void)? = nil,
-        cells more: [CellWriter.Cell] = []
+        cells extraCells: [CellWriter.Cell] = []
     ) {
         switch format {
         case .json, .ndjson:
-            line.appendOpen(customer, to: out)
+            line.appendUnclosed(customer, to: out)
             if let fields {
                 let json = JSONWriter()
                 json.object { fields(json) }
@@ -68,7 +70,7 @@ struct RowWriter {
             out.append(contentsOf: "}")
             if format == .ndjson { out.append(contentsOf: "\n") }
         case .csv, .table:
-            var row: [CellWriter.Cell] = [.id(customer.id)] + more + customer.rungs.map { .text($0) }
+            var row: [CellWriter.Cell] = [.id(customer.id)] + extraCells + customer.rungs.map { .text($0) }
             row += [
                 .number(customer.recency), .number(customer.ordersTotal),
                 .money(customer.spendTotal, rules.currencyExponent),
@@ -77,7 +79,7 @@ struct RowWriter {
                 row.append(.number(customer.windows[number].orders))
                 row.append(.money(customer.windows[number].spend, rules.currencyExponent))
             }
-            row += [.instant(customer.firstSeen), .instant(customer.lastOrder), .instant(customer.lastEvent)]
+            row += [.timestamp(customer.firstSeen), .timestamp(customer.lastOrder), .timestamp(customer.lastEvent)]
             row.append(.text(customer.warnings.joined(separator: " ")))
             cells.append(row, to: out)
         }

@@ -14,11 +14,11 @@ final class WhatIfSearch: @unchecked Sendable {
         var after: String
     }
 
-    private static let mostSamples = 5
+    private static let maxSamples = 5
 
-    private let question: Query
+    private let query: Query
     private let currency: String?
-    private let isGone: @Sendable () -> Bool
+    private let isDisconnected: @Sendable () -> Bool
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var moves: [Move: Int] = [:]
@@ -26,65 +26,65 @@ final class WhatIfSearch: @unchecked Sendable {
     private var customers = 0
     private var moved = 0
     private var events = 0
-    private var refusal: Problem?
+    private var failure: Problem?
 
     /// Creates a search. Pass `currency` when the rules come from a complete configuration.
-    init(_ rules: Ruleset, currency: String? = nil, isGone: @escaping @Sendable () -> Bool) {
-        question = Query(to: rules)
+    init(_ rules: Ruleset, currency: String? = nil, isDisconnected: @escaping @Sendable () -> Bool) {
+        query = Query(to: rules)
         self.currency = currency
-        self.isGone = isGone
+        self.isDisconnected = isDisconnected
     }
 
-    func run(_ shards: FollowedShards) throws(Problem) -> Standpoint {
-        let standpoint = shards.ask { [self] in search($0) }
-        if standpoint.answering == 0 { throw .nobodyAnswers(shards) }
-        if let refusal = lock.withLock({ refusal }) { throw refusal }
-        return standpoint
+    func run(_ shards: FollowedShards) throws(Problem) -> QueryMetadata {
+        let metadata = shards.query { [self] in search($0) }
+        if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
+        if let failure = lock.withLock({ failure }) { throw failure }
+        return metadata
     }
 
-    private func search(_ shard: AskedShard) {
-        let reader = CustomerReader(shard.engine, question, at: shard.instant ?? 0)
-        let known = shard.version.money.currency
+    private func search(_ shard: ShardView) {
+        let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
+        let currentCurrency = shard.version.money.currency
         let reason =
-            currency.map { $0 == known } == false
-            ? "money.currency cannot change while the stored totals are in \(known)"
+            currency.map { $0 == currentCurrency } == false
+            ? "money.currency cannot change while the stored totals are in \(currentCurrency)"
             : reader.refusal.map(WhatIfSearch.text)
         if let reason {
             let problem = Problem(422, "these rules cannot be applied", reason)
-            return lock.withLock { self.refusal = problem }
+            return lock.withLock { self.failure = problem }
         }
-        let texts = question.rules.texts
-        var (found, shown): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
-        var (anyMoved, sent) = (0, 0)
+        let texts = query.rules.texts
+        var (shardMoves, shardSamples): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
+        var (movedCount, eventCount) = (0, 0)
         for ordinal in 0..<reader.customerCount {
-            if ordinal % 8_192 == 8_191 && isGone() { return }
+            if ordinal % 8_192 == 8_191 && isDisconnected() { return }
             let change = reader.change(of: ordinal)
-            sent += change.warnings
+            eventCount += change.warnings
             var hasMoved = false
             for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
                 // If the new rules lack the customer's current rung, use its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
-                found[move, default: 0] += 1
-                if found[move, default: 0] <= WhatIfSearch.mostSamples {
-                    shown[move, default: []].append(reader.withID(ordinal) { [UInt8]($0) })
+                shardMoves[move, default: 0] += 1
+                if shardMoves[move, default: 0] <= WhatIfSearch.maxSamples {
+                    shardSamples[move, default: []].append(reader.withID(ordinal) { [UInt8]($0) })
                 }
-                sent += 1
+                eventCount += 1
                 hasMoved = true
             }
-            if hasMoved { anyMoved += 1 }
+            if hasMoved { movedCount += 1 }
         }
         lock.withLock {
-            moves.merge(found) { $0 + $1 }
-            samples.merge(shown) { Array(($0 + $1).prefix(WhatIfSearch.mostSamples)) }
+            moves.merge(shardMoves) { $0 + $1 }
+            samples.merge(shardSamples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
             customers += reader.customerCount
-            moved += anyMoved
-            events += sent
+            moved += movedCount
+            events += eventCount
         }
     }
 
-    private static func text(_ refusal: Engine.VersionRefusal) -> String {
-        switch refusal {
+    private static func text(_ failure: Engine.VersionRefusal) -> String {
+        switch failure {
         case .longerWindow(let kept, let rules):
             "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(kept) days of orders that are retained"
         case .otherHalfLives: "activity.half_lives cannot change while the stored click counts use the old values"
@@ -101,7 +101,7 @@ final class WhatIfSearch: @unchecked Sendable {
 
     /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. That
     /// is only valid if the new rules have the same time zone and money settings as the current ones.
-    func write(to json: JSONWriter, areNamed: Bool = false) {
+    func write(to json: JSONWriter, includesConditions: Bool = false) {
         let (customers, moved, events, samples) = lock.withLock {
             (self.customers, self.moved, self.events, self.samples)
         }
@@ -111,13 +111,13 @@ final class WhatIfSearch: @unchecked Sendable {
         json.array("moves") {
             for (move, count) in sorted {
                 json.object {
-                    json.text("ladder", question.rules.ladders[move.ladder].source.name)
-                    json.text("from", move.before)
-                    json.text("to", move.after)
+                    json.string("ladder", query.rules.ladders[move.ladder].source.name)
+                    json.string("from", move.before)
+                    json.string("to", move.after)
                     json.number("customers", Int64(count))
-                    if areNamed { json.text("where", condition(move)) }
+                    if includesConditions { json.string("where", condition(move)) }
                     json.array("sample") {
-                        for id in samples[move] ?? [] { json.text(nil, String(decoding: id, as: UTF8.self)) }
+                        for id in samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
                     }
                 }
             }
@@ -127,23 +127,26 @@ final class WhatIfSearch: @unchecked Sendable {
     /// Returns a rule that selects the customers of a move. Returns nil if one of the rules involved refers to a
     /// ladder, because the customer's rung on that ladder may change too.
     private func condition(_ move: Move) -> String? {
-        let ladder = question.rules.ladders[move.ladder].source
-        guard let place = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
-        let ladders = Set(question.rules.ladders.map(\.source.name))
-        let above = ladder.rungs[..<place].compactMap(\.rule)
-        let own = ladder.rungs[place].rule
-        if (above + [own].compactMap(\.self)).contains(where: { !RuleText($0).names.isDisjoint(with: ladders) }) {
+        let ladder = query.rules.ladders[move.ladder].source
+        guard let index = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
+        let ladders = Set(query.rules.ladders.map(\.source.name))
+        let higherRules = ladder.rungs[..<index].compactMap(\.rule)
+        let ownRule = ladder.rungs[index].rule
+        if (higherRules + [ownRule].compactMap(\.self)).contains(where: {
+            !RuleText($0).names.isDisjoint(with: ladders)
+        }) {
             return nil
         }
-        let now = move.before.map { Condition.isOn(ladder.name, $0) }
-        return ([now] + above.map { "!(\($0))" } + [own.map { "(\($0))" }]).compactMap(\.self).joined(separator: " && ")
+        let currentRung = move.before.map { RuleExpression.isOn(ladder.name, $0) }
+        return ([currentRung] + higherRules.map { "!(\($0))" } + [ownRule.map { "(\($0))" }]).compactMap(\.self).joined(
+            separator: " && ")
     }
 
     /// Returns the result for a terminal: one tab-separated line per move, and a summary line.
     func text() -> String {
         let (customers, moved, events) = lock.withLock { (self.customers, self.moved, self.events) }
         let lines = sorted.map { move, count in
-            let ladder = question.rules.ladders[move.ladder].source.name
+            let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
         }
         return lines.joined() + "\(moved) of \(customers) customers would move, and \(events) events would be sent\n"

@@ -29,7 +29,7 @@ struct FollowUpEntries {
     private let warnings: [Int]
 
     /// Returns the default rule, which excludes customers who ordered recently or are already lost.
-    private static func usualCondition(_ rules: Ruleset) -> String {
+    private static func defaultCondition(_ rules: Ruleset) -> String {
         let hasLost = rules.ladders.first?.source.rungs.contains { $0.name == "lost" } ?? false
         let tier = rules.ladders.first?.source.name ?? ""
         return "recency >= 7" + (hasLost ? " && \(tier) != \"lost\"" : "")
@@ -37,9 +37,9 @@ struct FollowUpEntries {
 
     /// Compiles the query that the `CustomerReader` must use. `condition` is the rule that decides who may appear on
     /// the list. If it is nil, the default rule applies.
-    static func question(_ condition: String?, to rules: Ruleset) throws(Problem) -> Query {
+    static func query(_ condition: String?, to rules: Ruleset) throws(Problem) -> Query {
         let source = Query.Source(
-            condition: condition ?? usualCondition(rules), values: CustomerFigures.values)
+            condition: condition ?? defaultCondition(rules), values: CustomerMetrics.values)
         do throws(Query.Problem) { return try Query(source, to: rules) } catch {
             throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
         }
@@ -50,8 +50,8 @@ struct FollowUpEntries {
     }
 
     init(_ reader: CustomerReader) {
-        let rules = reader.question.rules
-        (self.reader, now) = (reader, reader.instant)
+        let rules = reader.query.rules
+        (self.reader, now) = (reader, reader.timestamp)
         reasons = (0...rules.warnings.count).map { FollowUpEntries.name($0, rules) }
         warnings = rules.warnings.indices.sorted { rules.warnings[$0].rank > rules.warnings[$1].rank }
     }
@@ -61,16 +61,16 @@ struct FollowUpEntries {
     ///
     /// A caller that only counts can set `usesFullHorizon` to false to look just one week ahead. `due` is then nil for
     /// customers who move later.
-    func entry(_ ordinal: Int, _ features: Features, looksFar: Bool = true) -> FollowUpEntry? {
-        guard features.ordersTotal > 0, let ladder = reader.question.rules.ladders.first else { return nil }
-        let isBest = features.ladderTexts[0] == ladder.code.text(ofRung: 0)
+    func entry(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool = true) -> FollowUpEntry? {
+        guard features.ordersTotal > 0, let ladder = reader.query.rules.ladders.first else { return nil }
+        let isOnTopRung = features.ladderTexts[0] == ladder.code.text(ofRung: 0)
         let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
         // The customer's timer is set to their earliest change of any kind.
         let changesSoon = (reader.due(ordinal) ?? .max) < now + FollowUpEntries.week
-        guard warning != nil || isBest && changesSoon, reader.question.selects(features) else { return nil }
-        let value = CustomerFigures.valueAtRisk(features) ?? 0
-        let end = now + (looksFar ? FollowUpEntries.horizon : FollowUpEntries.week)
-        let due = looksFar || changesSoon ? reader.fall(of: ordinal, on: 0, before: end) : nil
+        guard warning != nil || isOnTopRung && changesSoon, reader.query.selects(features) else { return nil }
+        let value = CustomerMetrics.valueAtRisk(features) ?? 0
+        let end = now + (usesFullHorizon ? FollowUpEntries.horizon : FollowUpEntries.week)
+        let due = usesFullHorizon || changesSoon ? reader.nextRungChange(of: ordinal, on: 0, before: end) : nil
         if let warning {
             let episode = reader.episode(of: ordinal, warning: warning) ?? 0
             return FollowUpEntry(reason: 1 + warning, episode: episode, due: due, valueAtRisk: value)
@@ -89,7 +89,7 @@ struct FollowUpEntries {
 
     func urgency(_ entry: FollowUpEntry) -> Urgency {
         guard let due = entry.due?.at, due < now + FollowUpEntries.week else { return .later }
-        let zone = reader.question.rules.zone
+        let zone = reader.query.rules.zone
         return zone.day(of: due - 1) <= zone.day(of: now) + 1 ? .now : .soon
     }
 }

@@ -15,7 +15,7 @@ struct Alerts {
         /// The first day that the value covers.
         var since: Int64?
         var value: Double
-        var usual: Double?
+        var baseline: Double?
         var isShare = false
         var view = "customers"
         var condition: String?
@@ -27,14 +27,14 @@ struct Alerts {
                     key, value.map { Int128(($0 * (isShare ? 10_000 : 1)).rounded()) }, digits: isShare ? 4 : 0)
             }
             json.object {
-                json.text("id", id)
-                json.text("severity", severity.rawValue)
-                json.text("since", since.map(dayText))
+                json.string("id", id)
+                json.string("severity", severity.rawValue)
+                json.string("since", since.map(dayText))
                 write("value", value)
-                write("usual", usual)
-                json.text("unit", isShare ? "share" : "count")
-                json.text("view", view)
-                json.text("where", condition)
+                write("usual", baseline)
+                json.string("unit", isShare ? "share" : "count")
+                json.string("view", view)
+                json.string("where", condition)
                 MovementQuery.write(moved, to: json)
             }
         }
@@ -43,23 +43,24 @@ struct Alerts {
     /// The index of the 30-day period, over which the churn rate is checked.
     static let period = 1
     /// The past weeks that form the baseline, and how many of them must have data.
-    private static let (weeks, leastWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
+    private static let (weeks, minWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
 
-    private(set) var found: [Alert] = []
+    private(set) var alerts: [Alert] = []
 
-    init(_ census: CustomerAggregates, _ known: KnownDays, _ past: HistoryQueries?) throws(DatabaseFailure) {
-        if let past {
-            try addDepartures(census, past)
-            addLosses(census, known)
-            try addRejections(past)
+    init(_ aggregates: CustomerAggregates, _ daily: DailyAggregates, _ history: HistoryQueries?) throws(DatabaseFailure)
+    {
+        if let history {
+            try addDepartures(aggregates, history)
+            addChurn(aggregates, daily)
+            try addRejections(history)
         }
-        addAlmostBest(census)
+        addOneOrderShort(aggregates)
     }
 
     /// Returns true if a count exceeds the baseline by more than chance is likely to explain: by three standard
     /// deviations of a Poisson count, and by at least five.
-    static func isMore(_ value: Double, than usual: Double) -> Bool {
-        value >= usual + max(5, 3 * usual.squareRoot())
+    static func isSignificantlyHigher(_ value: Double, than baseline: Double) -> Bool {
+        value >= baseline + max(5, 3 * baseline.squareRoot())
     }
 
     static func median(_ values: [Double]) -> Double? {
@@ -67,70 +68,76 @@ struct Alerts {
         return sorted.isEmpty ? nil : (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
     }
 
-    private mutating func addDepartures(_ census: CustomerAggregates, _ past: HistoryQueries) throws(DatabaseFailure) {
-        guard let best = HistoryQueries.best(census) else { return }
-        let name = HistoryQueries.leftFigure(best)
-        let known = try past.store.figures(name, from: census.today - 7 * Alerts.weeks.upperBound, to: census.today)
-        let weeks = Alerts.weeks.compactMap { known[census.today - 7 * $0].map { Double($0) } }
-        guard weeks.count >= Alerts.leastWeeks, let usual = Alerts.median(weeks) else { return }
-        let after = census.rules.zone.end(of: census.today - 7)
+    private mutating func addDepartures(_ aggregates: CustomerAggregates, _ history: HistoryQueries)
+        throws(DatabaseFailure)
+    {
+        guard let top = HistoryQueries.topRung(aggregates) else { return }
+        let name = HistoryQueries.departuresKey(top)
+        let stored = try history.store.dailyValues(
+            name, from: aggregates.today - 7 * Alerts.weeks.upperBound, to: aggregates.today)
+        let weeks = Alerts.weeks.compactMap { stored[aggregates.today - 7 * $0].map { Double($0) } }
+        guard weeks.count >= Alerts.minWeeks, let baseline = Alerts.median(weeks) else { return }
+        let after = aggregates.rules.zone.end(of: aggregates.today - 7)
         let value = Double(
-            try past.remembered(name) { () throws(DatabaseFailure) in
-                Int64(try past.store.departures(on: best.ladder, from: best.rung, after: after, until: .max))
+            try history.cached(name) { () throws(DatabaseFailure) in
+                Int64(try history.store.departures(on: top.ladder, from: top.rung, after: after, until: .max))
             })
-        if Alerts.isMore(value, than: usual) {
-            found.append(
+        if Alerts.isSignificantlyHigher(value, than: baseline) {
+            alerts.append(
                 Alert(
-                    id: "left_best", severity: .high, since: census.today - 6, value: value, usual: usual,
-                    moved: MovementQuery(days: 7, ladder: best.ladder, from: .rung(best.rung), to: nil)))
+                    id: "left_best", severity: .high, since: aggregates.today - 6, value: value, baseline: baseline,
+                    moved: MovementQuery(days: 7, ladder: top.ladder, from: .rung(top.rung), to: nil)))
         }
     }
 
-    private mutating func addLosses(_ census: CustomerAggregates, _ known: KnownDays) {
-        let weeks = Alerts.weeks.compactMap { known.lostRate(Alerts.period, until: census.today - 7 * $0) }
-        guard weeks.count >= Alerts.leastWeeks, let usual = Alerts.median(weeks),
-            let lost = HistoryQueries.lost(census),
-            let value = known.lostRate(Alerts.period, until: census.today)
+    private mutating func addChurn(_ aggregates: CustomerAggregates, _ daily: DailyAggregates) {
+        let weeks = Alerts.weeks.compactMap { daily.churnRate(Alerts.period, until: aggregates.today - 7 * $0) }
+        guard weeks.count >= Alerts.minWeeks, let baseline = Alerts.median(weeks),
+            let lost = HistoryQueries.lostRung(aggregates),
+            let value = daily.churnRate(Alerts.period, until: aggregates.today)
         else { return }
-        let spread = (usual * (1 - usual) / Double(max(1, census.customers))).squareRoot()
-        if value > usual + max(0.005, 3 * spread) {
+        let standardDeviation = (baseline * (1 - baseline) / Double(max(1, aggregates.customers))).squareRoot()
+        if value > baseline + max(0.005, 3 * standardDeviation) {
             let days = Int64(CustomerAggregates.periods[Alerts.period])
-            found.append(
+            alerts.append(
                 Alert(
-                    id: "churn", severity: .high, since: census.today - days + 1, value: value, usual: usual,
+                    id: "churn", severity: .high, since: aggregates.today - days + 1, value: value, baseline: baseline,
                     isShare: true,
                     moved: MovementQuery(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
         }
     }
 
-    private mutating func addRejections(_ past: HistoryQueries) throws(DatabaseFailure) {
-        let (now, day) = (TrustedClock.machine().real, CivilTime.millisecondsPerDay)
+    private mutating func addRejections(_ history: HistoryQueries) throws(DatabaseFailure) {
+        let (now, day) = (TrustedClock.systemClocks().real, CivilTime.millisecondsPerDay)
         func count(_ since: Int64, _ until: Int64) throws(DatabaseFailure) -> Double {
-            let traffic = try past.store.traffic(areReasons: true, since: since, until: until)
+            let traffic = try history.store.traffic(areReasons: true, since: since, until: until)
             return traffic.reduce(0) { $0 + Double($1.count) }
         }
         let value = try count(now - day, .max)
         guard value > 0 else { return }
         // Days without rejections have no rows in the store, so they count as zero.
         var days: [Double] = []
-        for back in 1...Int64(14) { days.append(try count(now - (back + 1) * day, now - back * day)) }
-        let usual = Alerts.median(days) ?? 0
-        if Alerts.isMore(value, than: usual) {
-            found.append(
-                Alert(id: "rejected", severity: .medium, value: value, usual: usual, view: "operations"))
+        for daysAgo in 1...Int64(14) { days.append(try count(now - (daysAgo + 1) * day, now - daysAgo * day)) }
+        let baseline = Alerts.median(days) ?? 0
+        if Alerts.isSignificantlyHigher(value, than: baseline) {
+            alerts.append(
+                Alert(id: "rejected", severity: .medium, value: value, baseline: baseline, view: "operations"))
         }
     }
 
-    private mutating func addAlmostBest(_ census: CustomerAggregates) {
-        guard let condition = Alerts.almostBest(census.rules), census.almostBest > 0 else { return }
-        found.append(
+    private mutating func addOneOrderShort(_ aggregates: CustomerAggregates) {
+        guard let condition = Alerts.oneOrderShortCondition(aggregates.rules), aggregates.oneOrderShort > 0 else {
+            return
+        }
+        alerts.append(
             Alert(
-                id: "one_order_short", severity: .opportunity, value: Double(census.almostBest), condition: condition))
+                id: "one_order_short", severity: .opportunity, value: Double(aggregates.oneOrderShort),
+                condition: condition))
     }
 
     /// Returns a rule that selects the customers who are one order short of the top rung. Returns nil if that rung's
     /// rule does not require a number of orders.
-    static func almostBest(_ rules: Ruleset) -> String? {
+    static func oneOrderShortCondition(_ rules: Ruleset) -> String? {
         guard let ladder = rules.ladders.first?.source, let rung = ladder.rungs.first, let rule = rung.rule else {
             return nil
         }

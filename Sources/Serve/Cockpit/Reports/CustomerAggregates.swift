@@ -19,14 +19,14 @@ struct CustomerAggregates: Sendable {
 
         mutating func add(_ other: Rung) {
             customers += other.customers
-            for place in spend.indices { spend[place] += other.spend[place] }
+            for index in spend.indices { spend[index] += other.spend[index] }
             orders += other.orders
             buyers += other.buyers
             recency += other.recency
         }
     }
 
-    var standpoint = Standpoint(all: 0)
+    var metadata = QueryMetadata(shardCount: 0)
     let rules: Ruleset
     /// The day of the scan, in the time zone of the rules.
     let today: Int64
@@ -37,21 +37,21 @@ struct CustomerAggregates: Sendable {
     var ordered = 0
     var orderedAgain = 0
     /// The number of customers who are one order short of the top rung.
-    var almostBest = 0
+    var oneOrderShort = 0
     var followUp = FollowUpSum()
     var days: OrderDays
     var grid: ValueGrid
     /// The last batch of each shard that the aggregates include.
     var batches: [Int32: UInt64] = [:]
     /// The lag of the shard that is furthest behind the daemon, in milliseconds.
-    var behind: Int64 = 0
+    var lag: Int64 = 0
     /// No events were emitted for changes before this time, in milliseconds.
-    var toldFrom: Int64 = .min
+    var emitFrom: Int64 = .min
     /// When the scan started, in milliseconds on the monotonic clock, and how long it took.
-    var takenAt: Int64 = 0
-    var milliseconds: Int64 = 0
+    var startedAt: Int64 = 0
+    var duration: Int64 = 0
     /// When the scan started, in milliseconds on the wall clock.
-    var countedAt: Int64 = 0
+    var wallClockStart: Int64 = 0
 
     /// The currency of all amounts.
     let currency: String
@@ -73,13 +73,13 @@ struct CustomerAggregates: Sendable {
         customers += other.customers
         ordered += other.ordered
         orderedAgain += other.orderedAgain
-        almostBest += other.almostBest
+        oneOrderShort += other.oneOrderShort
         followUp.add(other.followUp)
         days.add(other.days)
         grid.add(other.grid)
         batches.merge(other.batches) { $1 }
-        behind = max(behind, other.behind)
-        toldFrom = max(toldFrom, other.toldFrom)
+        lag = max(lag, other.lag)
+        emitFrom = max(emitFrom, other.emitFrom)
     }
 
     /// Returns the number of customers on each rung of a ladder, by rung name.
@@ -125,46 +125,46 @@ struct OrderDays: Sendable {
     }
 
     mutating func add(_ net: Int64, day: Int64, isCounted: Bool) {
-        let place = Int(min(day, today) - first)
-        guard place >= 0 else { return }
-        revenue[place] &+= net
-        if isCounted { orders[place] += 1 }
+        let index = Int(min(day, today) - first)
+        guard index >= 0 else { return }
+        revenue[index] &+= net
+        if isCounted { orders[index] += 1 }
     }
 
     /// Adds one customer, given the sorted days of their counted orders.
     mutating func addBuyer(_ days: [Int64]) {
-        let end = orders.count
-        func place(_ day: Int64) -> Int { Int(min(max(day - first, 0), Int64(end))) }
+        let dayCount = orders.count
+        func index(_ day: Int64) -> Int { Int(min(max(day - first, 0), Int64(dayCount))) }
         for (period, length) in CustomerAggregates.periods.enumerated() {
             // An order belongs to every period that ends within `length` days, starting with the day of the order.
-            var (isBuyer, isRepeater) = (Int64.min, Int64.min)
-            for (number, day) in days.enumerated() {
-                let over = day + Int64(length)
-                buyers[period][place(max(day, isBuyer))] += 1
-                buyers[period][place(over)] -= 1
-                isBuyer = over
-                guard number > 0, days[number - 1] + Int64(length) > day else { continue }
-                let bothOver = days[number - 1] + Int64(length)
-                repeaters[period][place(max(day, isRepeater))] += 1
-                repeaters[period][place(bothOver)] -= 1
-                isRepeater = bothOver
+            var (buyerUntil, repeaterUntil) = (Int64.min, Int64.min)
+            for (orderIndex, day) in days.enumerated() {
+                let end = day + Int64(length)
+                buyers[period][index(max(day, buyerUntil))] += 1
+                buyers[period][index(end)] -= 1
+                buyerUntil = end
+                guard orderIndex > 0, days[orderIndex - 1] + Int64(length) > day else { continue }
+                let pairEnd = days[orderIndex - 1] + Int64(length)
+                repeaters[period][index(max(day, repeaterUntil))] += 1
+                repeaters[period][index(pairEnd)] -= 1
+                repeaterUntil = pairEnd
             }
         }
     }
 
     /// Returns the buyers and repeat buyers of the period that ends on each day, starting with the first day whose
     /// period is fully covered. `period` is an index into `CustomerAggregates.periods`.
-    func repeats(_ period: Int) -> [(day: Int64, buyers: Int64, repeaters: Int64)] {
-        var (buying, repeating) = (Int64(0), Int64(0))
-        var found: [(day: Int64, buyers: Int64, repeaters: Int64)] = []
-        for place in orders.indices {
-            buying += buyers[period][place]
-            repeating += repeaters[period][place]
-            if place >= CustomerAggregates.periods[period] - 1 {
-                found.append((first + Int64(place), buying, repeating))
+    func buyerCounts(_ period: Int) -> [(day: Int64, buyers: Int64, repeaters: Int64)] {
+        var (buyerCount, repeaterCount) = (Int64(0), Int64(0))
+        var result: [(day: Int64, buyers: Int64, repeaters: Int64)] = []
+        for index in orders.indices {
+            buyerCount += buyers[period][index]
+            repeaterCount += repeaters[period][index]
+            if index >= CustomerAggregates.periods[period] - 1 {
+                result.append((first + Int64(index), buyerCount, repeaterCount))
             }
         }
-        return found
+        return result
     }
 }
 
@@ -174,54 +174,56 @@ struct ValueGrid: Sendable {
     static let recency: [(first: Int64, last: Int64?)] = [(0, 7), (8, 30), (31, 60), (61, 90), (91, nil)]
 
     /// A bucket holds the amounts of one order of magnitude that share their first two digits.
-    private static let stepsPerDigit = 90
-    private static let steps = 10 + 18 * stepsPerDigit
+    private static let bucketsPerDigit = 90
+    private static let bucketCount = 10 + 18 * bucketsPerDigit
 
     private let rungs: Int
     /// Indexed by band and bucket. `customersByRung` is also indexed by the rung on the first ladder.
     private var customers: [Int32]
     private var value: [Int128]
-    private var onRungs: [Int32]
+    private var customersByRung: [Int32]
 
     init(rungs: Int) {
         self.rungs = rungs
-        customers = Array(repeating: 0, count: ValueGrid.recency.count * ValueGrid.steps)
+        customers = Array(repeating: 0, count: ValueGrid.recency.count * ValueGrid.bucketCount)
         value = Array(repeating: 0, count: customers.count)
-        onRungs = Array(repeating: 0, count: customers.count * rungs)
+        customersByRung = Array(repeating: 0, count: customers.count * rungs)
     }
 
     mutating func add(_ other: ValueGrid) {
-        for place in customers.indices where other.customers[place] != 0 {
-            customers[place] += other.customers[place]
-            value[place] += other.value[place]
-            for rung in 0..<rungs { onRungs[place * rungs + rung] += other.onRungs[place * rungs + rung] }
+        for index in customers.indices where other.customers[index] != 0 {
+            customers[index] += other.customers[index]
+            value[index] += other.value[index]
+            for rung in 0..<rungs {
+                customersByRung[index * rungs + rung] += other.customersByRung[index * rungs + rung]
+            }
         }
     }
 
-    static func step(_ spend: Int64) -> Int {
+    static func bucket(_ spend: Int64) -> Int {
         if spend < 10 { return Int(max(0, spend)) }
         var (rest, digits) = (spend, 0)
         while rest >= 100 {
             rest /= 10
             digits += 1
         }
-        return 10 + digits * stepsPerDigit + Int(rest - 10)
+        return 10 + digits * bucketsPerDigit + Int(rest - 10)
     }
 
     /// Returns the smallest amount in a bucket, in minor units.
-    static func least(_ step: Int) -> Int64 {
-        if step < 10 { return Int64(step) }
-        let (digits, rest) = (step - 10).quotientAndRemainder(dividingBy: stepsPerDigit)
+    static func minimum(_ bucket: Int) -> Int64 {
+        if bucket < 10 { return Int64(bucket) }
+        let (digits, rest) = (bucket - 10).quotientAndRemainder(dividingBy: bucketsPerDigit)
         return (0..<digits).reduce(Int64(rest + 10)) { amount, _ in amount * 10 }
     }
 
     /// Adds one customer. `rung` is nil if the rules do not have the customer's rung.
     mutating func add(recency: Int64, spend: Int64, rung: Int?) {
         let band = ValueGrid.recency.lastIndex { recency >= $0.first } ?? 0
-        let place = band * ValueGrid.steps + ValueGrid.step(spend)
-        customers[place] += 1
-        value[place] += Int128(spend)
-        if let rung { onRungs[place * rungs + rung] += 1 }
+        let index = band * ValueGrid.bucketCount + ValueGrid.bucket(spend)
+        customers[index] += 1
+        value[index] += Int128(spend)
+        if let rung { customersByRung[index * rungs + rung] += 1 }
     }
 
     struct Cell: Sendable, Equatable {
@@ -233,38 +235,40 @@ struct ValueGrid: Sendable {
 
     /// The first bucket of each column, starting with 0. The columns are quintiles of the customers, as closely as the
     /// buckets allow.
-    private var cuts: [Int] {
+    private var columnStarts: [Int] {
         let bands = ValueGrid.recency.indices
-        let counts = (0..<ValueGrid.steps).map { step in
-            bands.reduce(0) { $0 + Int(customers[$1 * ValueGrid.steps + step]) }
+        let counts = (0..<ValueGrid.bucketCount).map { bucket in
+            bands.reduce(0) { $0 + Int(customers[$1 * ValueGrid.bucketCount + bucket]) }
         }
-        let all = counts.reduce(0, +)
-        var (cuts, below) = ([0], 0)
-        for (step, count) in counts.enumerated() {
-            if cuts.count < 5, below * 5 >= all * cuts.count, below > 0, count > 0 { cuts.append(step) }
+        let total = counts.reduce(0, +)
+        var (columnStarts, below) = ([0], 0)
+        for (bucket, count) in counts.enumerated() {
+            if columnStarts.count < 5, below * 5 >= total * columnStarts.count, below > 0, count > 0 {
+                columnStarts.append(bucket)
+            }
             below += count
         }
-        return cuts
+        return columnStarts
     }
 
     /// The minimum spend of each column in minor units, and the cells by band and column.
-    var columns: (least: [Int64], cells: [[Cell]]) {
-        let cuts = cuts
-        let ends = cuts.dropFirst() + [ValueGrid.steps]
+    var columns: (minimum: [Int64], cells: [[Cell]]) {
+        let columnStarts = columnStarts
+        let ends = columnStarts.dropFirst() + [ValueGrid.bucketCount]
         let cells = ValueGrid.recency.indices.map { band in
-            zip(cuts, ends).map { first, end in
+            zip(columnStarts, ends).map { first, end in
                 var cell = Cell()
                 var counts = [Int](repeating: 0, count: rungs)
-                for place in (band * ValueGrid.steps + first)..<(band * ValueGrid.steps + end)
-                where customers[place] > 0 {
-                    cell.customers += Int(customers[place])
-                    cell.value += value[place]
-                    for rung in 0..<rungs { counts[rung] += Int(onRungs[place * rungs + rung]) }
+                for index in (band * ValueGrid.bucketCount + first)..<(band * ValueGrid.bucketCount + end)
+                where customers[index] > 0 {
+                    cell.customers += Int(customers[index])
+                    cell.value += value[index]
+                    for rung in 0..<rungs { counts[rung] += Int(customersByRung[index * rungs + rung]) }
                 }
-                if let most = counts.max(), most > 0 { cell.rung = counts.firstIndex(of: most) }
+                if let highest = counts.max(), highest > 0 { cell.rung = counts.firstIndex(of: highest) }
                 return cell
             }
         }
-        return (cuts.map(ValueGrid.least), cells)
+        return (columnStarts.map(ValueGrid.minimum), cells)
     }
 }

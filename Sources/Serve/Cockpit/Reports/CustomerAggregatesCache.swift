@@ -6,46 +6,48 @@ import Worker
 
 final class CustomerAggregatesCache: Sendable {
     private struct State {
-        var census: CustomerAggregates?
+        var aggregates: CustomerAggregates?
         var problem: Problem?
         /// The number of finished scans, including those that failed.
-        var tries = 0
-        var isCounting = false
-        var isKeeping = false
+        var finishedScans = 0
+        var isScanning = false
+        var isSaving = false
     }
 
     private let shards: FollowedShards
     private let condition: String?
     /// Receives the result of each scan, on the thread that ran the scan.
-    private let keep: @Sendable (CustomerAggregates) -> Void
+    private let save: @Sendable (CustomerAggregates) -> Void
     private let state = Mutex(State())
     /// The minimum interval between scans, in milliseconds.
-    private static let leastRest: Int64 = 1_000
+    private static let minInterval: Int64 = 1_000
     /// How long a request waits for a new scan if older aggregates are available, in milliseconds.
-    private static let patience: Int64 = 800
+    private static let maxWait: Int64 = 800
 
-    init(_ shards: FollowedShards, followUp condition: String?, keep: @escaping @Sendable (CustomerAggregates) -> Void)
+    init(_ shards: FollowedShards, followUp condition: String?, save: @escaping @Sendable (CustomerAggregates) -> Void)
     {
-        (self.shards, self.condition, self.keep) = (shards, condition, keep)
+        (self.shards, self.condition, self.save) = (shards, condition, save)
     }
 
     /// Returns the latest aggregates. If a new scan takes too long, it returns the previous ones.
     func current() throws(Problem) -> CustomerAggregates {
-        let asked = TrustedClock.monotonic()
-        let (known, tries, mayCount) = state.withLock { state in
-            let rest = max(CustomerAggregatesCache.leastRest, 10 * (state.census?.milliseconds ?? 0))
-            let isFresh = state.census.map { asked - $0.takenAt < rest } ?? false
-            let mayCount = !isFresh && !state.isCounting
-            if mayCount { state.isCounting = true }
-            return (isFresh ? state.census : nil, state.tries, mayCount)
+        let requestedAt = TrustedClock.monotonic()
+        let (cached, finishedScans, startsScan) = state.withLock { state in
+            let interval = max(CustomerAggregatesCache.minInterval, 10 * (state.aggregates?.duration ?? 0))
+            let isFresh = state.aggregates.map { requestedAt - $0.startedAt < interval } ?? false
+            let startsScan = !isFresh && !state.isScanning
+            if startsScan { state.isScanning = true }
+            return (isFresh ? state.aggregates : nil, state.finishedScans, startsScan)
         }
-        if let known { return known }
-        if mayCount { SystemThread.detached("figures") { [self] in count() } }
+        if let cached { return cached }
+        if startsScan { SystemThread.detached("figures") { [self] in scan() } }
         while true {
-            let (census, problem, isOver) = state.withLock { ($0.census, $0.problem, $0.tries > tries) }
-            if isOver, let problem { throw problem }
-            if let census, isOver || TrustedClock.monotonic() - asked > CustomerAggregatesCache.patience {
-                return census
+            let (aggregates, problem, isFinished) = state.withLock {
+                ($0.aggregates, $0.problem, $0.finishedScans > finishedScans)
+            }
+            if isFinished, let problem { throw problem }
+            if let aggregates, isFinished || TrustedClock.monotonic() - requestedAt > CustomerAggregatesCache.maxWait {
+                return aggregates
             }
             usleep(5_000)
         }
@@ -53,31 +55,31 @@ final class CustomerAggregatesCache: Sendable {
 
     /// Starts a new scan in the background and does not wait for it.
     func refresh() {
-        let mayCount = state.withLock { state in
-            defer { state.isCounting = true }
-            return !state.isCounting
+        let startsScan = state.withLock { state in
+            defer { state.isScanning = true }
+            return !state.isScanning
         }
-        if mayCount { SystemThread.detached("figures") { [self] in count() } }
+        if startsScan { SystemThread.detached("figures") { [self] in scan() } }
     }
 
-    private func count() {
-        SystemThread.giveWay()
+    private func scan() {
+        SystemThread.lowerPriority()
         let result: Result<CustomerAggregates, Problem>
         do throws(Problem) {
             result = .success(try AggregateScan(followUp: condition).run(shards))
         } catch { result = .failure(error) }
-        let mayKeep = state.withLock { state in
-            state.tries += 1
-            state.isCounting = false
+        let maySave = state.withLock { state in
+            state.finishedScans += 1
+            state.isScanning = false
             switch result {
-            case .success(let census): (state.census, state.problem) = (census, nil)
-            case .failure(let problem): (state.census, state.problem) = (nil, problem)
+            case .success(let aggregates): (state.aggregates, state.problem) = (aggregates, nil)
+            case .failure(let problem): (state.aggregates, state.problem) = (nil, problem)
             }
-            defer { state.isKeeping = true }
-            return !state.isKeeping
+            defer { state.isSaving = true }
+            return !state.isSaving
         }
-        guard mayKeep else { return }
-        if case .success(let census) = result { keep(census) }
-        state.withLock { $0.isKeeping = false }
+        guard maySave else { return }
+        if case .success(let aggregates) = result { save(aggregates) }
+        state.withLock { $0.isSaving = false }
     }
 }

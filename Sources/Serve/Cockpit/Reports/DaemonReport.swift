@@ -14,7 +14,7 @@ package struct DaemonReport: Sendable {
         }
     }
 
-    package struct Minute: Sendable {
+    package struct MinuteSample: Sendable {
         /// The sample's timestamp, in milliseconds.
         package var at: Int64
         package var recordsPerSecond: Double
@@ -31,33 +31,33 @@ package struct DaemonReport: Sendable {
     package var version = ""
     package var problems: [String] = []
     /// The daemon's metrics, under the names that they have in the response.
-    package var figures: [(name: String, value: Double?)] = []
+    package var metrics: [(name: String, value: Double?)] = []
     package var records: [(result: String, count: Double?)] = []
     package var shards: [Int32: Shard] = [:]
-    package var minutes: [Minute] = []
+    package var minutes: [MinuteSample] = []
 
     package init() {}
 
     func write(to json: JSONWriter) {
-        json.text("daemon_problem", problem)
+        json.string("daemon_problem", problem)
         if problem == nil {
             json.object("daemon") {
-                json.text("address", address)
-                json.flag("is_ready", problems.isEmpty)
-                json.array("problems") { for problem in problems { json.text(nil, problem) } }
-                json.text("version", version)
-                for (name, value) in figures { json.measure(name, value) }
-                json.object("records") { for (result, count) in records { json.measure(result, count) } }
+                json.string("address", address)
+                json.bool("is_ready", problems.isEmpty)
+                json.array("problems") { for problem in problems { json.string(nil, problem) } }
+                json.string("version", version)
+                for (name, value) in metrics { json.measurement(name, value) }
+                json.object("records") { for (result, count) in records { json.measurement(result, count) } }
             }
         } else {
-            json.text("daemon", nil)
+            json.string("daemon", nil)
         }
         json.array("minutes") {
             for minute in minutes {
                 json.object {
-                    json.instant("at", minute.at)
-                    json.measure("records_per_second", minute.recordsPerSecond)
-                    json.measure("lag_seconds", minute.lagSeconds)
+                    json.timestamp("at", minute.at)
+                    json.measurement("records_per_second", minute.recordsPerSecond)
+                    json.measurement("lag_seconds", minute.lagSeconds)
                 }
             }
         }
@@ -66,7 +66,7 @@ package struct DaemonReport: Sendable {
 
 extension JSONWriter {
     /// Writes a measurement with at most three decimal places.
-    func measure(_ key: String, _ value: Double?) {
+    func measurement(_ key: String, _ value: Double?) {
         decimal(key, value.flatMap { Int128(exactly: ($0 * 1_000).rounded()) }, digits: 3)
     }
 }

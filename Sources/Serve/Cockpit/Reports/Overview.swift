@@ -4,13 +4,13 @@ import Model
 import Rules
 
 struct Overview {
-    let census: CustomerAggregates
+    let aggregates: CustomerAggregates
     let period: Period
     /// The history, or nil if this cockpit has none.
-    let past: HistoryQueries?
+    let history: HistoryQueries?
 
     /// A KPI and its past values.
-    private struct Figure {
+    private struct KPI {
         enum Unit: String { case money, count, share }
 
         var id: String
@@ -23,92 +23,94 @@ struct Overview {
     }
 
     func write(to json: JSONWriter) throws(DatabaseFailure) {
-        let known = try KnownDays(census, past, lostIn: [period.place, Alerts.period])
+        let daily = try DailyAggregates(aggregates, history, churnPeriods: [period.index, Alerts.period])
         json.number("period_days", period.days)
         json.object("since") {
-            json.text("orders", dayText(known.firstRevenue))
-            json.text("changes", known.firstStanding.map(dayText))
+            json.string("orders", dayText(daily.firstRevenueDay))
+            json.string("changes", daily.firstRungCountDay.map(dayText))
         }
-        let figures = figures(known)
-        json.array("kpis") { for figure in figures { write(figure, to: json) } }
+        let kpis = kpis(daily)
+        json.array("kpis") { for kpi in kpis { write(kpi, to: json) } }
         json.array("ladders") {
-            for (place, ladder) in census.rules.ladders.enumerated() {
+            for (index, ladder) in aggregates.rules.ladders.enumerated() {
                 json.object {
-                    json.text("name", ladder.source.name)
-                    json.array("rungs") { write(place, known.standing[place][census.today - period.back], to: json) }
+                    json.string("name", ladder.source.name)
+                    json.array("rungs") {
+                        write(index, daily.rungCounts[index][aggregates.today - period.comparisonOffset], to: json)
+                    }
                 }
             }
         }
-        let alerts = try Alerts(census, known, past).found
+        let alerts = try Alerts(aggregates, daily, history).alerts
         json.array("alerts") { for alert in alerts { alert.write(to: json) } }
     }
 
     private func write(_ ladder: Int, _ before: HistoryStore.Counts?, to json: JSONWriter) {
-        let source = census.rules.ladders[ladder].source
-        for (rung, counted) in zip(source.rungs, census.ladders[ladder]) {
+        let source = aggregates.rules.ladders[ladder].source
+        for (rung, totals) in zip(source.rungs, aggregates.ladders[ladder]) {
             json.object {
-                json.text("rung", rung.name)
-                json.number("customers", Int64(counted.customers))
+                json.string("rung", rung.name)
+                json.number("customers", Int64(totals.customers))
                 json.number("customers_before", before.map { $0[rung.name] ?? 0 })
-                json.decimal("spend", counted.spend[period.place], digits: census.rules.currencyExponent)
-                json.text("where", Condition.isOn(source.name, rung.name))
+                json.decimal("spend", totals.spend[period.index], digits: aggregates.rules.currencyExponent)
+                json.string("where", RuleExpression.isOn(source.name, rung.name))
             }
         }
     }
 
     // MARK: The five KPIs
 
-    private func figures(_ known: KnownDays) -> [Figure] {
+    private func kpis(_ daily: DailyAggregates) -> [KPI] {
         let days = period.days
-        var figures = [
-            Figure(
-                id: "revenue", unit: .money, better: "up", value: { known.revenue(days, until: $0) },
+        var kpis = [
+            KPI(
+                id: "revenue", unit: .money, better: "up", value: { daily.revenue(days, until: $0) },
                 condition: "spend(\(days)d) > 0")
         ]
-        if let best = HistoryQueries.best(census) {
-            figures.append(
-                Figure(
-                    id: "best", unit: .count, better: "up", value: { known.customers(on: 0, best.rung, $0) },
-                    condition: Condition.isOn(best.ladder, best.rung)))
+        if let top = HistoryQueries.topRung(aggregates) {
+            kpis.append(
+                KPI(
+                    id: "best", unit: .count, better: "up", value: { daily.customers(on: 0, top.rung, $0) },
+                    condition: RuleExpression.isOn(top.ladder, top.rung)))
         }
-        figures.append(
-            Figure(
-                id: "repeat_rate", unit: .share, better: "up", value: { known.repeatRate(period.place, until: $0) },
+        kpis.append(
+            KPI(
+                id: "repeat_rate", unit: .share, better: "up", value: { daily.repeatRate(period.index, until: $0) },
                 condition: "orders(\(days)d) >= 2"))
-        if let lost = HistoryQueries.lost(census) {
-            figures.append(
-                Figure(
+        if let lost = HistoryQueries.lostRung(aggregates) {
+            kpis.append(
+                KPI(
                     id: "churn_rate", unit: .share, better: "down",
-                    value: { known.lostRate(period.place, until: $0) },
+                    value: { daily.churnRate(period.index, until: $0) },
                     moved: MovementQuery(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
         }
-        figures.append(Figure(id: "value_at_risk", unit: .money, better: "down", value: { known.atRisk($0) }))
-        return figures
+        kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", value: { daily.atRisk($0) }))
+        return kpis
     }
 
-    private func write(_ figure: Figure, to json: JSONWriter) {
-        let digits = figure.unit == .money ? census.rules.currencyExponent : figure.unit == .share ? 4 : 0
+    private func write(_ kpi: KPI, to json: JSONWriter) {
+        let digits = kpi.unit == .money ? aggregates.rules.currencyExponent : kpi.unit == .share ? 4 : 0
         func write(_ key: String?, _ value: Double?) {
-            let scale = figure.unit == .share ? 10_000.0 : 1
+            let scale = kpi.unit == .share ? 10_000.0 : 1
             json.decimal(key, value.map { Int128(($0 * scale).rounded()) }, digits: digits)
         }
         json.object {
-            json.text("id", figure.id)
-            json.text("unit", figure.unit.rawValue)
-            json.text("better", figure.better)
-            write("value", figure.value(census.today))
-            write("previous", figure.value(census.today - period.back))
+            json.string("id", kpi.id)
+            json.string("unit", kpi.unit.rawValue)
+            json.string("better", kpi.better)
+            write("value", kpi.value(aggregates.today))
+            write("previous", kpi.value(aggregates.today - period.comparisonOffset))
             json.array("series") {
-                for week in (0..<HistoryQueries.weeks).reversed() { write(nil, figure.value(census.today - 7 * week)) }
+                for week in (0..<HistoryQueries.weeks).reversed() { write(nil, kpi.value(aggregates.today - 7 * week)) }
             }
-            json.text("where", figure.condition)
-            MovementQuery.write(figure.moved, to: json)
+            json.string("where", kpi.condition)
+            MovementQuery.write(kpi.moved, to: json)
         }
     }
 }
 
 /// Builds rule expressions that select customers.
-enum Condition {
+enum RuleExpression {
     /// Returns a rule that selects the customers on a rung. Ladder and rung names are plain words, so they need no
     /// escaping.
     static func isOn(_ ladder: String, _ rung: String) -> String { "\(ladder) == \"\(rung)\"" }

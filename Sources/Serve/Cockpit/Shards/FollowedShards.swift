@@ -5,95 +5,96 @@ import Synchronization
 import Worker
 
 package final class FollowedShards: Sendable {
-    private let known = Mutex<[any ShardKeeper]>([])
+    private let storedFollowers = Mutex<[any ShardProvider]>([])
     /// The reason why there are no followers yet.
-    private let obstacle = Mutex<String?>(nil)
+    private let waitReason = Mutex<String?>(nil)
 
     package init() {}
 
     /// Starts the followers, which together must cover all shards. Call it only once.
-    package func begin(_ followers: [any ShardKeeper]) {
-        known.withLock { $0 = followers }
+    package func start(_ followers: [any ShardProvider]) {
+        storedFollowers.withLock { $0 = followers }
         for follower in followers { follower.start() }
     }
 
-    package func wait(for obstacle: String) { self.obstacle.withLock { $0 = obstacle } }
+    package func wait(for waitReason: String) { self.waitReason.withLock { $0 = waitReason } }
 
     package func stop() { for follower in followers { follower.stop() } }
 
-    private var followers: [any ShardKeeper] { known.withLock { $0 } }
+    private var followers: [any ShardProvider] { storedFollowers.withLock { $0 } }
 
     package var status: [FollowerStatus] { followers.map(\.status) }
 
     /// The reason why shards are unavailable, if one is known.
     var problem: String? {
         let status = status
-        if status.isEmpty { return obstacle.withLock { $0 } }
+        if status.isEmpty { return waitReason.withLock { $0 } }
         return status.compactMap(\.connectionProblem).first ?? status.flatMap(\.shards).compactMap(\.problem).first
     }
 
     /// The same as `problem`, but nil if the state is merely still being restored.
-    package var lastingProblem: String? { problem == FollowerStatus.Shard.beginning ? nil : problem }
+    package var blockingProblem: String? { problem == FollowerStatus.Shard.notLoadedYet ? nil : problem }
 
     /// Returns true if every shard is available and none lags the daemon by more than `milliseconds`.
     package func isCaughtUp(within milliseconds: Int64) -> Bool {
         let shards = status.flatMap(\.shards)
-        return !shards.isEmpty && shards.allSatisfy { $0.problem == nil && ($0.behind ?? .max) <= milliseconds }
+        return !shards.isEmpty
+            && shards.allSatisfy { $0.problem == nil && ($0.lagMilliseconds ?? .max) <= milliseconds }
     }
 
     /// Whether every shard has applied the whole journal. This also holds if the daemon has stopped, however long ago
     /// that was.
-    package var haveJournal: Bool {
+    package var haveAppliedJournal: Bool {
         let shards = status.flatMap(\.shards)
-        return !shards.isEmpty && shards.allSatisfy { $0.problem == nil && ($0.sinceJournal ?? .max) <= 1_000 }
+        return !shards.isEmpty && shards.allSatisfy { $0.problem == nil && ($0.sinceCaughtUp ?? .max) <= 1_000 }
     }
 
     /// Runs `body` for each shard on the thread of its follower, and waits until all followers have finished.
     @discardableResult
-    package func ask(_ body: @escaping @Sendable (AskedShard) -> Void) -> Standpoint {
+    package func query(_ body: @escaping @Sendable (ShardView) -> Void) -> QueryMetadata {
         let followers = followers
-        let gathering = Gathering(followers)
+        let collector = Collector(followers)
         for follower in followers {
-            let visit = { @Sendable (shard: AskedShard) in
+            let visit = { @Sendable (shard: ShardView) in
                 body(shard)
-                gathering.note(shard)
+                collector.add(shard)
             }
-            follower.ask(visit) { _ in gathering.followerAnswered() }
+            follower.queryShards(visit) { _ in collector.followerFinished() }
         }
-        return gathering.wait()
+        return collector.wait()
     }
 
     /// Collects the followers' responses. Its lock guards its state.
-    private final class Gathering: @unchecked Sendable {
+    private final class Collector: @unchecked Sendable {
         private let lock = ConditionLock()
-        private var standpoint: Standpoint
-        private var followersLeft: Int
+        private var metadata: QueryMetadata
+        private var pendingFollowers: Int
 
-        init(_ followers: [any ShardKeeper]) {
-            standpoint = Standpoint(all: followers.reduce(0) { $0 + $1.shardCount })
-            followersLeft = followers.count
+        init(_ followers: [any ShardProvider]) {
+            metadata = QueryMetadata(shardCount: followers.reduce(0) { $0 + $1.shardCount })
+            pendingFollowers = followers.count
         }
 
-        func note(_ shard: AskedShard) { lock.withLock { standpoint.add(shard) } }
+        func add(_ shard: ShardView) { lock.withLock { metadata.add(shard) } }
 
-        func followerAnswered() {
+        func followerFinished() {
             lock.withLock {
-                followersLeft -= 1
+                pendingFollowers -= 1
                 lock.broadcast()
             }
         }
 
-        func wait() -> Standpoint {
+        func wait() -> QueryMetadata {
             lock.withLock {
-                while followersLeft > 0 { lock.wait() }
-                return standpoint
+                while pendingFollowers > 0 { lock.wait() }
+                return metadata
             }
         }
     }
 }
 
 /// Describes a query result: the time that it reflects, the rules version and the shards that responded.
-package struct Standpoint: Sendable {
+package struct QueryMetadata: Sendable {
     /// A shard is reported as stale if it lags the daemon by more than this.
     private static let staleMilliseconds: Int64 = 10_000
 
@@ -101,17 +102,17 @@ package struct Standpoint: Sendable {
     package private(set) var asOf: Int64?
     /// The active rules version. While a new version is taking effect, it is the version of an arbitrary shard.
     package private(set) var version: Digest?
-    package let all: Int
-    package private(set) var answering = 0
-    package private(set) var stale: [Int32] = []
+    package let shardCount: Int
+    package private(set) var respondingShards = 0
+    package private(set) var staleShards: [Int32] = []
 
-    init(all: Int) { self.all = all }
+    init(shardCount: Int) { self.shardCount = shardCount }
 
-    mutating func add(_ shard: AskedShard) {
-        answering += 1
-        if let instant = shard.instant { asOf = min(asOf ?? instant, instant) }
+    mutating func add(_ shard: ShardView) {
+        respondingShards += 1
+        if let time = shard.asOf { asOf = min(asOf ?? time, time) }
         version = version ?? shard.digest
-        if shard.behind > Standpoint.staleMilliseconds { stale.append(shard.index) }
+        if shard.lagMilliseconds > QueryMetadata.staleMilliseconds { staleShards.append(shard.index) }
     }
 }
 
@@ -120,10 +121,11 @@ extension FollowedShards {
     package var statusLine: String {
         if let problem, status.isEmpty { return problem }
         let shards = status.flatMap(\.shards)
-        let there = shards.filter { $0.problem == nil }
-        let customers = there.reduce(0) { $0 + $1.customers }
-        let behind = (there.compactMap(\.behind).max() ?? 0) / 1_000
-        let line = "following \(there.count) of \(shards.count) shards, \(customers) customers, \(behind) s behind"
+        let available = shards.filter { $0.problem == nil }
+        let customers = available.reduce(0) { $0 + $1.customers }
+        let lagSeconds = (available.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
+        let line =
+            "following \(available.count) of \(shards.count) shards, \(customers) customers, \(lagSeconds) s behind"
         return line + (problem.map { ": \($0)" } ?? "")
     }
 }

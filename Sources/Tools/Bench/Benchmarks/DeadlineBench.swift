@@ -6,48 +6,49 @@ import Worker
 /// and purchases keep arriving.
 struct DeadlineBench {
     private let cluster: MemoryCluster
-    private let gaps = Gaps()
+    private let stalls = StallTracker()
 
     /// More events than the worker can apply while it works through the burst.
-    private static let plenty = 2_000_000_000
+    private static let mixedEventCount = 2_000_000_000
 
     init(customers: Int) {
-        var workload = Workload(customers: customers, mixed: DeadlineBench.plenty)
+        var workload = Workload(customers: customers, mixed: DeadlineBench.mixedEventCount)
         workload.ordersEach = 1
         workload.orderDays = 1
         workload.mixedDay = 30
         cluster = MemoryCluster(workload, limit: workload.mixedFrom)
     }
 
-    func measure() throws(BenchFailure) -> [Figure] {
+    func measure() throws(BenchFailure) -> [BenchMeasurement] {
         let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
-        let run = WorkerRun(cluster, vault: scratch.vault, probe: gaps.probe)
+        let run = WorkerRun(cluster, storage: scratch.storage, probe: stalls.probe)
         run.start()
         let customers = cluster.workload.mixedFrom
-        let loading = try seconds(run, "the customers to load") { run.position >= customers }
+        let loading = try seconds(run, "the customers to load") { run.committedOffset >= customers }
         // Each customer has one timer, which changes their rung on both ladders.
         let before = run.worker.status.totals.events
         let due = before + 2 * UInt64(customers)
-        _ = gaps.takeLongest()
-        cluster.arrive(upTo: .max)
+        _ = stalls.takeLongest()
+        cluster.makeAvailable(upTo: .max)
         let fired = try seconds(run, "the timers to fire") { run.worker.status.totals.events >= due }
-        let longest = gaps.takeLongest().any
-        let applied = run.position - customers
-        cluster.arrive(upTo: run.position)
+        let longest = stalls.takeLongest().wall
+        let applied = run.committedOffset - customers
+        cluster.makeAvailable(upTo: run.committedOffset)
         try run.stop()
         return [
-            Figure("deadlines_due", Double(customers), "deadlines"),
-            Figure(
+            BenchMeasurement("deadlines_due", Double(customers), "deadlines"),
+            BenchMeasurement(
                 "deadlines_time", fired, "s", over: loading, "the time in which as many first orders were applied"),
-            Figure("deadlines_longest_gap", longest, "ms"),
-            Figure("deadlines_input_rate", Double(applied) / fired, "events/s"),
+            BenchMeasurement("deadlines_longest_gap", longest, "ms"),
+            BenchMeasurement("deadlines_input_rate", Double(applied) / fired, "events/s"),
         ]
     }
 
-    private func seconds(_ run: WorkerRun, _ what: String, until isDone: () -> Bool) throws(BenchFailure) -> Double {
-        let began = Machine.seconds()
-        try run.wait(for: what, until: isDone)
-        return Machine.seconds() - began
+    private func seconds(_ run: WorkerRun, _ condition: String, until isDone: () -> Bool) throws(BenchFailure) -> Double
+    {
+        let start = Machine.seconds()
+        try run.wait(for: condition, until: isDone)
+        return Machine.seconds() - start
     }
 }

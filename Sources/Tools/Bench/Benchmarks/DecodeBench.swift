@@ -6,7 +6,7 @@ import Model
 enum DecodeBench {
     private static let recordsInMemory = 100_000
 
-    static func measure(records count: Int) -> [Figure] {
+    static func measure(records count: Int) -> [BenchMeasurement] {
         // Use only purchases, because they have every field.
         let workload = Workload(customers: recordsInMemory, mixed: 0)
         let writer = RecordWriter()
@@ -17,36 +17,36 @@ enum DecodeBench {
             writer.write(workload.event(number), number: number, to: bytes + number * Workload.recordBytes)
         }
         let decoder = RecordDecoder(WorkerRun.version.mappings[0], money: WorkerRun.version.money)
-        let cpuBegan = Machine.cpuSeconds
-        let began = Machine.seconds()
+        let cpuStart = Machine.cpuSeconds
+        let start = Machine.seconds()
         var amounts: Int64 = 0
         func record(_ number: Int) -> UnsafeRawBufferPointer {
             UnsafeRawBufferPointer(
                 start: bytes + number % recordsInMemory * Workload.recordBytes, count: Workload.recordBytes)
         }
-        var read = 0
+        var readAheadEnd = 0
         for number in 0..<count {
             // Read ahead in the same way as a worker.
-            if number == read { read += decoder.readAhead(count - number) { record(number + $0) } }
+            if number == readAheadEnd { readAheadEnd += decoder.readAhead(count - number) { record(number + $0) } }
             guard case .event = decoder.decode(record(number)) else {
                 preconditionFailure("a generated record failed to decode")
             }
             amounts += decoder.event.pointee.amount ?? 0
         }
-        let (seconds, cpu) = (Machine.seconds() - began, Machine.cpuSeconds - cpuBegan)
+        let (seconds, cpu) = (Machine.seconds() - start, Machine.cpuSeconds - cpuStart)
         precondition(amounts > 0, "the decoded amounts must have a positive sum")
-        let reading = Machine.fastest { touch(bytes, count) } / Double(count)
+        let copySeconds = Machine.fastest { copyRecords(bytes, count) } / Double(count)
         return [
-            Figure(
-                "decode_rate", Double(count) / seconds, "records/s", over: 1 / reading,
+            BenchMeasurement(
+                "decode_rate", Double(count) / seconds, "records/s", over: 1 / copySeconds,
                 "records of the same bytes that are only copied"),
-            Figure("decode_cpu", cpu / Double(count) * 1e9, "ns/record"),
-            Figure(
+            BenchMeasurement("decode_cpu", cpu / Double(count) * 1e9, "ns/record"),
+            BenchMeasurement(
                 "decode_throughput", Double(count * Workload.recordBytes) / seconds / 1e6, "MB/s"),
         ]
     }
 
-    private static func touch(_ bytes: UnsafeMutableRawPointer, _ count: Int) {
+    private static func copyRecords(_ bytes: UnsafeMutableRawPointer, _ count: Int) {
         withUnsafeTemporaryAllocation(byteCount: Workload.recordBytes, alignment: 64) { copy in
             for number in 0..<count {
                 let record = bytes + number % recordsInMemory * Workload.recordBytes

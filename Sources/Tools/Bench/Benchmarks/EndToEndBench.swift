@@ -8,20 +8,20 @@ struct EndToEndBench {
 
     /// The minimum number of events per customer, chosen to model an established shop. Of 64 events, four are the
     /// customer's initial orders and the rest are clicks and orders on a single day.
-    private static let leastEventsEach = 64
-    private static let turns = 3
+    private static let minEventsPerCustomer = 64
+    private static let repetitions = 3
 
     init(customers: Int, events: Int, _ broker: BenchBroker) {
-        self.customers = max(1, min(customers, events / EndToEndBench.leastEventsEach))
+        self.customers = max(1, min(customers, events / EndToEndBench.minEventsPerCustomer))
         self.events = events
         self.broker = broker
     }
 
-    func measure() throws(BenchFailure) -> [Figure] {
+    func measure() throws(BenchFailure) -> [BenchMeasurement] {
         try measure("end_to_end", compression: "none") + measure("end_to_end_lz4", compression: "lz4")
     }
 
-    private func measure(_ name: String, compression: String) throws(BenchFailure) -> [Figure] {
+    private func measure(_ name: String, compression: String) throws(BenchFailure) -> [BenchMeasurement] {
         let topic = try BenchDaemon.makeTopic(broker)
         let load = try KafkaLoad(
             Workload(customers: customers, mixed: events), to: topic, partitions: BenchDaemon.partitions,
@@ -31,64 +31,65 @@ struct EndToEndBench {
         // The first run of the daemon and of the raw reader warms up the broker's page cache and JIT compiler. Then
         // they alternate, and the best of three runs counts. Other load on the machine, or memory shared with other
         // tenants, can slow either one by up to a third.
-        _ = try work(topic, as: "\(topic)-warm")
+        _ = try runDaemon(topic, as: "\(topic)-warm")
         _ = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
         var raw = (wall: Double.infinity, cpu: Double.infinity)
-        var daemon = Work()
-        for turn in 1...EndToEndBench.turns {
+        var daemon = RunStats()
+        for repetition in 1...EndToEndBench.repetitions {
             let read = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
             raw = (min(raw.wall, read.wall), min(raw.cpu, read.cpu))
-            daemon.takeBest(of: try work(topic, as: "\(topic)-\(turn)"))
+            daemon.keepBest(of: try runDaemon(topic, as: "\(topic)-\(repetition)"))
         }
         guard daemon.rate > 0 else {
             throw BenchFailure(message: "\(events) events fit in one commit: raise --events to measure a rate")
         }
         let count = Double(events)
         return [
-            Figure("\(name)_rate", daemon.rate, "events/s", over: count / raw.wall, "a raw reader of the same topic"),
-            Figure(
+            BenchMeasurement(
+                "\(name)_rate", daemon.rate, "events/s", over: count / raw.wall, "a raw reader of the same topic"),
+            BenchMeasurement(
                 "\(name)_cpu", daemon.cpuSeconds / count * 1e6, "us/event", over: raw.cpu / count * 1e6,
                 "the raw reader"
             ),
-            Figure("\(name)_changes", daemon.changes / count, "events out/event in"),
-            Figure("\(name)_memory", Double(daemon.mostBytes) / 1e6, "MB"),
+            BenchMeasurement("\(name)_changes", daemon.changes / count, "events out/event in"),
+            BenchMeasurement("\(name)_memory", Double(daemon.peakBytes) / 1e6, "MB"),
         ]
     }
 
     /// The results of one daemon run over a topic.
-    private struct Work {
+    private struct RunStats {
         /// Events per second between the first and the last commit, or 0 if there was only one commit.
         var rate = 0.0
         /// The CPU time of the whole process.
         var cpuSeconds = Double.infinity
-        var mostBytes = 0
+        var peakBytes = 0
         /// The number of events that the daemon emitted.
         var changes = 0.0
 
         /// Keeps the best rate, the lowest CPU time and the highest memory use, which may come from different runs.
-        mutating func takeBest(of other: Work) {
+        mutating func keepBest(of other: RunStats) {
             rate = max(rate, other.rate)
             cpuSeconds = min(cpuSeconds, other.cpuSeconds)
-            mostBytes = max(mostBytes, other.mostBytes)
+            peakBytes = max(peakBytes, other.peakBytes)
             changes = other.changes
         }
     }
 
-    private func work(_ topic: String, as name: String) throws(BenchFailure) -> Work {
+    private func runDaemon(_ topic: String, as name: String) throws(BenchFailure) -> RunStats {
         let daemon = try BenchDaemon(topic, as: name, broker)
-        var (first, began) = (0, 0.0)
-        let until = Machine.seconds() + 600
+        var (first, start) = (0, 0.0)
+        let deadline = Machine.seconds() + 600
         while true {
-            let position = try daemon.position()
-            if position > 0 && first == 0 { (first, began) = (position, Machine.seconds()) }
-            if position >= events { break }
-            if Machine.seconds() > until { throw BenchFailure(message: "the daemon did not finish within 600 s") }
+            let committed = try daemon.committedCount()
+            if committed > 0 && first == 0 { (first, start) = (committed, Machine.seconds()) }
+            if committed >= events { break }
+            if Machine.seconds() > deadline { throw BenchFailure(message: "the daemon did not finish within 600 s") }
             Machine.pause(milliseconds: 5)
         }
-        let seconds = Machine.seconds() - began
+        let seconds = Machine.seconds() - start
         let usage = daemon.stop()
-        return Work(
+        return RunStats(
             rate: first < events ? Double(events - first) / seconds : 0, cpuSeconds: usage.cpuSeconds,
-            mostBytes: usage.mostBytes, changes: try daemon.changes())
+            peakBytes: usage.peakBytes, changes: try daemon.emittedEventCount())
     }
 }

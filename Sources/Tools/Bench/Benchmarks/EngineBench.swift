@@ -12,7 +12,7 @@ struct EngineBench {
     private let workload: Workload
     private let engine: Engine
     private let batch = DecodedBatch(capacity: EngineBench.eventsPerBatch)
-    private var sinceSlice = 0
+    private var eventsInSlice = 0
     private var effects = 0
 
     /// Matches the slice size of a worker under load.
@@ -25,7 +25,7 @@ struct EngineBench {
         var loadRate: Double
         /// The number of timed events. `elapsed` is the time they took, in seconds.
         var events: Int
-        var took: (wall: Double, cpu: Double)
+        var elapsed: (wall: Double, cpu: Double)
         var deadlines: Int
         var changes: Int
         /// The growth of resident memory and the size of the state, both in bytes.
@@ -33,21 +33,21 @@ struct EngineBench {
         var state: Int
     }
 
-    static func measure(customers: Int, events: Int) -> [Figure] {
+    static func measure(customers: Int, events: Int) -> [BenchMeasurement] {
         let run = run(customers: customers, events: events)
         // Measure the baseline only after the engine has freed its memory. With a hundred million customers there is no
         // room for a second allocation of that size.
         let reads = randomReads(bytes: run.state, count: run.events)
         return [
-            Figure("engine_customers", run.customers, "customers"),
-            Figure("engine_load_rate", run.loadRate, "events/s"),
-            Figure(
-                "engine_rate", Double(run.events) / run.took.wall, "events/s", over: reads,
+            BenchMeasurement("engine_customers", run.customers, "customers"),
+            BenchMeasurement("engine_load_rate", run.loadRate, "events/s"),
+            BenchMeasurement(
+                "engine_rate", Double(run.events) / run.elapsed.wall, "events/s", over: reads,
                 "random reads of one cache line a second, in as much memory"),
-            Figure("engine_cpu", run.took.cpu / Double(run.events) * 1e9, "ns/event"),
-            Figure("engine_deadlines", Double(run.deadlines), "deadlines"),
-            Figure("engine_changes", Double(run.changes), "changes"),
-            Figure(
+            BenchMeasurement("engine_cpu", run.elapsed.cpu / Double(run.events) * 1e9, "ns/event"),
+            BenchMeasurement("engine_deadlines", Double(run.deadlines), "deadlines"),
+            BenchMeasurement("engine_changes", Double(run.changes), "changes"),
+            BenchMeasurement(
                 "engine_memory", Double(run.resident) / run.customers, "bytes/customer",
                 over: Double(run.state) / run.customers, "what the state takes from the system"),
         ]
@@ -87,48 +87,50 @@ struct EngineBench {
         // Start timing after the very first click. That click allocates the pages for all customers' clicks, which
         // happens only once per shard, and the daemon touches those pages on a background executor.
         let mixed = workload.mixedFrom..<workload.count
-        let clicked = mixed.dropLast().first { !workload.event($0).isPurchase }.map { $0 + 1 } ?? mixed.lowerBound
-        _ = apply(mixed.lowerBound..<clicked)
+        let afterFirstClick =
+            mixed.dropLast().first { !workload.event($0).isPurchase }.map { $0 + 1 } ?? mixed.lowerBound
+        _ = apply(mixed.lowerBound..<afterFirstClick)
         let (firedBefore, effectsBefore) = (engine.firedDeadlines, effects)
-        let took = apply(clicked..<mixed.upperBound)
+        let elapsed = apply(afterFirstClick..<mixed.upperBound)
         return Run(
             customers: Double(engine.customerCount), loadRate: Double(workload.mixedFrom) / loadSeconds,
-            events: mixed.upperBound - clicked, took: took, deadlines: Int(engine.firedDeadlines - firedBefore),
+            events: mixed.upperBound - afterFirstClick, elapsed: elapsed,
+            deadlines: Int(engine.firedDeadlines - firedBefore),
             changes: effects - effectsBefore, resident: resident, state: state)
     }
 
     private mutating func apply(_ numbers: Range<Int>) -> (wall: Double, cpu: Double) {
-        var took = (wall: 0.0, cpu: 0.0)
+        var elapsed = (wall: 0.0, cpu: 0.0)
         var next = numbers.lowerBound
         while next < numbers.upperBound {
             let end = min(next + EngineBench.eventsPerBatch, numbers.upperBound)
             batch.fill(next..<end, of: workload)
             // The daemon does this on a background executor (see `MemoryToucher`).
-            while next >= workload.mixedFrom, let ahead = engine.takeMemoryAhead() { ahead.touch() }
-            let (began, cpuBegan) = (Machine.seconds(), Machine.cpuSeconds)
+            while next >= workload.mixedFrom, let ahead = engine.takePrefaultRequest() { ahead.touch() }
+            let (startTime, cpuStart) = (Machine.seconds(), Machine.cpuSeconds)
             applyBatch()
             if end == numbers.upperBound { endSlice() }
-            took.wall += Machine.seconds() - began
-            took.cpu += Machine.cpuSeconds - cpuBegan
+            elapsed.wall += Machine.seconds() - startTime
+            elapsed.cpu += Machine.cpuSeconds - cpuStart
             next = end
         }
-        return took
+        return elapsed
     }
 
     private mutating func applyBatch() {
-        for place in 0..<min(Engine.lookahead, batch.count) { engine.announce(batch.customer(place)) }
-        for place in 0..<batch.count {
-            if place + Engine.lookahead < batch.count { engine.announce(batch.customer(place + Engine.lookahead)) }
-            guard case .accepted = engine.apply(batch.input(place), at: batch.time(place)) else {
+        for index in 0..<min(Engine.lookahead, batch.count) { engine.announce(batch.customer(index)) }
+        for index in 0..<batch.count {
+            if index + Engine.lookahead < batch.count { engine.announce(batch.customer(index + Engine.lookahead)) }
+            guard case .accepted = engine.apply(batch.input(index), at: batch.time(index)) else {
                 preconditionFailure("the engine rejected a generated event")
             }
-            sinceSlice += 1
-            if sinceSlice == EngineBench.eventsPerSlice { endSlice() }
+            eventsInSlice += 1
+            if eventsInSlice == EngineBench.eventsPerSlice { endSlice() }
         }
     }
 
     private mutating func endSlice() {
-        sinceSlice = 0
+        eventsInSlice = 0
         engine.finishSlice(advancingTo: nil)
         effects += engine.effectCount
         engine.effects.removeAll()
@@ -145,9 +147,9 @@ struct EngineBench {
         memory.initialize(repeating: 1, count: words)
         var sum: UInt64 = 0
         let seconds = Machine.fastest {
-            var dice = SplitMix64(seed: 7)
+            var generator = SplitMix64(seed: 7)
             for _ in 0..<count {
-                sum &+= memory[Int(dice.next().multipliedFullWidth(by: UInt64(words)).high)]
+                sum &+= memory[Int(generator.next().multipliedFullWidth(by: UInt64(words)).high)]
             }
         }
         precondition(sum > 0, "the words that were read must have a positive sum")
@@ -181,9 +183,9 @@ private final class DecodedBatch {
 
     func fill(_ numbers: Range<Int>, of workload: Workload) {
         count = numbers.count
-        for (place, number) in numbers.enumerated() {
+        for (index, number) in numbers.enumerated() {
             let event = workload.event(number)
-            (events + place).initialize(
+            (events + index).initialize(
                 to: Event(
                     customer: DecodedBatch.text(firstCustomer + event.customer, letter: 0x63),
                     event: DecodedBatch.text(number, letter: 0x65), time: event.time,
@@ -192,21 +194,21 @@ private final class DecodedBatch {
     }
 
     @inline(__always)
-    func customer(_ place: Int) -> UnsafeRawBufferPointer {
-        UnsafeRawBufferPointer(start: events + place, count: Workload.idBytes)
+    func customer(_ index: Int) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(start: events + index, count: Workload.idBytes)
     }
 
     @inline(__always)
-    func time(_ place: Int) -> Int64 { events[place].time }
+    func time(_ index: Int) -> Int64 { events[index].time }
 
     @inline(__always)
-    func input(_ place: Int) -> EngineInput {
+    func input(_ index: Int) -> EngineInput {
         let id = UnsafeRawBufferPointer(
-            start: UnsafeRawPointer(events + place) + Workload.idBytes, count: Workload.idBytes)
-        let amount = events[place].amount
+            start: UnsafeRawPointer(events + index) + Workload.idBytes, count: Workload.idBytes)
+        let amount = events[index].amount
         return EngineInput(
-            kind: amount < 0 ? .click : .purchase, customer: customer(place), event: id, order: id,
-            occurredAt: time(place), amount: amount < 0 ? nil : amount)
+            kind: amount < 0 ? .click : .purchase, customer: customer(index), event: id, order: id,
+            occurredAt: time(index), amount: amount < 0 ? nil : amount)
     }
 
     /// Returns an id that consists of a letter and 15 digits.

@@ -15,15 +15,15 @@ struct LatencyBench {
     private let warmUp: Int
     private let timed: Int
     /// Whether a cockpit follows the daemon and is queried once per second.
-    private let isAsked: Bool
+    private let queriesCockpit: Bool
 
     private static let warmUpSeconds = 3
     private static let seconds = 8
-    private static let turns = 3
+    private static let repetitions = 3
 
     /// Times `events` records, or fewer if sending them would take longer than `seconds`.
-    init(rate: Int, events: Int, isAsked: Bool = false, _ broker: BenchBroker) {
-        (self.rate, self.isAsked) = (rate, isAsked)
+    init(rate: Int, events: Int, queriesCockpit: Bool = false, _ broker: BenchBroker) {
+        (self.rate, self.queriesCockpit) = (rate, queriesCockpit)
         self.broker = broker
         timed = min(events, rate * LatencyBench.seconds)
         // Always warm up in full, however few records are timed, because the daemon or the copy is still starting
@@ -31,45 +31,47 @@ struct LatencyBench {
         warmUp = rate * LatencyBench.warmUpSeconds
     }
 
-    func measure() throws(BenchFailure) -> [Figure] {
+    func measure() throws(BenchFailure) -> [BenchMeasurement] {
         // Alternate between the two and take the median of three runs, because a single broker pause can determine the
         // p99 of a run.
-        var (copies, daemons, answers): ([Latencies], [Latencies], [Double]) = ([], [], [])
-        for _ in 0..<LatencyBench.turns {
+        var (copies, daemons, responseTimes): ([Latencies], [Latencies], [Double]) = ([], [], [])
+        for _ in 0..<LatencyBench.repetitions {
             copies.append(try copyLatencies())
-            daemons.append(try daemonLatencies(&answers))
+            daemons.append(try daemonLatencies(&responseTimes))
         }
-        let (copy, daemon) = (Latencies(middleOf: copies), Latencies(middleOf: daemons))
-        if isAsked {
+        let (copy, daemon) = (Latencies(medianOf: copies), Latencies(medianOf: daemons))
+        if queriesCockpit {
             return [
-                Figure("asked_latency_rate", Double(rate), "events/s"),
-                Figure("asked_latency_p50", daemon.p50, "ms", over: copy.p50, "a plain copy beside which nobody asks"),
-                Figure("asked_latency_p99", daemon.p99, "ms", over: copy.p99, "a plain copy beside which nobody asks"),
-                Figure("asked_answers", Double(answers.count), "answers"),
-                Figure("asked_answer_p50", Latencies(answers).p50 * 1_000, "ms"),
+                BenchMeasurement("asked_latency_rate", Double(rate), "events/s"),
+                BenchMeasurement(
+                    "asked_latency_p50", daemon.p50, "ms", over: copy.p50, "a plain copy beside which nobody asks"),
+                BenchMeasurement(
+                    "asked_latency_p99", daemon.p99, "ms", over: copy.p99, "a plain copy beside which nobody asks"),
+                BenchMeasurement("asked_answers", Double(responseTimes.count), "answers"),
+                BenchMeasurement("asked_answer_p50", Latencies(responseTimes).p50 * 1_000, "ms"),
             ]
         }
         return [
-            Figure("latency_rate", Double(rate), "events/s"),
-            Figure("latency_p50", daemon.p50, "ms", over: copy.p50, "a plain transactional copy"),
-            Figure("latency_p99", daemon.p99, "ms", over: copy.p99, "a plain transactional copy"),
-            Figure("latency_copy_p99", copy.p99, "ms"),
+            BenchMeasurement("latency_rate", Double(rate), "events/s"),
+            BenchMeasurement("latency_p50", daemon.p50, "ms", over: copy.p50, "a plain transactional copy"),
+            BenchMeasurement("latency_p99", daemon.p99, "ms", over: copy.p99, "a plain transactional copy"),
+            BenchMeasurement("latency_copy_p99", copy.p99, "ms"),
         ]
     }
 
-    private func daemonLatencies(_ answers: inout [Double]) throws(BenchFailure) -> Latencies {
-        let topic = try BenchDaemon.makeTopic(broker, isStamped: true, ["tier"])
+    private func daemonLatencies(_ responseTimes: inout [Double]) throws(BenchFailure) -> Latencies {
+        let topic = try BenchDaemon.makeTopic(broker, usesLogAppendTime: true, ["tier"])
         let daemon = try BenchDaemon(topic, broker)
-        let cockpit = isAsked ? try AskedCockpit(daemon) : nil
+        let cockpit = queriesCockpit ? try CockpitQueryLoad(daemon) : nil
         let latencies = try run(topic, output: "\(topic).tier")
-        if let cockpit { answers += try cockpit.stop() }
-        _ = try daemon.position()
+        if let cockpit { responseTimes += try cockpit.stop() }
+        _ = try daemon.committedCount()
         _ = daemon.stop()
         return latencies
     }
 
     private func copyLatencies() throws(BenchFailure) -> Latencies {
-        let topic = try BenchDaemon.makeTopic(broker, isStamped: true, ["copy"])
+        let topic = try BenchDaemon.makeTopic(broker, usesLogAppendTime: true, ["copy"])
         let copy = try TransactionalCopy(
             topic, to: "\(topic).copy", partitions: BenchDaemon.partitions, broker.bootstrap)
         copy.start()
@@ -86,11 +88,11 @@ struct LatencyBench {
             Workload(customers: count, mixed: 0), to: topic, partitions: BenchDaemon.partitions, broker.bootstrap,
             compression: "none", linger: 1, times: appended)
         let reader = try RawReader(output, partitions: BenchDaemon.partitions, broker.bootstrap)
-        let sending = Sending(load, count: count, rate: rate)
-        sending.start()
+        let sender = PacedSender(load, count: count, rate: rate)
+        sender.start()
         var (readAt, seen) = ([Double](repeating: 0, count: count), 0)
-        let until = Machine.seconds() + Double(LatencyBench.warmUpSeconds + LatencyBench.seconds) + 120
-        while seen < count || !sending.hasEnded {
+        let deadline = Machine.seconds() + Double(LatencyBench.warmUpSeconds + LatencyBench.seconds) + 120
+        while seen < count || !sender.hasEnded {
             // Keep the timeout short: librdkafka waits for all of it to fill a batch, even if some records have already
             // arrived.
             reader.poll(timeout: 1) { value in
@@ -98,12 +100,12 @@ struct LatencyBench {
                 seen += 1
                 readAt[number] = Machine.seconds(CLOCK_REALTIME) * 1_000
             }
-            if let failure = sending.failure { throw BenchFailure(message: failure) }
-            if Machine.seconds() > until {
+            if let failure = sender.failure { throw BenchFailure(message: failure) }
+            if Machine.seconds() > deadline {
                 throw BenchFailure(message: "timed out after reading \(seen) of \(count) records from \(output)")
             }
         }
-        if let failure = sending.failure { throw BenchFailure(message: failure) }
+        if let failure = sender.failure { throw BenchFailure(message: failure) }
         let milliseconds = (warmUp..<count).map { readAt[$0] - Double(appended.time($0)) }
         guard (warmUp..<count).allSatisfy({ appended.time($0) > 0 && readAt[$0] > 0 }),
             milliseconds.allSatisfy({ $0 >= 0 })
@@ -124,10 +126,10 @@ struct LatencyBench {
         guard let base = value.baseAddress, last >= 0,
             let found = (0...last).first(where: { memcmp(base + $0, key.utf8Start, length) == 0 })
         else { return nil }
-        var (number, at) = (0, found + length)
-        while at < value.count, (0x30...0x39).contains(value[at]) {
-            number = number * 10 + Int(value[at] - 0x30)
-            at += 1
+        var (number, index) = (0, found + length)
+        while index < value.count, (0x30...0x39).contains(value[index]) {
+            number = number * 10 + Int(value[index] - 0x30)
+            index += 1
         }
         return number
     }
@@ -144,7 +146,7 @@ struct Latencies {
     }
 
     /// Takes the median of each percentile over an odd number of runs.
-    init(middleOf runs: [Latencies]) {
+    init(medianOf runs: [Latencies]) {
         p50 = Latencies.quantile(0.5, of: runs.map(\.p50).sorted())
         p99 = Latencies.quantile(0.5, of: runs.map(\.p99).sorted())
     }
@@ -157,11 +159,11 @@ struct Latencies {
 /// Sends records at a steady rate from its own thread.
 ///
 /// It is `Sendable` because only that thread uses `load`.
-private final class Sending: @unchecked Sendable {
+private final class PacedSender: @unchecked Sendable {
     private let load: KafkaLoad
     private let count: Int
     private let rate: Int
-    private let ending = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
+    private let outcome = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
 
     init(_ load: KafkaLoad, count: Int, rate: Int) {
         self.load = load
@@ -169,27 +171,27 @@ private final class Sending: @unchecked Sendable {
         self.rate = rate
     }
 
-    var failure: String? { ending.withLock { $0.failure } }
+    var failure: String? { outcome.withLock { $0.failure } }
 
     /// Whether sending has finished. If there is no `failure`, the brokers have acknowledged every record.
-    var hasEnded: Bool { ending.withLock { $0.hasEnded } }
+    var hasEnded: Bool { outcome.withLock { $0.hasEnded } }
 
     func start() { SystemThread.detached("load") { [self] in send() } }
 
     private func send() {
-        let began = Machine.seconds()
+        let startTime = Machine.seconds()
         var failure: String?
         do throws(BenchFailure) {
             for number in 0..<count {
-                let due = began + Double(number) / Double(rate)
+                let due = startTime + Double(number) / Double(rate)
                 while Machine.seconds() < due {
-                    load.serve()
+                    load.poll()
                     usleep(200)
                 }
                 try load.write(number)
             }
             try load.flush()
         } catch { failure = error.message }
-        ending.withLock { $0 = (true, failure) }
+        outcome.withLock { $0 = (true, failure) }
     }
 }

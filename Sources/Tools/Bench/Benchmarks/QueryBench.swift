@@ -23,7 +23,7 @@ struct QueryBench {
             return EngineBench.filled(customers: to - from, events: events / count, from: from, silentDays: 60)
         }
         stateBytes = engines.reduce(0) { $0 + $1.stateBytes }
-        shards.begin(engines.enumerated().map { RestingShard($1, WorkerRun.version, index: Int32($0)) })
+        shards.start(engines.enumerated().map { StaticShard($1, WorkerRun.version, index: Int32($0)) })
         cockpit = Cockpit(
             shards,
             .init(
@@ -33,19 +33,19 @@ struct QueryBench {
                         let rules = try? version.ruleset()
                     else { return .failure(.init(text: "the benchmark's rules are invalid")) }
                     return .success((version, rules))
-                }, ends: { _ in .failure(.init(text: "the benchmark has no output topics")) }))
+                }, fetchEndOffsets: { _ in .failure(.init(text: "the benchmark has no output topics")) }))
     }
 
-    func measure() throws(BenchFailure) -> [Figure] {
+    func measure() throws(BenchFailure) -> [BenchMeasurement] {
         let read = QueryBench.readTime(bytes: stateBytes)
-        let limit = "reading as much memory once, on one core"
+        let baselineDescription = "reading as much memory once, on one core"
         var rules = WorkerRun.version
         for ladder in rules.ladders.indices where rules.ladders[ladder].name == "tier" {
             rules.ladders[ladder].rungs[0].rule = "orders(90d) >= 4 && average_order(90d) >= 80"
         }
         return [
-            Figure("question_customers", Double(customers), "customers"),
-            Figure(
+            BenchMeasurement("question_customers", Double(customers), "customers"),
+            BenchMeasurement(
                 "question_time",
                 try fastest { number in
                     HTTPRequest(
@@ -54,39 +54,39 @@ struct QueryBench {
                             "where": "tier == \"high_value\" && recency > \(number)", "sort": "-spend(90d)",
                             "sum": "spend(90d)",
                         ])
-                }, "s", over: read, limit),
-            Figure(
+                }, "s", over: read, baselineDescription),
+            BenchMeasurement(
                 "question_count_time",
                 try fastest { HTTPRequest("/v1/count", ["where": "orders(90d) == 4 && recency > \($0)"]) }, "s",
-                over: read, limit),
-            Figure(
+                over: read, baselineDescription),
+            BenchMeasurement(
                 "question_follow_up_time",
                 try fastest { HTTPRequest("/v1/follow-up", ["reason": ["", "falling", "overdue"][$0]]) }, "s",
-                over: read, limit),
-            Figure(
+                over: read, baselineDescription),
+            BenchMeasurement(
                 "question_overview_time",
                 // The first request computes the aggregates for all views, and they are cached afterwards.
-                try took(HTTPRequest("/v1/overview")), "s", over: read, limit),
-            Figure(
+                try responseTime(HTTPRequest("/v1/overview")), "s", over: read, baselineDescription),
+            BenchMeasurement(
                 "question_whatif_time", try fastest { _ in HTTPRequest("/v1/whatif", post: rules.encoded) }, "s",
-                over: read, limit),
+                over: read, baselineDescription),
         ]
     }
 
     /// Returns the time of the fastest of three requests. The requests should differ, because results are cached for a
     /// while.
-    private func fastest(_ question: (Int) -> HTTPRequest) throws(BenchFailure) -> Double {
+    private func fastest(_ request: (Int) -> HTTPRequest) throws(BenchFailure) -> Double {
         var best = Double.infinity
-        for number in 0..<3 { best = min(best, try took(question(number))) }
+        for number in 0..<3 { best = min(best, try responseTime(request(number))) }
         return best
     }
 
-    private func took(_ question: HTTPRequest) throws(BenchFailure) -> Double {
-        let began = Machine.seconds()
-        let answer = cockpit.answer(question)
-        let seconds = Machine.seconds() - began
-        if answer.status != 200 {
-            guard case .whole(let body) = answer.body else {
+    private func responseTime(_ request: HTTPRequest) throws(BenchFailure) -> Double {
+        let start = Machine.seconds()
+        let response = cockpit.handle(request)
+        let seconds = Machine.seconds() - start
+        if response.status != 200 {
+            guard case .whole(let body) = response.body else {
                 preconditionFailure("an error response must not be streamed")
             }
             throw BenchFailure(message: String(decoding: body, as: UTF8.self))

@@ -12,101 +12,104 @@ struct SnapshotBench {
     private let customers: Int
     private let cluster: MemoryCluster
     private let scratch: ScratchStorage
-    private let gaps = Gaps()
+    private let stalls = StallTracker()
 
     /// Enough mixed events that the input never runs out.
-    private static let plenty = 2_000_000_000
+    private static let mixedEventCount = 2_000_000_000
     private static let baselineSeconds = 3.0
 
     init(customers: Int) throws(BenchFailure) {
         self.customers = customers
         scratch = try ScratchStorage()
-        let workload = Workload(customers: customers, mixed: SnapshotBench.plenty)
+        let workload = Workload(customers: customers, mixed: SnapshotBench.mixedEventCount)
         cluster = MemoryCluster(workload, limit: workload.mixedFrom)
     }
 
-    func measure(writing: Bool, restoring: Bool) throws(BenchFailure) -> [Figure] {
-        let run = WorkerRun(cluster, vault: scratch.vault, snapshotEvery: 5_000, probe: gaps.probe)
+    func measure(writing: Bool, restoring: Bool) throws(BenchFailure) -> [BenchMeasurement] {
+        let run = WorkerRun(cluster, storage: scratch.storage, snapshotEvery: 5_000, probe: stalls.probe)
         run.start()
         let workload = cluster.workload
-        try run.wait(for: "the customers to load") { run.position >= workload.mixedFrom }
-        var figures = [Figure("snapshot_customers", Double(customers), "customers")]
-        let stops = writing ? try measureWriting(run, &figures) : nil
+        try run.wait(for: "the customers to load") { run.committedOffset >= workload.mixedFrom }
+        var measurements = [BenchMeasurement("snapshot_customers", Double(customers), "customers")]
+        let writeStalls = writing ? try measureWriting(run, &measurements) : nil
         let stateBytes = SnapshotBench.stateBytes(run)
         try run.stop()
-        if let stops {
-            figures.append(
-                Figure(
-                    "snapshot_longest_stop", stops.longest, "ms", over: try bareStop(within: stops.seconds),
+        if let writeStalls {
+            measurements.append(
+                BenchMeasurement(
+                    "snapshot_longest_stop", writeStalls.longest, "ms",
+                    over: try baselineStall(within: writeStalls.seconds),
                     "that of a thread which only looks at the clock while another packs and writes as much"))
         }
-        if restoring { figures += try measureRestore(stateBytes) }
-        return figures
+        if restoring { measurements += try measureRestore(stateBytes) }
+        return measurements
     }
 
     /// Returns the longest stall while snapshots were being written, in ms, and the length of the observation in
     /// seconds.
     private func measureWriting(
-        _ run: WorkerRun, _ figures: inout [Figure]
+        _ run: WorkerRun, _ measurements: inout [BenchMeasurement]
     ) throws(BenchFailure) -> (longest: Double, seconds: Double) {
         let stateBytes = SnapshotBench.stateBytes(run)
         // The state keeps growing during the measurement, because entries are added.
         let reserve = MemoryReserve(bytes: stateBytes / 2)
         defer { reserve.end() }
-        cluster.arrive(upTo: .max)
+        cluster.makeAvailable(upTo: .max)
         let watch = try watch(run, reserve)
-        cluster.arrive(upTo: run.position)
-        figures += [
-            Figure(
+        cluster.makeAvailable(upTo: run.committedOffset)
+        measurements += [
+            BenchMeasurement(
                 "snapshot_time", watch.snapshotSeconds, "s", over: SnapshotBench.copySeconds(bytes: stateBytes),
                 "a copy of the same state in memory"),
-            Figure(
-                "snapshot_longest_own_stop", watch.disturbed.own, "ms", over: watch.undisturbed.own,
+            BenchMeasurement(
+                "snapshot_longest_own_stop", watch.withSnapshot.cpuTime, "ms", over: watch.withoutSnapshot.cpuTime,
                 "the same while none is written"),
-            Figure(
+            BenchMeasurement(
                 "snapshot_extra_memory", Double(watch.extraBytes) / 1e6, "MB", over: Double(stateBytes) / 1e6,
                 "the state"),
         ]
-        return (watch.disturbed.any, watch.seconds)
+        return (watch.withSnapshot.wall, watch.seconds)
     }
 
     /// Returns the longest stall that the machine itself causes, in ms. A host may take processors away from a virtual
     /// machine while all of them are busy.
-    private func bareStop(within seconds: Double) throws(BenchFailure) -> Double {
+    private func baselineStall(within seconds: Double) throws(BenchFailure) -> Double {
         let newest = try newestSnapshot()
         do throws(SnapshotFailure) {
             var chunks: [[UInt8]] = []
-            try scratch.vault.load(newest) { if chunks.count < SnapshotBench.bareChunks { chunks.append(Array($0)) } }
-            var (file, written) = (try scratch.vault.beginFile(newest), 0)
-            let clock = ClockWatch()
+            try scratch.storage.load(newest) {
+                if chunks.count < SnapshotBench.baselineChunks { chunks.append(Array($0)) }
+            }
+            var (file, written) = (try scratch.storage.beginFile(newest), 0)
+            let clock = ClockPoller()
             defer { clock.end() }
-            let until = Machine.seconds() + seconds
+            let endTime = Machine.seconds() + seconds
             var next = 0
-            while Machine.seconds() < until {
+            while Machine.seconds() < endTime {
                 let chunk = ByteBuffer(capacity: chunks[next].count)
                 chunks[next].withUnsafeBytes { chunk.append(contentsOf: $0) }
                 file.write(chunk)
                 next = (next + 1) % chunks.count
                 written += chunk.count
-                if written > SnapshotBench.bareFileBytes {
+                if written > SnapshotBench.baselineFileBytes {
                     file.drop()
-                    (file, written) = (try scratch.vault.beginFile(newest), 0)
+                    (file, written) = (try scratch.storage.beginFile(newest), 0)
                 }
                 while file.pending > Limits.snapshotBufferBytes { Machine.pause(milliseconds: 1) }
             }
-            let longest = clock.gaps.takeLongest().any
+            let longest = clock.stalls.takeLongest().wall
             if let failure = file.failure { throw failure }
             file.drop()
             return longest
         } catch { throw BenchFailure(message: error.text) }
     }
 
-    private static let bareChunks = 64
+    private static let baselineChunks = 64
     /// The total size of the chunks in one file, before compression.
-    private static let bareFileBytes = 1 << 30
+    private static let baselineFileBytes = 1 << 30
 
     private func newestSnapshot() throws(BenchFailure) -> SnapshotIdentity {
-        guard let newest = scratch.vault.list(group: "bench", shard: 0).usable.first else {
+        guard let newest = scratch.storage.list(group: "bench", shard: 0).usable.first else {
             throw BenchFailure(message: "there is no snapshot to read")
         }
         return newest
@@ -114,9 +117,9 @@ struct SnapshotBench {
 
     private static func stateBytes(_ run: WorkerRun) -> Int { run.worker.status.shards.first?.stateBytes ?? 0 }
 
-    private struct Watch {
+    private struct SnapshotStats {
         /// The longest stalls without and with a snapshot in progress, in ms.
-        var undisturbed, disturbed: (any: Double, own: Double)
+        var withoutSnapshot, withSnapshot: (wall: Double, cpuTime: Double)
         /// How long stalls were observed with snapshots in progress, and how long the last snapshot took.
         var seconds, snapshotSeconds: Double
         /// The peak resident memory, minus the resident memory before the snapshots and the growth of the state since
@@ -124,31 +127,31 @@ struct SnapshotBench {
         var extraBytes: Int
     }
 
-    private func watch(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> Watch {
+    private func watch(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> SnapshotStats {
         // Wait for a snapshot to finish. The pause before the next one is longer than the baseline period, so the
         // baseline fits into it. Then release the memory that the allocator kept from earlier snapshots, so that it
         // does not count towards the baseline.
         let earlier = run.snapshotCount
         try run.wait(for: "a pause between snapshots") { run.snapshotCount > earlier }
-        Machine.giveBackMemory()
-        let until = Machine.seconds() + SnapshotBench.baselineSeconds
-        _ = gaps.takeLongest()
-        try run.wait(for: "mixed events") { Machine.seconds() > until }
-        let undisturbed = gaps.takeLongest()
-        let besidesState = { Machine.residentBytes() - SnapshotBench.stateBytes(run) - reserve.held }
-        let base = besidesState()
+        Machine.releaseFreeMemory()
+        let endTime = Machine.seconds() + SnapshotBench.baselineSeconds
+        _ = stalls.takeLongest()
+        try run.wait(for: "mixed events") { Machine.seconds() > endTime }
+        let withoutSnapshot = stalls.takeLongest()
+        let overheadBytes = { Machine.residentBytes() - SnapshotBench.stateBytes(run) - reserve.held }
+        let base = overheadBytes()
         var peak = base
         let before = run.snapshotCount
         try run.wait(for: "a snapshot under load") {
-            peak = max(peak, besidesState())
+            peak = max(peak, overheadBytes())
             return run.snapshotCount >= before + 2
         }
-        return Watch(
-            undisturbed: undisturbed, disturbed: gaps.takeLongest(), seconds: Machine.seconds() - until,
+        return SnapshotStats(
+            withoutSnapshot: withoutSnapshot, withSnapshot: stalls.takeLongest(), seconds: Machine.seconds() - endTime,
             snapshotSeconds: Double(run.snapshot?.milliseconds ?? 0) / 1e3, extraBytes: peak - base)
     }
 
-    private func measureRestore(_ stateBytes: Int) throws(BenchFailure) -> [Figure] {
+    private func measureRestore(_ stateBytes: Int) throws(BenchFailure) -> [BenchMeasurement] {
         let reserve = MemoryReserve(bytes: stateBytes)
         let seconds = try restoreSeconds()
         reserve.end()
@@ -159,8 +162,8 @@ struct SnapshotBench {
         Machine.pause(milliseconds: SnapshotBench.idleMilliseconds)
         let cold = try restoreSeconds()
         return [
-            Figure("restore_time", seconds, "s", over: reading, "reading and decompressing the same file"),
-            Figure("restore_idle_machine_time", cold, "s", over: touching, "touching as much memory"),
+            BenchMeasurement("restore_time", seconds, "s", over: reading, "reading and decompressing the same file"),
+            BenchMeasurement("restore_idle_machine_time", cold, "s", over: touching, "touching as much memory"),
         ]
     }
 
@@ -170,32 +173,32 @@ struct SnapshotBench {
     /// Returns the time from the start of a worker until it applies its first new record.
     private func restoreSeconds() throws(BenchFailure) -> Double {
         let first = Int64(cluster.limit)
-        let began = Machine.nanoseconds()
-        cluster.arrive(upTo: .max)
-        let moment = Moment(after: first)
-        let run = WorkerRun(cluster, vault: scratch.vault, probe: moment.probe)
+        let startTime = Machine.nanoseconds()
+        cluster.makeAvailable(upTo: .max)
+        let timer = FirstRecordTimer(after: first)
+        let run = WorkerRun(cluster, storage: scratch.storage, probe: timer.probe)
         run.start()
-        try run.wait(for: "the first event after the restore") { moment.at != nil }
-        let seconds = Double((moment.at ?? began) - began) / 1e9
-        cluster.arrive(upTo: run.position)
+        try run.wait(for: "the first event after the restore") { timer.time != nil }
+        let seconds = Double((timer.time ?? startTime) - startTime) / 1e9
+        cluster.makeAvailable(upTo: run.committedOffset)
         try run.stop()
         return seconds
     }
 
     private static func touchSeconds(bytes: Int) -> Double {
-        let began = Machine.seconds()
+        let startTime = Machine.seconds()
         let reserve = MemoryReserve(bytes: bytes)
         defer { reserve.end() }
-        return Machine.seconds() - began
+        return Machine.seconds() - startTime
     }
 
     private func readSeconds() throws(BenchFailure) -> Double {
         let newest = try newestSnapshot()
-        let began = Machine.seconds()
-        do throws(SnapshotFailure) { try scratch.vault.load(newest) { _ in } } catch {
+        let startTime = Machine.seconds()
+        do throws(SnapshotFailure) { try scratch.storage.load(newest) { _ in } } catch {
             throw BenchFailure(message: error.text)
         }
-        return Machine.seconds() - began
+        return Machine.seconds() - startTime
     }
 
     private static func copySeconds(bytes: Int) -> Double {
@@ -216,18 +219,18 @@ struct SnapshotBench {
 
 /// Tracks the longest gap between two records that a worker applies, and the most CPU time that its thread used in any
 /// one gap.
-final class Gaps: Sendable {
+final class StallTracker: Sendable {
     private let last = Atomic<Int64>(0)
     private let longest = Atomic<Int64>(0)
-    private let longestOwn = Atomic<Int64>(0)
+    private let longestCPUTime = Atomic<Int64>(0)
     /// The thread's CPU time at the last sample, in ns.
     private let cpu = Atomic<Int64>(0)
 
     /// Reading the CPU time costs a system call, so it is sampled only every `sampleInterval` records and after a gap
     /// longer than `stallThreshold` ns. The CPU time of a stall can therefore include that of up to `sampleInterval`
     /// records.
-    private static let every: Int64 = 64
-    private static let stop: Int64 = 1_000_000
+    private static let sampleInterval: Int64 = 64
+    private static let stallThreshold: Int64 = 1_000_000
 
     /// Only the worker's thread may call the probe.
     var probe: RecordProbe {
@@ -236,11 +239,11 @@ final class Gaps: Sendable {
             let before = last.exchange(now, ordering: .relaxed)
             let gap = before == 0 ? 0 : now - before
             if gap > longest.load(ordering: .relaxed) { longest.store(gap, ordering: .relaxed) }
-            if gap > Gaps.stop || number % Gaps.every == 0 {
+            if gap > StallTracker.stallThreshold || number % StallTracker.sampleInterval == 0 {
                 let cpuNow = Int64(Machine.cpuSeconds * 1e9)
-                let own = cpuNow - cpu.exchange(cpuNow, ordering: .relaxed)
-                if gap > Gaps.stop && own > longestOwn.load(ordering: .relaxed) {
-                    longestOwn.store(own, ordering: .relaxed)
+                let cpuTime = cpuNow - cpu.exchange(cpuNow, ordering: .relaxed)
+                if gap > StallTracker.stallThreshold && cpuTime > longestCPUTime.load(ordering: .relaxed) {
+                    longestCPUTime.store(cpuTime, ordering: .relaxed)
                 }
             }
         }
@@ -248,43 +251,43 @@ final class Gaps: Sendable {
 
     /// Returns the longest gaps in ms and resets them. `wall` is elapsed time. `cpuTime` is CPU time, and covers only
     /// stalls longer than 1 ms.
-    func takeLongest() -> (any: Double, own: Double) {
+    func takeLongest() -> (wall: Double, cpuTime: Double) {
         (
             Double(longest.exchange(0, ordering: .relaxed)) / 1e6,
-            Double(longestOwn.exchange(0, ordering: .relaxed)) / 1e6
+            Double(longestCPUTime.exchange(0, ordering: .relaxed)) / 1e6
         )
     }
 }
 
 /// A thread that does nothing but read the clock until it is stopped.
-private final class ClockWatch {
-    let gaps: Gaps
-    private let ends: Ending
+private final class ClockPoller {
+    let stalls: StallTracker
+    private let stopFlag: StopFlag
     private let thread: SystemThread
 
-    private final class Ending: Sendable { let isAskedFor = Atomic(false) }
+    private final class StopFlag: Sendable { let isSet = Atomic(false) }
 
     init() {
-        let (gaps, ends) = (Gaps(), Ending())
-        (self.gaps, self.ends) = (gaps, ends)
+        let (stalls, stopFlag) = (StallTracker(), StopFlag())
+        (self.stalls, self.stopFlag) = (stalls, stopFlag)
         thread = SystemThread("clock") {
-            let look = gaps.probe
+            let sample = stalls.probe
             var number: Int64 = 0
-            while !ends.isAskedFor.load(ordering: .relaxed) {
-                look(number)
+            while !stopFlag.isSet.load(ordering: .relaxed) {
+                sample(number)
                 number += 1
             }
         }
     }
 
     func end() {
-        ends.isAskedFor.store(true, ordering: .relaxed)
+        stopFlag.isSet.store(true, ordering: .relaxed)
         thread.join()
     }
 }
 
 /// Records when the first record with a number of at least `first` was applied.
-private final class Moment: Sendable {
+private final class FirstRecordTimer: Sendable {
     private let first: Int64
     private let seen = Atomic<Int64>(0)
 
@@ -299,8 +302,8 @@ private final class Moment: Sendable {
     }
 
     /// The time in ns, or nil if no such record has been applied yet.
-    var at: Int64? {
-        let at = seen.load(ordering: .acquiring)
-        return at == 0 ? nil : at
+    var time: Int64? {
+        let time = seen.load(ordering: .acquiring)
+        return time == 0 ? nil : time
     }
 }

@@ -12,19 +12,19 @@ struct WorkersBench {
         self.events = events
     }
 
-    func measure() throws(BenchFailure) -> [Figure] {
+    func measure() throws(BenchFailure) -> [BenchMeasurement] {
         var (one, two) = (try run(workers: 1), try run(workers: 2))
         // Keep the better of two runs. Interference only ever slows a run down, and the first run of a process uses
         // memory that has never been touched.
-        let (again, twoAgain) = (try run(workers: 1), try run(workers: 2))
-        if again.rate > one.rate { one = again }
+        let (oneAgain, twoAgain) = (try run(workers: 1), try run(workers: 2))
+        if oneAgain.rate > one.rate { one = oneAgain }
         if twoAgain.rate > two.rate { two = twoAgain }
         return [
-            Figure("workers_1_rate", one.rate, "events/s"),
-            Figure("workers_1_cores", one.cpu * one.rate / 1e9, "cores"),
-            Figure("workers_1_cpu", one.cpu, "ns/event"),
-            Figure("workers_2_rate", two.rate, "events/s", over: one.rate, "one worker"),
-            Figure("workers_2_cpu", two.cpu, "ns/event", over: one.cpu, "one worker"),
+            BenchMeasurement("workers_1_rate", one.rate, "events/s"),
+            BenchMeasurement("workers_1_cores", one.cpu * one.rate / 1e9, "cores"),
+            BenchMeasurement("workers_1_cpu", one.cpu, "ns/event"),
+            BenchMeasurement("workers_2_rate", two.rate, "events/s", over: one.rate, "one worker"),
+            BenchMeasurement("workers_2_cpu", two.cpu, "ns/event", over: one.cpu, "one worker"),
         ]
     }
 
@@ -39,13 +39,13 @@ struct WorkersBench {
         let workload = Workload(customers: customers, mixed: 2 * events)
         let from = workload.mixedFrom + events
         let cluster = MemoryCluster(workload, limit: from, prepared: from..<workload.count)
-        let runs = (0..<workers).map { WorkerRun(cluster, number: $0, vault: scratch.vault) }
+        let runs = (0..<workers).map { WorkerRun(cluster, number: $0, storage: scratch.storage) }
         for run in runs { run.start() }
-        for run in runs { try run.wait(for: "the customers to load") { run.position >= from } }
-        let (began, cpuBegan) = (Machine.seconds(), Machine.processCPUSeconds)
-        cluster.arrive(upTo: workload.count)
-        for run in runs { try run.wait(for: "the events to be applied") { run.position >= workload.count } }
-        let (seconds, cpu) = (Machine.seconds() - began, Machine.processCPUSeconds - cpuBegan)
+        for run in runs { try run.wait(for: "the customers to load") { run.committedOffset >= from } }
+        let (startTime, cpuStart) = (Machine.seconds(), Machine.processCPUSeconds)
+        cluster.makeAvailable(upTo: workload.count)
+        for run in runs { try run.wait(for: "the events to be applied") { run.committedOffset >= workload.count } }
+        let (seconds, cpu) = (Machine.seconds() - startTime, Machine.processCPUSeconds - cpuStart)
         for run in runs { try run.stop() }
         let count = Double(workers * events)
         return (count / seconds, cpu / count * 1e9)

@@ -11,7 +11,7 @@ final class BenchBroker {
     let folder: ScratchFolder
     private let process: ChildProcess?
     /// The name prefixes of all topics that were created for the benchmark.
-    var topics: [String] = []
+    var topicPrefixes: [String] = []
 
     /// Uses the broker at `bootstrap`, or starts one from `KAFKA_HOME` if `bootstrap` is nil.
     init(bootstrap: String?) throws(BenchFailure) {
@@ -50,7 +50,7 @@ final class BenchBroker {
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(ClientOptions(bootstrap: bootstrap, group: "rfmd-bench", instance: "bench"))
             defer { admin.close() }
-            try admin.delete(try admin.topics().keys.filter { name in topics.contains { name.hasPrefix($0) } })
+            try admin.delete(try admin.topics().keys.filter { name in topicPrefixes.contains { name.hasPrefix($0) } })
         } catch {}
     }
 

@@ -12,7 +12,7 @@ final class BenchDaemon {
     let configuration: String
     /// The socket on which a cockpit with this configuration listens.
     let socket: String
-    private let positions: GroupPositions
+    private let offsets: GroupOffsets
 
     /// Starts a daemon with one worker that processes `topic` exactly once. `name` is its consumer group and the prefix
     /// of its output topics, and defaults to the topic's name.
@@ -23,20 +23,22 @@ final class BenchDaemon {
         try BenchBroker.write(BenchDaemon.yaml(topic, name, broker, socket), to: configuration)
         log = "\(broker.folder.path)/\(name).log"
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
-        positions = try GroupPositions(
+        offsets = try GroupOffsets(
             broker.bootstrap, group: name, topic: topic, partitions: BenchDaemon.partitions)
     }
 
     /// Returns the sum of the committed offsets. Throws if the daemon has exited.
-    func position() throws(BenchFailure) -> Int {
-        if process.ended() != nil { throw BenchFailure(message: "the daemon exited: \(BenchBroker.lastLine(of: log))") }
-        return positions.sum()
+    func committedCount() throws(BenchFailure) -> Int {
+        if process.pollExit() != nil {
+            throw BenchFailure(message: "the daemon exited: \(BenchBroker.lastLine(of: log))")
+        }
+        return offsets.sum()
     }
 
     func stop() -> ChildProcess.Usage { process.wait(after: SIGTERM) }
 
     /// Returns the number of emitted events, which the daemon logs when it stops.
-    func changes() throws(BenchFailure) -> Double {
+    func emittedEventCount() throws(BenchFailure) -> Double {
         let last = BenchBroker.lastLine(of: log)
         let word = last.split(separator: " ").first { $0.hasPrefix("events=") }
         guard let number = word.flatMap({ Double($0.dropFirst("events=".count)) }) else {
@@ -49,26 +51,26 @@ final class BenchDaemon {
     /// the broker sets the timestamps of the input records. Retries for 60 s, because a broker does not respond while
     /// it is starting.
     static func makeTopic(
-        _ broker: BenchBroker, isStamped: Bool = false, _ more: [String] = []
+        _ broker: BenchBroker, usesLogAppendTime: Bool = false, _ suffixes: [String] = []
     ) throws(BenchFailure) -> String {
         let topic = "rfmd-bench-\(UInt32.random(in: 0 ... .max))"
-        broker.topics.append(topic)
-        let until = Machine.seconds() + 60
+        broker.topicPrefixes.append(topic)
+        let deadline = Machine.seconds() + 60
         while true {
             do throws(TransportFailure) {
                 let admin = try KafkaAdmin(
                     ClientOptions(bootstrap: broker.bootstrap, group: "rfmd-bench", instance: "bench"))
                 defer { admin.close() }
                 try admin.create(
-                    ([topic] + more.map { "\(topic).\($0)" }).map {
+                    ([topic] + suffixes.map { "\(topic).\($0)" }).map {
                         TopicSpecification(
                             name: $0, partitions: Int32(partitions),
-                            configuration: isStamped && $0 == topic
+                            configuration: usesLogAppendTime && $0 == topic
                                 ? [("message.timestamp.type", "LogAppendTime")] : [])
                     })
                 return topic
             } catch {
-                if Machine.seconds() > until { throw BenchFailure(message: "\(broker.bootstrap): \(error.text)") }
+                if Machine.seconds() > deadline { throw BenchFailure(message: "\(broker.bootstrap): \(error.text)") }
                 Machine.pause(milliseconds: 200)
             }
         }

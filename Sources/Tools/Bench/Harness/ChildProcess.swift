@@ -3,12 +3,12 @@ import Glibc
 
 final class ChildProcess {
     let pid: pid_t
-    private var isOver = false
+    private var hasExited = false
 
     /// The resource usage and exit status of a process that has exited.
     struct Usage {
         var cpuSeconds: Double
-        var mostBytes: Int
+        var peakBytes: Int
         var status: Int32
     }
 
@@ -34,7 +34,9 @@ final class ChildProcess {
             !environment.keys.contains { variable.hasPrefix($0 + "=") }
         }
         variables += environment.map { "\($0.key)=\($0.value)" }
-        let (argumentList, variableList) = (ChildProcess.list([path] + arguments), ChildProcess.list(variables))
+        let (argumentList, variableList) = (
+            ChildProcess.cStringArray([path] + arguments), ChildProcess.cStringArray(variables)
+        )
         defer { for text in argumentList + variableList { free(text) } }
         var pid: pid_t = 0
         let error = posix_spawn(&pid, path, &actions, &attributes, argumentList, variableList)
@@ -43,7 +45,7 @@ final class ChildProcess {
     }
 
     deinit {
-        if isOver { return }
+        if hasExited { return }
         kill(pid, SIGKILL)
         waitpid(pid, nil, 0)
     }
@@ -54,19 +56,19 @@ final class ChildProcess {
         var status: Int32 = 0
         var usage = rusage()
         while wait4(pid, &status, 0, &usage) < 0 && errno == EINTR {}
-        isOver = true
+        hasExited = true
         return Usage(
-            cpuSeconds: ChildProcess.cpuSeconds(usage), mostBytes: usage.ru_maxrss << 10, status: status)
+            cpuSeconds: ChildProcess.cpuSeconds(usage), peakBytes: usage.ru_maxrss << 10, status: status)
     }
 
     /// Returns the usage if the process has exited, or nil if it is still running.
-    func ended() -> Usage? {
+    func pollExit() -> Usage? {
         var status: Int32 = 0
         var usage = rusage()
         guard wait4(pid, &status, WNOHANG, &usage) == pid else { return nil }
-        isOver = true
+        hasExited = true
         return Usage(
-            cpuSeconds: ChildProcess.cpuSeconds(usage), mostBytes: usage.ru_maxrss << 10, status: status)
+            cpuSeconds: ChildProcess.cpuSeconds(usage), peakBytes: usage.ru_maxrss << 10, status: status)
     }
 
     static func cpuSeconds(_ usage: rusage) -> Double {
@@ -74,14 +76,16 @@ final class ChildProcess {
             + Double(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6
     }
 
-    private static func list(_ texts: [String]) -> [UnsafeMutablePointer<CChar>?] { texts.map { strdup($0) } + [nil] }
+    private static func cStringArray(_ strings: [String]) -> [UnsafeMutablePointer<CChar>?] {
+        strings.map { strdup($0) } + [nil]
+    }
 
     private static func environment() -> [String] {
         var variables: [String] = []
-        var at = environ
-        while let variable = at.pointee {
+        var cursor = environ
+        while let variable = cursor.pointee {
             variables.append(String(cString: variable))
-            at += 1
+            cursor += 1
         }
         return variables
     }

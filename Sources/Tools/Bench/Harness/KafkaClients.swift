@@ -61,7 +61,7 @@ final class KafkaLoad {
             [
                 ("bootstrap.servers", bootstrap), ("compression.codec", compression), ("linger.ms", String(linger)),
                 ("acks", "1"), ("batch.size", "1000000"), ("queue.buffering.max.messages", "500000"),
-            ], prepare: { times?.listen($0) })
+            ], prepare: { times?.installDeliveryCallback($0) })
         self.topic = rd_kafka_topic_new(client.pointer, topic, nil)
     }
 
@@ -78,7 +78,7 @@ final class KafkaLoad {
             let error = rfmd_produce_to(
                 client.pointer, topic, Int32(event.customer % partitions), RD_KAFKA_MSG_F_COPY,
                 record + RecordWriter.idRange.lowerBound, Workload.idBytes, record, Workload.recordBytes, nil, 0,
-                AppendTimes.mark(number))
+                AppendTimes.opaquePointer(number))
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             guard error == RD_KAFKA_RESP_ERR__QUEUE_FULL else {
                 throw BenchFailure(message: "writing \(name): \(String(cString: rd_kafka_err2str(error)))")
@@ -88,7 +88,7 @@ final class KafkaLoad {
     }
 
     /// Processes pending delivery reports.
-    func serve() { rd_kafka_poll(client.pointer, 0) }
+    func poll() { rd_kafka_poll(client.pointer, 0) }
 
     /// Waits until all records have been delivered.
     func flush() throws(BenchFailure) {
@@ -115,9 +115,11 @@ final class AppendTimes: @unchecked Sendable {
     func time(_ number: Int) -> Int64 { times[number] }
 
     /// Returns the opaque pointer that identifies a record in its delivery report.
-    static func mark(_ number: Int) -> UnsafeMutableRawPointer? { UnsafeMutableRawPointer(bitPattern: number + 1) }
+    static func opaquePointer(_ number: Int) -> UnsafeMutableRawPointer? {
+        UnsafeMutableRawPointer(bitPattern: number + 1)
+    }
 
-    fileprivate func listen(_ configuration: OpaquePointer) {
+    fileprivate func installDeliveryCallback(_ configuration: OpaquePointer) {
         rd_kafka_conf_set_opaque(configuration, Unmanaged.passUnretained(self).toOpaque())
         rd_kafka_conf_set_dr_msg_cb(configuration) { _, message, opaque in
             guard let message, let opaque, message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR else { return }
@@ -134,8 +136,9 @@ final class AppendTimes: @unchecked Sendable {
 final class RawReader {
     private let client: KafkaClient
     private let queue: OpaquePointer?
-    private static let most = 1_000
-    private let messages = UnsafeMutablePointer<UnsafeMutablePointer<rd_kafka_message_t>?>.allocate(capacity: most)
+    private static let maxBatchSize = 1_000
+    private let messages = UnsafeMutablePointer<UnsafeMutablePointer<rd_kafka_message_t>?>.allocate(
+        capacity: maxBatchSize)
 
     /// Reads every partition from the beginning.
     init(_ topic: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
@@ -144,7 +147,7 @@ final class RawReader {
             [
                 ("bootstrap.servers", bootstrap), ("group.id", "\(topic)-raw"), ("enable.auto.commit", "false"),
                 ("isolation.level", "read_committed"),
-            ] + FetchAhead.soonAgain)
+            ] + PrefetchLimits.queueBackoffProperties)
         let list = rd_kafka_topic_partition_list_new(Int32(partitions))
         defer { rd_kafka_topic_partition_list_destroy(list) }
         for partition in 0..<Int32(partitions) {
@@ -161,7 +164,7 @@ final class RawReader {
 
     /// Calls `body` with each value of one batch. Waits until the batch is full or `timeout` ms have passed.
     func poll(timeout: Int32, _ body: (UnsafeRawBufferPointer) -> Void) {
-        let count = rd_kafka_consume_batch_queue(queue, timeout, messages, RawReader.most)
+        let count = rd_kafka_consume_batch_queue(queue, timeout, messages, RawReader.maxBatchSize)
         for index in 0..<max(0, count) {
             guard let message = messages[index] else { continue }
             if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR {
@@ -178,23 +181,23 @@ final class RawReader {
     ) {
         let cpuBefore = Machine.processCPUSeconds
         let reader = try RawReader(topic, partitions: partitions, bootstrap)
-        var (read, bytes, began) = (0, 0, 0.0)
-        let until = Machine.seconds() + 300
+        var (read, bytes, start) = (0, 0, 0.0)
+        let deadline = Machine.seconds() + 300
         while read < count {
             reader.poll(timeout: 200) { value in
-                if read == 0 { began = Machine.seconds() }
+                if read == 0 { start = Machine.seconds() }
                 read += 1
                 bytes += value.count
             }
-            if Machine.seconds() > until { throw BenchFailure(message: "\(topic) could not be read in 300 s") }
+            if Machine.seconds() > deadline { throw BenchFailure(message: "\(topic) could not be read in 300 s") }
         }
         precondition(bytes > 0, "the records that were read must not be empty")
-        return (Machine.seconds() - began, Machine.processCPUSeconds - cpuBefore)
+        return (Machine.seconds() - start, Machine.processCPUSeconds - cpuBefore)
     }
 }
 
 /// Reads a consumer group's committed offsets without joining the group.
-final class GroupPositions {
+final class GroupOffsets {
     private let client: KafkaClient
     private let topic: String
     private let partitions: Int32

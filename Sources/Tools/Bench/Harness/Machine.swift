@@ -33,7 +33,7 @@ enum Machine {
     }
 
     /// Returns the allocator's free memory to the system, so that it does not count as used.
-    static func giveBackMemory() { rfmd_give_back() }
+    static func releaseFreeMemory() { rfmd_give_back() }
 
     static func pause(milliseconds: UInt32) { usleep(milliseconds * 1_000) }
 
@@ -41,9 +41,9 @@ enum Machine {
     static func fastest(_ body: () -> Void) -> Double {
         var best = Double.infinity
         for _ in 0..<3 {
-            let began = seconds()
+            let start = seconds()
             body()
-            best = min(best, seconds() - began)
+            best = min(best, seconds() - start)
         }
         return best
     }

@@ -33,7 +33,7 @@ final class MemoryCluster: Sendable {
     }
 
     /// Makes the records below `limit` available.
-    func arrive(upTo limit: Int) { committed.withLock { $0.limit = limit } }
+    func makeAvailable(upTo limit: Int) { committed.withLock { $0.limit = limit } }
 
     var limit: Int { committed.withLock { $0.limit } }
 
@@ -46,7 +46,7 @@ final class MemoryCluster: Sendable {
     }
 
     /// A record from a transaction that the cluster stores.
-    struct Kept {
+    struct RetainedRecord {
         var partition: TopicPartition
         var key: [UInt8]?
         var value: [UInt8]?
@@ -54,11 +54,11 @@ final class MemoryCluster: Sendable {
     }
 
     /// Returns the records of `run` that recovery reads, which are those for the journal and versions topics.
-    static func kept(_ run: MessageRun) -> [Kept] {
+    static func retainedRecords(_ run: MessageRun) -> [RetainedRecord] {
         run.messages.compactMap { message in
             let topic = run.topics[message.topic]
             guard topic == outputs.journal || topic == outputs.versions else { return nil }
-            return Kept(
+            return RetainedRecord(
                 partition: TopicPartition(topic: topic, partition: message.partition),
                 key: message.key.map { [UInt8](run.bytes[$0]) }, value: message.value.map { [UInt8](run.bytes[$0]) },
                 isTracked: message.isTracked)
@@ -66,14 +66,14 @@ final class MemoryCluster: Sendable {
     }
 
     /// Stores the records and the input offsets, and returns the offsets of the tracked records.
-    func commit(_ records: [Kept], _ inputs: InputPositions) -> [Int64] {
+    func commit(_ records: [RetainedRecord], _ inputs: InputOffsets) -> [Int64] {
         committed.withLock { committed in
             var offsets: [Int64] = []
             for record in records {
                 if record.isTracked { offsets.append(Int64(committed.records[record.partition]?.count ?? 0)) }
                 committed.records[record.partition, default: []].append((record.key, record.value))
             }
-            for (partition, position) in inputs.positions { committed.positions[partition] = position }
+            for (partition, position) in inputs.offsets { committed.positions[partition] = position }
             return offsets
         }
     }
@@ -110,20 +110,20 @@ final class MemorySource: RecordSource {
     private let writer = RecordWriter()
     private var isAssigned = false
     private var position: Int64 = 0
-    private let woken = Woken()
+    private let woken = WakeFlag()
 
-    private final class Woken: Sendable {
+    private final class WakeFlag: Sendable {
         let flag = Atomic<Bool>(false)
     }
 
     /// The maximum number of records that one `take` returns.
-    private static let most = 4_096
+    private static let maxRecordsPerTake = 4_096
 
     /// The records of one `take`. Their memory is reused once the last of them is released. `bytes` is nil for
     /// pregenerated records, which stay in memory.
     private struct Chunk {
         let bytes: UnsafeMutableRawPointer?
-        var left: Int
+        var remaining: Int
     }
 
     /// Records are released in the order in which they were taken.
@@ -153,10 +153,10 @@ final class MemorySource: RecordSource {
     func close() { unassign() }
 
     func wait(timeout: Int32) {
-        var left = Int(timeout) * 5
-        while left > 0 && position >= cluster.limit && !woken.flag.exchange(false, ordering: .acquiring) {
+        var remaining = Int(timeout) * 5
+        while remaining > 0 && position >= cluster.limit && !woken.flag.exchange(false, ordering: .acquiring) {
             usleep(200)
-            left -= 1
+            remaining -= 1
         }
     }
 
@@ -165,13 +165,13 @@ final class MemorySource: RecordSource {
     }
 
     func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) -> Int64? {
-        var count = min(limit, cluster.limit - Int(position), MemorySource.most)
+        var count = min(limit, cluster.limit - Int(position), MemorySource.maxRecordsPerTake)
         if count <= 0 { return position }
         let first = Int(position)
         if let prepared = cluster.prepared {
             if prepared.numbers.contains(first) {
                 count = min(count, prepared.numbers.upperBound - first)
-                chunks.append(Chunk(bytes: nil, left: count))
+                chunks.append(Chunk(bytes: nil, remaining: count))
                 for number in first..<first + count { add(number, prepared.record(number), to: &records) }
                 return nil
             }
@@ -179,8 +179,9 @@ final class MemorySource: RecordSource {
         }
         let bytes =
             spare.popLast()
-            ?? UnsafeMutableRawPointer.allocate(byteCount: MemorySource.most * Workload.recordBytes, alignment: 64)
-        chunks.append(Chunk(bytes: bytes, left: count))
+            ?? UnsafeMutableRawPointer.allocate(
+                byteCount: MemorySource.maxRecordsPerTake * Workload.recordBytes, alignment: 64)
+        chunks.append(Chunk(bytes: bytes, remaining: count))
         for index in 0..<count {
             let record = bytes + index * Workload.recordBytes
             writer.write(cluster.workload.event(first + index), number: first + index, to: record)
@@ -201,10 +202,10 @@ final class MemorySource: RecordSource {
     func release(_ records: ArraySlice<RawRecord>) {
         var released = records.count
         while released > 0 {
-            let count = min(released, chunks[0].left)
-            chunks[0].left -= count
+            let count = min(released, chunks[0].remaining)
+            chunks[0].remaining -= count
             released -= count
-            if chunks[0].left == 0, let bytes = chunks.removeFirst().bytes { spare.append(bytes) }
+            if chunks[0].remaining == 0, let bytes = chunks.removeFirst().bytes { spare.append(bytes) }
         }
     }
 
@@ -213,28 +214,28 @@ final class MemorySource: RecordSource {
         return []
     }
 
-    func end(of partition: TopicPartition) -> EndAnswer? { nil }
+    func endOffset(of partition: TopicPartition) -> EndOffsetSample? { nil }
 
-    func committed(_ partitions: [TopicPartition]) -> [TopicPartition: Int64] { cluster.positions(partitions) }
+    func committedOffsets(_ partitions: [TopicPartition]) -> [TopicPartition: Int64] { cluster.positions(partitions) }
 }
 
 final class MemorySink: TransactionSink {
     private let cluster: MemoryCluster
 
-    private var records: [MemoryCluster.Kept] = []
+    private var records: [MemoryCluster.RetainedRecord] = []
 
     init(_ cluster: MemoryCluster) { self.cluster = cluster }
 
     func initialize(cancelled: @escaping () -> Bool) {}
-    func produce(_ run: MessageRun) { records += MemoryCluster.kept(run) }
-    func commit(_ inputs: InputPositions) -> CommitOutcome {
+    func produce(_ run: MessageRun) { records += MemoryCluster.retainedRecords(run) }
+    func commit(_ inputs: InputOffsets) -> CommitOutcome {
         defer { records = [] }
         return .committed(offsets: cluster.commit(records, inputs))
     }
-    func abort(_ inputs: InputPositions) { records = [] }
-    func rest() {}
+    func abort(_ inputs: InputOffsets) { records = [] }
+    func waitForMarkers() {}
 
-    func serve() {}
+    func serveCallbacks() {}
     func close() {}
 }
 

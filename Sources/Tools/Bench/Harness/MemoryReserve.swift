@@ -15,20 +15,22 @@ final class MemoryReserve {
     private let thread: SystemThread
 
     private final class State: Sendable {
-        let stops = Atomic<Bool>(false)
+        let stopRequested = Atomic<Bool>(false)
         let held: Atomic<Int>
 
         init(_ bytes: Int) { held = Atomic(bytes) }
     }
 
     init(bytes: Int) {
-        let whole = MemoryReserve.pages(bytes + MemoryReserve.lead)
-        guard let pages = rfmd_pages(whole, 0) else { preconditionFailure("out of memory") }
-        for at in stride(from: 0, to: whole, by: 4_096) { pages.storeBytes(of: 1, toByteOffset: at, as: UInt8.self) }
+        let totalBytes = MemoryReserve.pages(bytes + MemoryReserve.lead)
+        guard let pages = rfmd_pages(totalBytes, 0) else { preconditionFailure("out of memory") }
+        for offset in stride(from: 0, to: totalBytes, by: 4_096) {
+            pages.storeBytes(of: 1, toByteOffset: offset, as: UInt8.self)
+        }
         let start = UInt(bitPattern: pages)
-        let state = State(whole)
+        let state = State(totalBytes)
         self.state = state
-        thread = SystemThread("reserve") { MemoryReserve.letGo(start, whole, state) }
+        thread = SystemThread("reserve") { MemoryReserve.releaseGradually(start, totalBytes, state) }
     }
 
     /// The number of bytes that are still reserved.
@@ -39,20 +41,20 @@ final class MemoryReserve {
 
     /// Releases the rest of the reserve.
     func end() {
-        state.stops.store(true, ordering: .relaxed)
+        state.stopRequested.store(true, ordering: .relaxed)
         thread.join()
     }
 
-    private static func letGo(_ start: UInt, _ bytes: Int, _ state: State) {
+    private static func releaseGradually(_ start: UInt, _ bytes: Int, _ state: State) {
         let base = Machine.residentBytes() - bytes
-        var gone = 0
-        while gone < bytes {
-            let grown = Machine.residentBytes() - (bytes - gone) - base
-            let wanted = state.stops.load(ordering: .relaxed) ? bytes : min(bytes, pages(grown + lead))
-            if wanted > gone {
-                rfmd_pages_empty(UnsafeMutableRawPointer(bitPattern: start + UInt(gone)), wanted - gone)
-                gone = wanted
-                state.held.store(bytes - gone, ordering: .relaxed)
+        var released = 0
+        while released < bytes {
+            let grown = Machine.residentBytes() - (bytes - released) - base
+            let wanted = state.stopRequested.load(ordering: .relaxed) ? bytes : min(bytes, pages(grown + lead))
+            if wanted > released {
+                rfmd_pages_empty(UnsafeMutableRawPointer(bitPattern: start + UInt(released)), wanted - released)
+                released = wanted
+                state.held.store(bytes - released, ordering: .relaxed)
             }
             Machine.pause(milliseconds: 2)
         }

@@ -14,9 +14,9 @@ final class TransactionalCopy: @unchecked Sendable {
     private let producer: KafkaClient
     private let output: String
     private let partitions: Int
-    private let stops = Atomic(false)
-    private let ending = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
-    private static let most = 10_000
+    private let stopRequested = Atomic(false)
+    private let outcome = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
+    private static let maxBatchSize = 10_000
 
     init(_ topic: String, to output: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
         self.output = output
@@ -26,7 +26,7 @@ final class TransactionalCopy: @unchecked Sendable {
             [
                 ("bootstrap.servers", bootstrap), ("group.id", "\(topic)-copy"), ("enable.auto.commit", "false"),
                 ("isolation.level", "read_committed"), ("auto.offset.reset", "earliest"),
-            ] + FetchAhead.soonAgain)
+            ] + PrefetchLimits.queueBackoffProperties)
         producer = try KafkaClient(
             RD_KAFKA_PRODUCER,
             [
@@ -43,31 +43,31 @@ final class TransactionalCopy: @unchecked Sendable {
     func start() {
         SystemThread.detached("copy") { [self] in
             var failure: String?
-            do throws(BenchFailure) { try work() } catch { failure = error.message }
-            ending.withLock { $0 = (true, failure) }
+            do throws(BenchFailure) { try copyUntilStopped() } catch { failure = error.message }
+            outcome.withLock { $0 = (true, failure) }
         }
     }
 
     /// Stops the copy, waits for it to finish, and returns the error message if it failed.
     func stop() -> String? {
-        stops.store(true, ordering: .relaxed)
-        while !ending.withLock({ $0.hasEnded }) { Machine.pause(milliseconds: 1) }
-        return ending.withLock { $0.failure }
+        stopRequested.store(true, ordering: .relaxed)
+        while !outcome.withLock({ $0.hasEnded }) { Machine.pause(milliseconds: 1) }
+        return outcome.withLock { $0.failure }
     }
 
-    private func work() throws(BenchFailure) {
+    private func copyUntilStopped() throws(BenchFailure) {
         try TransactionalCopy.check(rd_kafka_init_transactions(producer.pointer, 30_000), "begin")
         let queue: OpaquePointer? = rd_kafka_queue_get_consumer(consumer.pointer)
         let topic: OpaquePointer? = rd_kafka_topic_new(producer.pointer, output, nil)
         let messages = UnsafeMutablePointer<UnsafeMutablePointer<rd_kafka_message_t>?>.allocate(
-            capacity: TransactionalCopy.most)
+            capacity: TransactionalCopy.maxBatchSize)
         defer {
             if let queue { rd_kafka_queue_destroy(queue) }
             if let topic { rd_kafka_topic_destroy(topic) }
             messages.deallocate()
         }
-        while !stops.load(ordering: .relaxed) {
-            let count = rd_kafka_consume_batch_queue(queue, 5, messages, TransactionalCopy.most)
+        while !stopRequested.load(ordering: .relaxed) {
+            let count = rd_kafka_consume_batch_queue(queue, 5, messages, TransactionalCopy.maxBatchSize)
             if count > 0 { try copy(UnsafeBufferPointer(start: messages, count: Int(count)), to: topic) }
         }
     }
@@ -78,12 +78,12 @@ final class TransactionalCopy: @unchecked Sendable {
     )
         throws(BenchFailure)
     {
-        var ends: [Int32: Int64] = [:]
+        var nextOffsets: [Int32: Int64] = [:]
         var name: String?
         try TransactionalCopy.check(rd_kafka_begin_transaction(producer.pointer), "begin")
         defer { for message in messages { rd_kafka_message_destroy(message) } }
         for case let message? in messages where message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR {
-            ends[message.pointee.partition] = message.pointee.offset + 1
+            nextOffsets[message.pointee.partition] = message.pointee.offset + 1
             name = name ?? String(cString: rd_kafka_topic_name(message.pointee.rkt))
             let error = rfmd_produce_to(
                 producer.pointer, topic, message.pointee.partition, RD_KAFKA_MSG_F_COPY, message.pointee.key,
@@ -92,13 +92,13 @@ final class TransactionalCopy: @unchecked Sendable {
                 throw BenchFailure(message: "produce: \(String(cString: rd_kafka_err2str(error)))")
             }
         }
-        let list = rd_kafka_topic_partition_list_new(Int32(ends.count))
+        let list = rd_kafka_topic_partition_list_new(Int32(nextOffsets.count))
         let membership = rd_kafka_consumer_group_metadata(consumer.pointer)
         defer {
             rd_kafka_topic_partition_list_destroy(list)
             rd_kafka_consumer_group_metadata_destroy(membership)
         }
-        for (partition, end) in ends {
+        for (partition, end) in nextOffsets {
             rd_kafka_topic_partition_list_add(list, name, partition).pointee.offset = end
         }
         try TransactionalCopy.check(
@@ -106,9 +106,9 @@ final class TransactionalCopy: @unchecked Sendable {
         try TransactionalCopy.check(rd_kafka_commit_transaction(producer.pointer, 30_000), "commit")
     }
 
-    private static func check(_ error: OpaquePointer?, _ what: String) throws(BenchFailure) {
+    private static func check(_ error: OpaquePointer?, _ operation: String) throws(BenchFailure) {
         guard let error else { return }
         defer { rd_kafka_error_destroy(error) }
-        throw BenchFailure(message: "\(what): \(String(cString: rd_kafka_error_string(error)))")
+        throw BenchFailure(message: "\(operation): \(String(cString: rd_kafka_error_string(error)))")
     }
 }

@@ -14,12 +14,12 @@ struct BenchFailure: Error {
 
 final class WorkerRun {
     let worker: Worker
-    private let watch: Watch
+    private let collector: EventCollector
     private let cluster: MemoryCluster
     private let partition: TopicPartition
 
     /// Collects the worker's snapshot results and problems. It is called from other threads.
-    private final class Watch: WorkerObserver {
+    private final class EventCollector: WorkerObserver {
         let snapshots = Mutex<[(customers: Int, milliseconds: Int64)]>([])
         let problem = Mutex<String?>(nil)
 
@@ -36,11 +36,11 @@ final class WorkerRun {
     }
 
     /// The time limit for one `wait`, in seconds.
-    private static let patience = 900.0
+    private static let timeoutSeconds = 900.0
 
     /// A housekeeper that deletes nothing, because a benchmark's whole folder is removed at the end.
-    private final class Untidy: Housekeeper {
-        func tidy(
+    private final class NoOpHousekeeper: Housekeeper {
+        func cleanUp(
             group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
         ) {}
     }
@@ -53,12 +53,12 @@ final class WorkerRun {
 
     /// The worker's `number` is also the partition that it reads. A snapshot is written every `snapshotEvery` ms.
     init(
-        _ cluster: MemoryCluster, number: Int = 0, vault: any SnapshotStorage, snapshotEvery: Int64 = 3_600_000,
+        _ cluster: MemoryCluster, number: Int = 0, storage: any SnapshotStorage, snapshotEvery: Int64 = 3_600_000,
         bounds: BatchBounds = BatchBounds(), clock: TrustedClock = TrustedClock(),
         probe: @escaping RecordProbe = { _ in }
     ) {
-        let watch = Watch()
-        self.watch = watch
+        let collector = EventCollector()
+        self.collector = collector
         self.cluster = cluster
         partition = TopicPartition(topic: MemoryCluster.input, partition: Int32(number))
         var options = WorkerOptions(
@@ -70,29 +70,31 @@ final class WorkerRun {
             options,
             WorkerPorts(
                 source: { MemorySource(cluster, worker: number, probe: probe) }, sink: { MemorySink(cluster) },
-                reader: { MemoryReader(cluster) }, lanes: ThreadExecutorFactory(), vault: vault, housekeeper: Untidy(),
-                clock: clock, randomID: { Digest(high: 0xBE7C, low: UInt64(number)) }, observer: watch))
+                reader: { MemoryReader(cluster) }, executors: ThreadExecutorFactory(), storage: storage,
+                housekeeper: NoOpHousekeeper(),
+                clock: clock, randomID: { Digest(high: 0xBE7C, low: UInt64(number)) }, observer: collector))
     }
 
     func start() { worker.start() }
 
     /// The committed offset, which is the number of the first uncommitted record.
-    var position: Int { Int(cluster.positions([partition])[partition] ?? 0) }
+    var committedOffset: Int { Int(cluster.positions([partition])[partition] ?? 0) }
 
     /// The last snapshot that was written, if there is one.
-    var snapshot: (customers: Int, milliseconds: Int64)? { watch.snapshots.withLock { $0.last } }
+    var snapshot: (customers: Int, milliseconds: Int64)? { collector.snapshots.withLock { $0.last } }
 
-    var snapshotCount: Int { watch.snapshots.withLock { $0.count } }
+    var snapshotCount: Int { collector.snapshots.withLock { $0.count } }
 
-    func wait(for what: String, until isDone: () -> Bool) throws(BenchFailure) {
-        let until = Machine.seconds() + WorkerRun.patience
+    func wait(for condition: String, until isDone: () -> Bool) throws(BenchFailure) {
+        let until = Machine.seconds() + WorkerRun.timeoutSeconds
         while !isDone() {
             if Machine.seconds() > until {
-                throw BenchFailure(message: "timed out after \(Int(WorkerRun.patience)) s waiting for \(what)")
+                throw BenchFailure(
+                    message: "timed out after \(Int(WorkerRun.timeoutSeconds)) s waiting for \(condition)")
             }
-            if let problem = watch.problem.withLock({ $0 }) { throw BenchFailure(message: problem) }
+            if let problem = collector.problem.withLock({ $0 }) { throw BenchFailure(message: problem) }
             if let ending = worker.ending {
-                throw BenchFailure(message: "the worker exited while waiting for \(what): \(ending)")
+                throw BenchFailure(message: "the worker exited while waiting for \(condition): \(ending)")
             }
             Machine.pause(milliseconds: 1)
         }

@@ -15,7 +15,7 @@ struct Expected {
         var value: [UInt8]?
     }
 
-    struct Letter {
+    struct DeadLetter {
         var partition: TopicPartition
         var offset: Int64
         var entry: LogEntry
@@ -23,44 +23,45 @@ struct Expected {
     }
 
     /// Records that a shard advanced its clock to `endedAt` when it had read the intake's events up to `offset`.
-    struct End {
+    struct ClockAdvance {
         var partition: TopicPartition
-        var position: Int64
+        var offset: Int64
         var endedAt: Int64
         /// The shard and batch, for use in a violation message.
-        var place: String
+        var location: String
     }
 
-    var ends: [End] = []
+    var clockAdvances: [ClockAdvance] = []
     var events: [TopicPartition: [Message]] = [:]
-    var letters: [Int32: [Letter]] = [:]
+    var deadLetters: [Int32: [DeadLetter]] = [:]
     /// The state digest after each batch that has a snapshot or was seen by a follower, keyed by the batch's chain
     /// digest.
     var states: [Digest: Digest] = [:]
-    var positions: [TopicPartition: Int64] = [:]
+    var offsets: [TopicPartition: Int64] = [:]
 }
 
 struct Auditor {
     /// The clock error that may go undetected, in ms.
-    private static let drift: Int64 = 550
+    private static let driftTolerance: Int64 = 550
     private let world: World
     /// True if the run consumed all input and then shut down gracefully.
-    private let isWhole: Bool
+    private let isComplete: Bool
     /// The input topics of the rules version that was in force at the end of the run.
     private let inputs: [String]
     /// The true time at which the last idle period ended, in ms.
-    private let silent: Int64
+    private let idleEndedAt: Int64
     /// The shard states that the cockpit observed on its followers.
-    private let sights: [SimulatedCockpit.Sight]
+    private let observations: [SimulatedCockpit.ShardObservation]
 
     init(
-        _ world: World, isWhole: Bool, inputs: [String], silent: Int64, sights: [SimulatedCockpit.Sight]
+        _ world: World, isComplete: Bool, inputs: [String], idleEndedAt: Int64,
+        observations: [SimulatedCockpit.ShardObservation]
     ) {
-        self.sights = sights
+        self.observations = observations
         self.world = world
-        self.isWhole = isWhole
+        self.isComplete = isComplete
         self.inputs = inputs
-        self.silent = silent
+        self.idleEndedAt = idleEndedAt
     }
 
     func run() {
@@ -71,57 +72,59 @@ struct Auditor {
 
     private func audit() throws(Violation) {
         let versions = try readVersions()
-        let wanted = snapshots().union(sights.map(\.chain))
+        let chainsToCheck = snapshotChains().union(observations.map(\.chain))
         var expected = Expected()
         var shards: [ShardAudit] = []
         for index in 0..<world.options.shards {
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
-            var one: ShardAudit?
+            var shardAudit: ShardAudit?
             for (offset, entry) in journal.everCommitted() {
                 guard let value = entry.value, let record = JournalRecord(value), record.shard == index else {
                     throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
                 }
                 if record.batch == 0 {
                     // A shard that has no journal, committed offsets or snapshots cannot know that it ran before.
-                    if one != nil && world.statistics.rebuilds == 0 && !hasNewJournal(index) {
+                    if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
                         throw Violation("shard \(index) has a second genesis")
                     }
-                    try checkMuted(record, versions, expected)
-                    one = try ShardAudit(record, versions, world)
+                    try checkRebuildEmitsNoTimerTwice(record, versions, expected)
+                    shardAudit = try ShardAudit(record, versions, world)
                 } else {
-                    guard one != nil else {
+                    guard shardAudit != nil else {
                         throw Violation("shard \(index): its journal does not begin with a genesis")
                     }
-                    try checkReadings(record, writtenAt: entry.timestamp)
-                    try one?.apply(record, &expected)
+                    try checkClockReadings(record, writtenAt: entry.timestamp)
+                    try shardAudit?.apply(record, &expected)
                     world.statistics.batches += 1
                 }
-                guard let one, wanted.contains(record.chain) else { continue }
-                expected.states[record.chain] = one.engine.stateDigest()
-                for sight in sights where sight.chain == record.chain { try one.check(sight, &expected) }
+                guard let shardAudit, chainsToCheck.contains(record.chain) else { continue }
+                expected.states[record.chain] = shardAudit.engine.stateDigest()
+                for observation in observations where observation.chain == record.chain {
+                    try shardAudit.check(observation, &expected)
+                }
             }
-            guard let one else {
-                if isWhole { throw Violation("shard \(index) has no journal") }
+            guard let shardAudit else {
+                if isComplete { throw Violation("shard \(index) has no journal") }
                 continue
             }
-            for (topic, position) in one.last.positions {
-                expected.positions[TopicPartition(topic: topic, partition: index)] = position
+            for (topic, nextOffset) in shardAudit.last.offsets {
+                expected.offsets[TopicPartition(topic: topic, partition: index)] = nextOffset
             }
-            shards.append(one)
+            shards.append(shardAudit)
         }
         try compareEvents(expected)
-        try compareLetters(expected)
-        try comparePositions(expected)
+        try compareDeadLetters(expected)
+        try compareOffsets(expected)
         try checkSnapshots(expected)
-        try checkSights(expected)
+        try checkObservations(expected)
         if world.options.hasIntake {
             try IntakeAudit(world).run(
-                isWhole: isWhole && inputs.contains(World.outputs.events), ends: expected.ends)
+                isComplete: isComplete && inputs.contains(World.outputs.events), clockAdvances: expected.clockAdvances)
         }
-        if isWhole {
-            try checkEnd(expected, shards)
+        if isComplete {
+            try checkLiveness(expected, shards)
             if world.options.isEventClock && world.options.topics.count == 1 && world.statistics.versions == 0
-                && world.statistics.rebuilds == 0 && !shards.contains(where: { hasNewJournal($0.last.shard) })
+                && world.statistics.rebuilds == 0 && !shards.contains(where: { wasJournalRecreated($0.last.shard) })
                 // With a memory limit, slice boundaries affect which records are rejected
                 // (docs/development/decisions/0017), and an uninterrupted run has different slices.
                 && !shards.contains(where: { $0.engine.limits.bytes != nil })
@@ -132,10 +135,12 @@ struct Auditor {
     }
 
     /// Checks that a rebuild cannot emit a timer event again: its genesis must cover the last one that was emitted.
-    private func checkMuted(_ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected)
+    private func checkRebuildEmitsNoTimerTwice(
+        _ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected
+    )
         throws(Violation)
     {
-        if genesis.genesis.rebuiltPositions.isEmpty { return }
+        if genesis.genesis.rebuiltOffsets.isEmpty { return }
         // A ladder that was removed from the rules cannot emit anything again.
         let topics = World.outputs.eventTopics(ladders: versions[genesis.version]?.ladders.map(\.name) ?? [])
         for (partition, events) in expected.events
@@ -143,7 +148,7 @@ struct Auditor {
             for event in events {
                 let text = String(decoding: event.value ?? [], as: UTF8.self)
                 guard let due = text.firstMatch(of: #/"kind":"deadline","due":"([^"]+)"/#)?.1,
-                    let instant = CivilTime.parse(String(due)), instant > genesis.genesis.rebuiltUpTo
+                    let dueAt = CivilTime.parse(String(due)), dueAt > genesis.genesis.rebuiltUpTo
                 else { continue }
                 throw Violation(
                     "shard \(genesis.shard) was rebuilt, and could emit the event of the timer at \(due) again")
@@ -151,14 +156,14 @@ struct Auditor {
         }
     }
 
-    private func hasNewJournal(_ shard: Int32) -> Bool {
-        !world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard)).past.isEmpty
+    private func wasJournalRecreated(_ shard: Int32) -> Bool {
+        !world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard)).previousLogs.isEmpty
     }
 
     /// Checks that the worker did not trust a forward clock jump before the jump had lasted long enough.
-    private func checkReadings(_ record: JournalRecord, writtenAt: Int64) throws(Violation) {
-        let most = writtenAt + world.mostSkew + Auditor.drift
-        for latest in record.slices.map({ max($0.reading, $0.endedAt ?? .min) }) where latest > most {
+    private func checkClockReadings(_ record: JournalRecord, writtenAt: Int64) throws(Violation) {
+        let limit = writtenAt + world.maxTrustedSkew + Auditor.driftTolerance
+        for latest in record.slices.map({ max($0.wallTime, $0.caughtUpAt ?? .min) }) where latest > limit {
             throw Violation(
                 "shard \(record.shard), batch \(record.batch): the clock ran ahead: a reading of \(latest) was written at \(writtenAt)"
             )
@@ -189,20 +194,20 @@ struct Auditor {
         for topic in World.eventTopics {
             for index in 0..<world.options.shards {
                 let partition = TopicPartition(topic: topic, partition: index)
-                let wanted = expected.events[partition] ?? []
-                let seen = world.cluster.log(partition).committed()
-                world.statistics.events += seen.count
-                for (place, (offset, entry)) in seen.enumerated() {
+                let expectedEvents = expected.events[partition] ?? []
+                let actual = world.cluster.log(partition).committed()
+                world.statistics.events += actual.count
+                for (eventIndex, (offset, entry)) in actual.enumerated() {
                     let message = Expected.Message(
                         key: entry.key.map { [UInt8]($0) }, value: entry.value.map { [UInt8]($0) })
                     let text = String(
                         decoding: entry.value ?? UnsafeRawBufferPointer(start: nil, count: 0), as: UTF8.self)
-                    guard place < wanted.count else {
+                    guard eventIndex < expectedEvents.count else {
                         throw Violation("\(partition), offset \(offset): unexpected extra event: \(text)")
                     }
-                    if wanted[place] != message {
+                    if expectedEvents[eventIndex] != message {
                         throw Violation(
-                            "\(partition), offset \(offset):\n  actual   \(text)\n  expected \(String(decoding: wanted[place].value ?? [], as: UTF8.self))"
+                            "\(partition), offset \(offset):\n  actual   \(text)\n  expected \(String(decoding: expectedEvents[eventIndex].value ?? [], as: UTF8.self))"
                         )
                     }
                     let id = text.dropFirst(27).prefix { $0 != "\"" }
@@ -210,91 +215,94 @@ struct Auditor {
                         throw Violation("\(partition), offset \(offset): the id \(id) was used twice")
                     }
                 }
-                if seen.count < wanted.count {
+                if actual.count < expectedEvents.count {
                     throw Violation(
-                        "\(partition): \(wanted.count - seen.count) events are missing, the first is \(String(decoding: wanted[seen.count].value ?? [], as: UTF8.self))"
+                        "\(partition): \(expectedEvents.count - actual.count) events are missing, the first is \(String(decoding: expectedEvents[actual.count].value ?? [], as: UTF8.self))"
                     )
                 }
             }
         }
     }
 
-    private func compareLetters(_ expected: Expected) throws(Violation) {
+    private func compareDeadLetters(_ expected: Expected) throws(Violation) {
         for index in 0..<world.options.shards {
             let partition = TopicPartition(topic: World.outputs.deadLetters, partition: index)
-            let wanted = expected.letters[index] ?? []
-            let seen = world.cluster.log(partition).committed().filter {
-                !IntakeAudit.isLetterOfSource($0.entry, world)
+            let expectedDeadLetters = expected.deadLetters[index] ?? []
+            let actual = world.cluster.log(partition).committed().filter {
+                !IntakeAudit.isSourceDeadLetter($0.entry, world)
             }
-            world.statistics.letters += seen.count
-            if wanted.count != seen.count {
-                throw Violation("\(partition): \(seen.count) dead letters, expected \(wanted.count)")
+            world.statistics.deadLetters += actual.count
+            if expectedDeadLetters.count != actual.count {
+                throw Violation("\(partition): \(actual.count) dead letters, expected \(expectedDeadLetters.count)")
             }
-            for (letter, (offset, entry)) in zip(wanted, seen) where !letter.isTold(by: entry, world.options) {
+            for (deadLetter, (offset, entry)) in zip(expectedDeadLetters, actual)
+            where !deadLetter.isMatched(by: entry, world.options) {
                 throw Violation(
-                    "\(partition), offset \(offset): expected the dead letter of \(letter.partition) offset \(letter.offset) (\(letter.reason)), found: \(entry.errorText)"
+                    "\(partition), offset \(offset): expected the dead letter of \(deadLetter.partition) offset \(deadLetter.offset) (\(deadLetter.reason)), found: \(entry.errorSummary)"
                 )
             }
         }
     }
 
     /// Checks that each committed offset of the group matches the last journal record. Expired offsets are not checked.
-    private func comparePositions(_ expected: Expected) throws(Violation) {
-        for (partition, position) in world.cluster.group.committed.sorted(by: {
+    private func compareOffsets(_ expected: Expected) throws(Violation) {
+        for (partition, nextOffset) in world.cluster.group.committed.sorted(by: {
             $0.key.description < $1.key.description
         })
-        where expected.positions[partition] != position {
+        where expected.offsets[partition] != nextOffset {
             // A rebuild drops the inputs that the current rules do not name.
-            if world.statistics.rebuilds > 0 && expected.positions[partition] == nil { continue }
+            if world.statistics.rebuilds > 0 && expected.offsets[partition] == nil { continue }
             throw Violation(
-                "\(partition): the committed offset is \(position), but the journal has \(expected.positions[partition] ?? -1)"
+                "\(partition): the committed offset is \(nextOffset), but the journal has \(expected.offsets[partition] ?? -1)"
             )
         }
     }
 
     // MARK: Snapshots
 
-    private var vault: FileSnapshotStorage {
+    private var storage: FileSnapshotStorage {
         let process = SimulatedProcess(
             world, name: "auditor", instance: "auditor", version: 0, rebuilds: false, skew: 0)
         do throws(SnapshotFailure) {
             return try FileSnapshotStorage(
                 folder: SimulatedDisk.folder, instance: "auditor", writer: "auditor", calls: world.disk.calls(process),
-                lanes: InstantExecutorFactory())
+                executors: InlineExecutorFactory())
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
     }
 
     /// Returns the chain digests of all readable snapshots.
-    private func snapshots() -> Set<Digest> {
-        let vault = vault
-        return Set((0..<world.options.shards).flatMap { vault.list(group: World.group, shard: $0).usable.map(\.chain) })
+    private func snapshotChains() -> Set<Digest> {
+        let storage = storage
+        return Set(
+            (0..<world.options.shards).flatMap { storage.list(group: World.group, shard: $0).usable.map(\.chain) })
     }
 
     /// Checks that each published snapshot belongs to a committed batch and holds the state after that batch.
     private func checkSnapshots(_ expected: Expected) throws(Violation) {
-        let vault = vault
+        let storage = storage
         let versions = try readVersions()
         for index in 0..<world.options.shards {
-            let (usable, damaged) = vault.list(group: World.group, shard: index)
-            if !damaged.isEmpty && world.disk.rotten == 0 && world.disk.misnamed == 0 {
+            let (usable, damaged) = storage.list(group: World.group, shard: index)
+            if !damaged.isEmpty && world.disk.flippedBits == 0 && world.disk.misnamed == 0 {
                 throw Violation(
                     "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
             }
             try checkTrimming(index, usable)
             for identity in usable {
-                let here = "shard \(index): the snapshot of batch \(identity.batch)"
+                let location = "shard \(index): the snapshot of batch \(identity.batch)"
                 guard let state = expected.states[identity.chain] else {
-                    throw Violation("\(here) does not belong to a committed batch")
+                    throw Violation("\(location) does not belong to a committed batch")
                 }
                 guard let record = identity.journalRecord.withUnsafeBytes({ JournalRecord($0) }),
                     record.chain == identity.chain
                 else {
-                    throw Violation("\(here) contains the wrong journal record")
+                    throw Violation("\(location) contains the wrong journal record")
                 }
-                switch ShardAudit.restore(identity, record, versions, vault) {
+                switch ShardAudit.restore(identity, record, versions, storage) {
                 case .success(let engine):
-                    if engine.stateDigest() != state { throw Violation("\(here) differs from the replayed state") }
-                case .failure(let failure): if world.disk.rotten == 0 { throw Violation("\(here): \(failure.text)") }
+                    if engine.stateDigest() != state { throw Violation("\(location) differs from the replayed state") }
+                case .failure(let failure):
+                    if world.disk.flippedBits == 0 { throw Violation("\(location): \(failure.text)") }
                 }
             }
         }
@@ -303,7 +311,7 @@ struct Auditor {
     /// Checks that the trimmed journal still has the records of as many snapshots as are to be kept.
     private func checkTrimming(_ index: Int32, _ usable: [SnapshotIdentity]) throws(Violation) {
         let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
-        if journal.start == 0 || world.disk.rotten > 0 || world.disk.wipes > 0 { return }
+        if journal.start == 0 || world.disk.flippedBits > 0 || world.disk.wipes > 0 { return }
         let kept = journal.committed(from: journal.start).filter { _, entry in
             usable.contains { $0.journalRecord == entry.value.map { [UInt8]($0) } }
         }
@@ -315,10 +323,10 @@ struct Auditor {
     }
 
     /// Checks that every follower query saw the daemon's state after a committed batch.
-    private func checkSights(_ expected: Expected) throws(Violation) {
-        for sight in sights where expected.states[sight.chain] != sight.state {
+    private func checkObservations(_ expected: Expected) throws(Violation) {
+        for observation in observations where expected.states[observation.chain] != observation.state {
             throw Violation(
-                "shard \(sight.shard): the follower had \(expected.states[sight.chain] == nil ? "a batch that was never committed" : "a state that differs from the replayed one")"
+                "shard \(observation.shard): the follower had \(expected.states[observation.chain] == nil ? "a batch that was never committed" : "a state that differs from the replayed one")"
             )
         }
     }
@@ -326,26 +334,26 @@ struct Auditor {
     // MARK: Final state
 
     /// Checks that every record was applied, and that every timer that fell due during the idle period has fired.
-    private func checkEnd(_ expected: Expected, _ shards: [ShardAudit]) throws(Violation) {
+    private func checkLiveness(_ expected: Expected, _ shards: [ShardAudit]) throws(Violation) {
         for topic in inputs {
             for index in 0..<world.options.shards {
                 let partition = TopicPartition(topic: topic, partition: index)
                 let log = world.cluster.log(partition)
                 world.statistics.records += log.committed().count
-                guard let position = expected.positions[partition] else {
+                guard let nextOffset = expected.offsets[partition] else {
                     throw Violation("\(partition) does not appear in any journal record")
                 }
-                if let left = log.next(from: position) {
-                    throw Violation("\(partition): the record at \(left) was never applied")
+                if let unapplied = log.nextCommittedOffset(from: nextOffset) {
+                    throw Violation("\(partition): the record at \(unapplied) was never applied")
                 }
             }
         }
         if world.options.isEventClock { return }
         // A shard that waits for the intake takes longer to learn that there is no more input.
-        let late: Int64 = world.options.hasIntake ? 5_000 : 2_500
-        for shard in shards where shard.engine.hasDue(at: silent - late) {
+        let grace: Int64 = world.options.hasIntake ? 5_000 : 2_500
+        for shard in shards where shard.engine.hasDue(at: idleEndedAt - grace) {
             throw Violation(
-                "shard \(shard.last.shard): a timer was due \(late) ms before the end of an idle period and did not fire"
+                "shard \(shard.last.shard): a timer was due \(grace) ms before the end of an idle period and did not fire"
             )
         }
     }
@@ -354,22 +362,22 @@ struct Auditor {
     /// clock and a single input.
     private func compareUninterrupted(_ shard: ShardAudit) throws(Violation) {
         let partition = TopicPartition(topic: world.options.topics[0], partition: shard.last.shard)
-        let decisions = shard.uninterrupted(world.cluster.log(partition))
+        let decisions = shard.uninterruptedEvents(world.cluster.log(partition))
         for topic in World.eventTopics {
-            let seen = world.cluster.log(TopicPartition(topic: topic, partition: shard.last.shard)).committed()
+            let actual = world.cluster.log(TopicPartition(topic: topic, partition: shard.last.shard)).committed()
             // The order matters only among the events of one customer.
-            var wanted = decisions[topic] ?? [:]
-            for (offset, entry) in seen {
+            var expectedEvents = decisions[topic] ?? [:]
+            for (offset, entry) in actual {
                 // Skip the `id`, because it contains the genesis and the batch number.
                 let text = String(decoding: entry.value ?? UnsafeRawBufferPointer(start: nil, count: 0), as: UTF8.self)
                 let rest = text.dropFirst(27).drop { $0 != "\"" }
-                let next = wanted[entry.key.map { [UInt8]($0) } ?? []]?.popFirst()
+                let next = expectedEvents[entry.key.map { [UInt8]($0) } ?? []]?.popFirst()
                 if next == rest { continue }
                 throw Violation(
                     "\(topic)[\(shard.last.shard)], offset \(offset): an uninterrupted run emits a different event:\n  actual   \(rest)\n  expected \(next ?? "nothing")"
                 )
             }
-            if wanted.values.contains(where: { !$0.isEmpty }) {
+            if expectedEvents.values.contains(where: { !$0.isEmpty }) {
                 throw Violation("\(topic)[\(shard.last.shard)]: an uninterrupted run emits more events")
             }
         }

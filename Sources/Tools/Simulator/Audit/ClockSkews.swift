@@ -3,29 +3,29 @@
 final class ClockSkews {
     private let world: World
     /// The period during which a process's clock had a given skew, in ms. The keys are the process name and the skew.
-    private var seen: [String: [Int64: (since: Int64, until: Int64)]] = [:]
+    private var periods: [String: [Int64: (since: Int64, until: Int64)]] = [:]
 
     init(_ world: World) { self.world = world }
 
     /// Makes the clock of `victim` jump by `jump` ms.
-    func move(_ victim: SimulatedProcess, by jump: Int64) {
-        let (now, agreement) = (world.schedule.now, world.options.agreement)
-        seen[victim.name, default: [:]][victim.skew]?.until = now
+    func applyJump(_ victim: SimulatedProcess, by jump: Int64) {
+        let (now, agreement) = (world.scheduler.now, world.options.agreement)
+        periods[victim.name, default: [:]][victim.skew]?.until = now
         victim.skew += jump
         let skew = victim.skew
         // A worker trusts a jump that lasts for `agreement` ms. If the clock returns to an earlier skew in less than
         // that, the worker may not have read it in between, so both periods count as one jump.
         var since = now
-        if let before = seen[victim.name]?[skew], now - before.until < agreement { since = before.since }
-        seen[victim.name, default: [:]][skew] = (since, now)
-        world.schedule.after(max(0, since + agreement - now)) { [world] in
-            if victim.skew == skew { world.mostSkew = max(world.mostSkew, skew) }
+        if let previous = periods[victim.name]?[skew], now - previous.until < agreement { since = previous.since }
+        periods[victim.name, default: [:]][skew] = (since, now)
+        world.scheduler.after(max(0, since + agreement - now)) { [world] in
+            if victim.skew == skew { world.maxTrustedSkew = max(world.maxTrustedSkew, skew) }
         }
     }
 
     /// Corrects a clock that was behind at start-up. If it has jumped forward in the meantime, it ends up ahead.
-    func tell(_ victim: SimulatedProcess, behind: Int64) {
+    func correct(_ victim: SimulatedProcess, behind: Int64) {
         victim.skew += behind
-        world.mostSkew = max(world.mostSkew, victim.skew)
+        world.maxTrustedSkew = max(world.maxTrustedSkew, victim.skew)
     }
 }

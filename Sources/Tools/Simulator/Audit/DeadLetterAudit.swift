@@ -1,16 +1,16 @@
 // Checks that a dead letter is a copy of the rejected record, with the record's origin and the reason in its headers.
 import Worker
 
-extension Expected.Letter {
+extension Expected.DeadLetter {
     /// Returns true if `written`, a record of the dead-letter topic, is this dead letter. It may be truncated only if
     /// it could be too large for the topic.
-    func isTold(by written: LogEntry, _ options: Options) -> Bool {
-        let isNamed =
+    func isMatched(by written: LogEntry, _ options: Options) -> Bool {
+        let hasMatchingHeaders =
             written.errorHeader("reason") == reason && written.errorHeader("topic") == partition.topic
             && written.errorHeader("partition") == String(partition.partition)
             && written.errorHeader("offset") == String(offset)
             && written.errorHeader("timestamp") == String(entry.timestamp)
-        if !isNamed { return false }
+        if !hasMatchingHeaders { return false }
         if written.errorHeader("truncated") == "true" {
             return entry.value.map { $0.count > 500 } == true && options.messageBytes < 10_000
         }
@@ -26,13 +26,13 @@ extension LogEntry {
     }
 
     /// The error headers as a string for violation messages.
-    var errorText: String {
+    var errorSummary: String {
         ["topic", "partition", "offset", "reason", "truncated"]
             .compactMap { name in errorHeader(name).map { "\(name) \($0)" } }.joined(separator: ", ")
     }
 
-    fileprivate static func isSame(_ one: UnsafeRawBufferPointer?, _ other: UnsafeRawBufferPointer?) -> Bool {
-        guard let one, let other else { return one == nil && other == nil }
-        return one.elementsEqual(other)
+    fileprivate static func isSame(_ lhs: UnsafeRawBufferPointer?, _ rhs: UnsafeRawBufferPointer?) -> Bool {
+        guard let lhs, let rhs else { return lhs == nil && rhs == nil }
+        return lhs.elementsEqual(rhs)
     }
 }

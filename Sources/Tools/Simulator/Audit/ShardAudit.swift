@@ -13,26 +13,26 @@ struct ShardAudit {
     private(set) var last: JournalRecord
     private var version: Digest
     private var encoder: EventEncoder
-    private var positions: [String: Int64]
+    private var offsets: [String: Int64]
 
     init(_ genesis: JournalRecord, _ versions: [Digest: Version], _ world: World) throws(Violation) {
         self.world = world
         self.versions = versions
-        let (version, rules) = try ShardAudit.known(genesis.version, versions)
+        let (version, rules) = try ShardAudit.resolveVersion(genesis.version, versions)
         engine = Engine(
             rules: rules, limits: version.limits, key: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(source: World.source, rules: rules, version: genesis.version)
         self.version = genesis.version
-        positions = genesis.positions
+        offsets = genesis.offsets
         last = genesis
-        if !genesis.follows(.zero) || !genesis.slices.isEmpty || genesis.positions != genesis.genesis.starts {
+        if !genesis.follows(.zero) || !genesis.slices.isEmpty || genesis.offsets != genesis.genesis.startOffsets {
             throw Violation("shard \(genesis.shard): batch 0 is not a valid genesis")
         }
-        for (topic, start) in genesis.genesis.starts {
+        for (topic, start) in genesis.genesis.startOffsets {
             let log = world.cluster.log(TopicPartition(topic: topic, partition: genesis.shard))
-            if !log.starts.contains(start) {
+            if !log.startOffsets.contains(start) {
                 throw Violation(
                     "shard \(genesis.shard): its genesis starts \(topic) at \(start), which was never the log start offset"
                 )
@@ -40,7 +40,9 @@ struct ShardAudit {
         }
     }
 
-    private static func known(_ digest: Digest, _ versions: [Digest: Version]) throws(Violation) -> (Version, Ruleset) {
+    private static func resolveVersion(_ digest: Digest, _ versions: [Digest: Version]) throws(Violation) -> (
+        Version, Ruleset
+    ) {
         guard let version = versions[digest] else {
             throw Violation("the journal refers to rules version \(digest.short), which is missing from rfm.versions")
         }
@@ -51,102 +53,107 @@ struct ShardAudit {
 
     /// Replays one batch, and adds the output that it must have produced to `expected`.
     mutating func apply(_ record: JournalRecord, _ expected: inout Expected) throws(Violation) {
-        let here = "shard \(record.shard), batch \(record.batch)"
+        let location = "shard \(record.shard), batch \(record.batch)"
         if record.genesis != last.genesis || record.batch != last.batch + 1 || !record.follows(last.chain)
             || record.slices.isEmpty
         {
-            throw Violation("\(here) does not follow batch \(last.batch)")
+            throw Violation("\(location) does not follow batch \(last.batch)")
         }
-        let (effects, marks) = (ByteBuffer(), ByteBuffer())
+        let (effects, dispositions) = (ByteBuffer(), ByteBuffer())
         var position = 0
         for (number, slice) in record.slices.enumerated() {
-            if slice.installs {
+            if slice.installsVersion {
                 try install(slice, next: record.slices[(number + 1)...].first, record)
             } else if slice.version != version {
-                throw Violation("\(here), slice \(number): unexpected rules version \(slice.version.short)")
+                throw Violation("\(location), slice \(number): unexpected rules version \(slice.version.short)")
             }
-            let counts = try apply(slice, record, marks, &expected, here)
-            engine.finishSlice(advancingTo: slice.endedAt)
-            try take(record, &position, &expected)
+            let counts = try apply(slice, record, dispositions, &expected, location)
+            engine.finishSlice(advancingTo: slice.caughtUpAt)
+            try collectEvents(record, &position, &expected)
             effects.append(contentsOf: engine.effects.bytes)
             engine.effects.removeAll()
-            for count in [counts.accepted, counts.duplicates, counts.skipped, counts.rejected] { marks.append(count) }
+            for count in [counts.accepted, counts.duplicates, counts.skipped, counts.rejected] {
+                dispositions.append(count)
+            }
         }
         let both = ByteBuffer()
         both.append(Digest(of: effects.bytes))
-        both.append(Digest(of: marks.bytes))
+        both.append(Digest(of: dispositions.bytes))
         if Digest(of: both.bytes) != record.effects {
-            throw Violation("\(here): the effects differ from those of the replay")
+            throw Violation("\(location): the effects differ from those of the replay")
         }
         if record.clock != engine.clock {
-            throw Violation("\(here): clock \(record.clock ?? -1), expected \(engine.clock ?? -1)")
+            throw Violation("\(location): clock \(record.clock ?? -1), expected \(engine.clock ?? -1)")
         }
-        if record.positions != positions {
-            throw Violation("\(here): offsets \(record.positions), expected \(positions)")
+        if record.offsets != offsets {
+            throw Violation("\(location): offsets \(record.offsets), expected \(offsets)")
         }
-        if record.version != version { throw Violation("\(here): unexpected rules version \(record.version.short)") }
+        if record.version != version {
+            throw Violation("\(location): unexpected rules version \(record.version.short)")
+        }
         last = record
     }
 
     private mutating func install(_ slice: Slice, next: Slice?, _ record: JournalRecord) throws(Violation) {
-        let (new, rules) = try ShardAudit.known(slice.version, versions)
+        let (new, rules) = try ShardAudit.resolveVersion(slice.version, versions)
         engine.install(rules, limits: new.limits)
         applier = RecordApplier(engine: engine, version: new)
         encoder = EventEncoder(source: World.source, rules: rules, version: slice.version)
         version = slice.version
-        for (index, mapping) in new.mappings.enumerated() where positions[mapping.topic] == nil {
-            let follows = next.flatMap { $0.installs ? nil : $0.ranges[index].lowerBound }
-            let start = follows ?? record.positions[mapping.topic]
+        for (index, mapping) in new.mappings.enumerated() where offsets[mapping.topic] == nil {
+            let nextSliceStart = next.flatMap { $0.installsVersion ? nil : $0.ranges[index].lowerBound }
+            let start = nextSliceStart ?? record.offsets[mapping.topic]
             let log = world.cluster.log(TopicPartition(topic: mapping.topic, partition: record.shard))
-            guard let start, log.starts.contains(start) else {
+            guard let start, log.startOffsets.contains(start) else {
                 throw Violation(
                     "shard \(record.shard), batch \(record.batch): \(mapping.topic) is added at \(start ?? -1), which was never the log start offset"
                 )
             }
-            positions[mapping.topic] = start
+            offsets[mapping.topic] = start
         }
     }
 
     /// Applies the records of a slice in the order of their Kafka timestamps. Ties are broken by topic name.
     private mutating func apply(
-        _ slice: Slice, _ record: JournalRecord, _ marks: ByteBuffer, _ expected: inout Expected, _ here: String
+        _ slice: Slice, _ record: JournalRecord, _ dispositions: ByteBuffer, _ expected: inout Expected,
+        _ location: String
     ) throws(Violation) -> RecordCounts {
         var counts = RecordCounts()
         var heads: [ArraySlice<(offset: Int64, entry: LogEntry)>] = []
         let partitions = applier.version.mappings.map { TopicPartition(topic: $0.topic, partition: record.shard) }
         for (partition, range) in zip(partitions, slice.ranges) {
-            if range.lowerBound != positions[partition.topic] {
+            if range.lowerBound != offsets[partition.topic] {
                 throw Violation(
-                    "\(here): \(partition) continues at offset \(range.lowerBound), expected \(positions[partition.topic] ?? -1)"
+                    "\(location): \(partition) continues at offset \(range.lowerBound), expected \(offsets[partition.topic] ?? -1)"
                 )
             }
-            positions[partition.topic] = range.upperBound
+            offsets[partition.topic] = range.upperBound
             heads.append(
                 world.cluster.log(partition).originallyCommitted(from: range.lowerBound, below: range.upperBound)[...])
-            guard let endedAt = slice.endedAt else { continue }
-            try checkEnd(partition, range.upperBound, endedAt, here)
+            guard let endedAt = slice.caughtUpAt else { continue }
+            try checkReadToEnd(partition, range.upperBound, endedAt, location)
             if partition.topic != World.outputs.events { continue }
-            expected.ends.append(
-                .init(partition: partition, position: range.upperBound, endedAt: endedAt, place: here))
+            expected.clockAdvances.append(
+                .init(partition: partition, offset: range.upperBound, endedAt: endedAt, location: location))
         }
         while let next = heads.indices.filter({ !heads[$0].isEmpty }).min(by: {
             heads[$0].first!.entry.timestamp < heads[$1].first!.entry.timestamp
         }) {
             let head = heads[next].removeFirst()
-            let disposition = apply(head.offset, head.entry, input: next, slice.reading, record.genesis)
+            let disposition = apply(head.offset, head.entry, input: next, slice.wallTime, record.genesis)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }
             // The workload puts a `trace` header on every record that really lies in the future.
             if rejection.reason == .tooFarInFuture && !head.entry.headers.contains(where: { $0.name == "trace" })
                 && applier.version.clockMode == .wall
             {
-                throw Violation("\(here): a valid record was rejected because the clock was behind")
+                throw Violation("\(location): a valid record was rejected because the clock was behind")
             }
-            marks.append(UInt8(next))
-            marks.append(head.offset)
-            marks.append(rejection.reason.rawValue)
-            if let limit = record.genesis.rebuiltPositions[partitions[next].topic], head.offset < limit { continue }
-            expected.letters[record.shard, default: []]
+            dispositions.append(UInt8(next))
+            dispositions.append(head.offset)
+            dispositions.append(rejection.reason.rawValue)
+            if let limit = record.genesis.rebuiltOffsets[partitions[next].topic], head.offset < limit { continue }
+            expected.deadLetters[record.shard, default: []]
                 .append(
                     .init(
                         partition: partitions[next], offset: head.offset, entry: head.entry,
@@ -157,38 +164,39 @@ struct ShardAudit {
 
     /// Checks that the clock was allowed to advance to `endedAt`. An end offset request, sent at that time or later,
     /// must have shown that there was nothing left to read.
-    private func checkEnd(_ partition: TopicPartition, _ position: Int64, _ endedAt: Int64, _ here: String)
+    private func checkReadToEnd(_ partition: TopicPartition, _ offset: Int64, _ endedAt: Int64, _ location: String)
         throws(Violation)
     {
         let log = world.cluster.log(partition)
-        let holds = (world.answers[partition] ?? []).contains { answer in
-            min(answer.askedAt, answer.readUntil ?? .max) >= endedAt
-                && (log.next(from: position) ?? .max) >= answer.offset
+        let isConfirmed = (world.endOffsetSamples[partition] ?? []).contains { sample in
+            min(sample.requestedAt, sample.sourceWatermark ?? .max) >= endedAt
+                && (log.nextCommittedOffset(from: offset) ?? .max) >= sample.offset
         }
-        if !holds {
-            throw Violation("\(here): no end offset response shows that \(partition) was fully read at \(endedAt)")
+        if !isConfirmed {
+            throw Violation("\(location): no end offset response shows that \(partition) was fully read at \(endedAt)")
         }
     }
 
     /// Checks a follower's claim that its state was current at a time after its clock. No further record may have
     /// arrived by then.
-    func check(_ sight: SimulatedCockpit.Sight, _ expected: inout Expected) throws(Violation) {
-        guard let instant = sight.instant, instant > engine.clock ?? .max else { return }
-        let here = "shard \(last.shard), the follower at batch \(last.batch)"
+    func check(_ observation: SimulatedCockpit.ShardObservation, _ expected: inout Expected) throws(Violation) {
+        guard let asOf = observation.asOf, asOf > engine.clock ?? .max else { return }
+        let location = "shard \(last.shard), the follower at batch \(last.batch)"
         for topic in applier.version.mappings.map(\.topic) {
             let partition = TopicPartition(topic: topic, partition: last.shard)
-            guard let position = positions[topic] else { throw Violation("\(here): \(partition) has no offset") }
-            try checkEnd(partition, position, instant, here)
+            guard let offset = offsets[topic] else { throw Violation("\(location): \(partition) has no offset") }
+            try checkReadToEnd(partition, offset, asOf, location)
             if topic != World.outputs.events { continue }
-            expected.ends.append(.init(partition: partition, position: position, endedAt: instant, place: here))
+            expected.clockAdvances.append(
+                .init(partition: partition, offset: offset, endedAt: asOf, location: location))
         }
     }
 
     private func apply(_ offset: Int64, _ entry: LogEntry, input: Int, _ reading: Int64, _ genesis: Genesis)
         -> Disposition
     {
-        var context = RecordContext(input: input, key: entry.key, timestamp: entry.timestamp, reading: reading)
-        if let limit = genesis.rebuiltPositions[applier.version.mappings[input].topic] {
+        var context = RecordContext(input: input, key: entry.key, timestamp: entry.timestamp, wallTime: reading)
+        if let limit = genesis.rebuiltOffsets[applier.version.mappings[input].topic] {
             context.wasSentBefore = offset < limit
         }
         context.isBackfill = entry.headers.contains { $0.name == "rfm-backfill" }
@@ -196,15 +204,17 @@ struct ShardAudit {
     }
 
     /// Converts the engine's effects into the events that must have been produced.
-    private func take(_ record: JournalRecord, _ position: inout Int, _ expected: inout Expected) throws(Violation) {
+    private func collectEvents(_ record: JournalRecord, _ position: inout Int, _ expected: inout Expected)
+        throws(Violation)
+    {
         let prefix = Array("\(record.genesis.id)-\(record.shard)-\(record.batch)-".utf8)
-        try ShardAudit.eachEvent(engine, encoder, prefix, &position) { topic, key, value in
+        try ShardAudit.forEachEvent(engine, encoder, prefix, &position) { topic, key, value in
             expected.events[TopicPartition(topic: topic, partition: record.shard), default: []].append(
                 .init(key: key, value: value))
         }
     }
 
-    private static func eachEvent(
+    private static func forEachEvent(
         _ engine: Engine, _ encoder: EventEncoder, _ prefix: [UInt8], _ position: inout Int,
         _ body: (String, [UInt8], [UInt8]) -> Void
     ) throws(Violation) {
@@ -231,20 +241,20 @@ struct ShardAudit {
 
     /// Returns the events of one uninterrupted run over all records of one input, by topic and customer. Each event is
     /// given as the JSON text after its id.
-    func uninterrupted(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
-        guard let (version, rules) = try? ShardAudit.known(last.version, versions) else { return [:] }
+    func uninterruptedEvents(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
+        guard let (version, rules) = try? ShardAudit.resolveVersion(last.version, versions) else { return [:] }
         let engine = Engine(rules: rules, limits: version.limits, key: 1, emitFrom: last.genesis.emitFrom)
         let applier = RecordApplier(engine: engine, version: version)
         var decisions: [String: [[UInt8]: ArraySlice<Substring>]] = [:]
         var position = 0
-        for (_, entry) in log.committed(from: last.genesis.starts[log.partition.topic] ?? 0) {
-            var context = RecordContext(input: 0, key: entry.key, timestamp: entry.timestamp, reading: entry.timestamp)
+        for (_, entry) in log.committed(from: last.genesis.startOffsets[log.partition.topic] ?? 0) {
+            var context = RecordContext(input: 0, key: entry.key, timestamp: entry.timestamp, wallTime: entry.timestamp)
             context.isBackfill = entry.headers.contains { $0.name == "rfm-backfill" }
             _ = applier.apply(entry.value, context)
         }
         engine.finishSlice(advancingTo: nil)
         guard
-            (try? ShardAudit.eachEvent(
+            (try? ShardAudit.forEachEvent(
                 engine, EventEncoder(source: World.source, rules: rules, version: last.version), [], &position,
                 { topic, key, value in
                     let text = String(decoding: value, as: UTF8.self)
@@ -257,9 +267,9 @@ struct ShardAudit {
     /// Loads a snapshot into a new engine.
     static func restore(
         _ identity: SnapshotIdentity, _ record: JournalRecord, _ versions: [Digest: Version],
-        _ vault: any SnapshotStorage
+        _ storage: any SnapshotStorage
     ) -> Result<Engine, SnapshotFailure> {
-        guard let (version, rules) = try? known(record.version, versions) else {
+        guard let (version, rules) = try? resolveVersion(record.version, versions) else {
             return .failure(.damaged(file: "", reason: "its rules version is unknown"))
         }
         let engine = Engine(
@@ -267,14 +277,14 @@ struct ShardAudit {
             rebuiltUpTo: record.genesis.rebuiltUpTo)
         var hasHeader = false
         do throws(SnapshotFailure) {
-            try vault.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
+            try storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 do throws(Engine.DamagedState) {
                     if hasHeader { return try engine.restoreCustomers(chunk) }
                     hasHeader = true
                     // The digest of the previous rules version (16 bytes) precedes the engine's own header.
                     var reader = ByteReader(chunk)
-                    let before = (try? reader.readDigest()) ?? .zero
-                    let old = before == .zero ? nil : (try? known(before, versions))?.1
+                    let previousVersion = (try? reader.readDigest()) ?? .zero
+                    let old = previousVersion == .zero ? nil : (try? resolveVersion(previousVersion, versions))?.1
                     try engine.restoreHeader(UnsafeRawBufferPointer(rebasing: chunk.dropFirst(16)), oldRules: old)
                 } catch { throw .damaged(file: "", reason: error.reason) }
             }

@@ -30,41 +30,41 @@ final class MutantSource: RecordSource, @unchecked Sendable {
     {
         let before = records.count
         let end = try real.take(partition, limit: limit, into: &records)
-        if records.count == before || !world.dice.one(in: 20) { return end }
+        if records.count == before || !world.random.one(in: 20) { return end }
         if mutation == .recordLost { records.remove(at: before) }
-        if mutation == .recordCutShort { records[before] = MutantSource.cutShort(records[before]) }
+        if mutation == .recordCutShort { records[before] = MutantSource.truncated(records[before]) }
         if mutation == .recordTwice { records.insert(records[before], at: before) }
         return end
     }
 
-    private static func cutShort(_ record: RawRecord) -> RawRecord {
+    private static func truncated(_ record: RawRecord) -> RawRecord {
         guard let value = record.value, !value.isEmpty else { return record }
         return RawRecord(
             offset: record.offset, timestamp: record.timestamp, key: record.key,
             value: UnsafeRawBufferPointer(rebasing: value.dropLast()), message: record.message)
     }
 
-    func end(of partition: TopicPartition) -> EndAnswer? {
-        guard var answer = real.end(of: partition) else { return nil }
-        if mutation == .endTooLate { answer.askedAt = process.clock.now() }
-        if mutation == .readUntilIgnored { answer.readUntil = nil }
+    func endOffset(of partition: TopicPartition) -> EndOffsetSample? {
+        guard var sample = real.endOffset(of: partition) else { return nil }
+        if mutation == .endTooLate { sample.requestedAt = process.clock.now() }
+        if mutation == .readUntilIgnored { sample.sourceWatermark = nil }
         // The bug: this watermark may cover events that were written after the end offset was fetched.
-        if mutation == .readUntilHeardLate && answer.readUntil != nil {
-            answer.readUntil = process.intakeFollower?.readUntil
+        if mutation == .readUntilHeardLate && sample.sourceWatermark != nil {
+            sample.sourceWatermark = process.intakeFollower?.readUntil
         }
-        if mutation == .hiddenEventsPassed && answer.readUntil != nil {
-            answer.offset = min(answer.offset, world.cluster.log(partition).stable)
+        if mutation == .hiddenEventsPassed && sample.sourceWatermark != nil {
+            sample.offset = min(sample.offset, world.cluster.log(partition).lastStableOffset)
             // Record the offset as a genuine broker response, so that only a skipped event can reveal the mutation.
-            world.noteAnswer(partition, answer)
+            world.recordEndOffset(partition, sample)
         }
-        return answer
+        return sample
     }
 
-    func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+    func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         if mutation == .unstablePositions {
             return world.cluster.group.committed.filter { partitions.contains($0.key) }
         }
-        return try real.committed(partitions)
+        return try real.committedOffsets(partitions)
     }
 }
 
@@ -72,11 +72,11 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
     private let real: SimulatedSink
     private let mutation: Mutation
     private let world: World
-    private var lastPositions: [TopicPartition: Int64] = [:]
+    private var lastOffsets: [TopicPartition: Int64] = [:]
     /// The messages of the open transaction. They are buffered because most mutations need to see all of them.
-    private var gathered = WholeTransaction()
+    private var buffered = BufferedTransaction()
     /// The intake's offset records that were held back from the previous transaction.
-    private var held: [(key: [UInt8], value: [UInt8])] = []
+    private var heldOffsetRecords: [(key: [UInt8], value: [UInt8])] = []
 
     init(_ real: SimulatedSink, _ mutation: Mutation, _ world: World) {
         self.real = real
@@ -88,36 +88,37 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         try real.initialize(cancelled: cancelled)
     }
 
-    func rest() { real.rest() }
-    func serve() { real.serve() }
+    func waitForMarkers() { real.waitForMarkers() }
+    func serveCallbacks() { real.serveCallbacks() }
     func close() { real.close() }
 
-    func produce(_ run: MessageRun) { gathered.add(run) }
+    func produce(_ run: MessageRun) { buffered.add(run) }
 
-    func commit(_ inputs: InputPositions) throws(TransportFailure) -> CommitOutcome {
-        let transaction = gathered
-        gathered = WholeTransaction()
+    func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
+        let transaction = buffered
+        buffered = BufferedTransaction()
         var changed = transaction
         var positions = inputs
         switch mutation {
-        case .commitBeforeFlush: if world.dice.one(in: 4) { forget(&changed) { World.eventTopics.contains($0) } }
-        case .letterLost: if world.dice.one(in: 4) { forget(&changed) { $0 == World.outputs.deadLetters } }
-        case .offsetTooSmall: shift(&positions, by: -1)
-        case .offsetTooLarge: shift(&positions, by: 1)
+        case .commitBeforeFlush:
+            if world.random.one(in: 4) { dropLastMessage(&changed) { World.eventTopics.contains($0) } }
+        case .letterLost: if world.random.one(in: 4) { dropLastMessage(&changed) { $0 == World.outputs.deadLetters } }
+        case .offsetTooSmall: shiftOffset(&positions, by: -1)
+        case .offsetTooLarge: shiftOffset(&positions, by: 1)
         case .laterGeneration:
             if let membership = world.cluster.group.anyMembership { positions.membership = membership }
         case .positionsLeftOut:
-            if inputs.positions.allSatisfy({ lastPositions[$0.0] == $0.1 }) { positions.positions = [] }
-            for (partition, position) in inputs.positions { lastPositions[partition] = position }
-        case .versionNotWritten: forget(&changed) { $0 == World.outputs.versions }
-        case .eventsSwapped: swap(&changed)
+            if inputs.offsets.allSatisfy({ lastOffsets[$0.0] == $0.1 }) { positions.offsets = [] }
+            for (partition, position) in inputs.offsets { lastOffsets[partition] = position }
+        case .versionNotWritten: dropLastMessage(&changed) { $0 == World.outputs.versions }
+        case .eventsSwapped: swapEvents(&changed)
         case .wrongPartition:
-            if let place = changed.messages.firstIndex(where: { isEvent($0, transaction) }), world.options.shards > 1 {
-                changed.messages[place].partition = (changed.messages[place].partition + 1) % world.options.shards
+            if let index = changed.messages.firstIndex(where: { isEvent($0, transaction) }), world.options.shards > 1 {
+                changed.messages[index].partition = (changed.messages[index].partition + 1) % world.options.shards
             }
-        case .clockNotJournaled: leaveOutClock(&changed)
-        case .readUntilTooEarly: sayReadUntilNow(&changed)
-        case .sourcePositionsLate: holdSourcePositions(&changed)
+        case .clockNotJournaled: removeClockAdvances(&changed)
+        case .readUntilTooEarly: appendEarlyWatermark(&changed)
+        case .sourcePositionsLate: delaySourceOffsets(&changed)
         default: break
         }
         do throws(TransportFailure) { return try commit(changed, positions) } catch {
@@ -132,47 +133,47 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         }
     }
 
-    func abort(_ inputs: InputPositions) throws(TransportFailure) {
-        real.produce(gathered.run)
-        gathered = WholeTransaction()
+    func abort(_ inputs: InputOffsets) throws(TransportFailure) {
+        real.produce(buffered.run)
+        buffered = BufferedTransaction()
         try real.abort(inputs)
     }
 
-    private func commit(_ transaction: WholeTransaction, _ inputs: InputPositions) throws(TransportFailure)
+    private func commit(_ transaction: BufferedTransaction, _ inputs: InputOffsets) throws(TransportFailure)
         -> CommitOutcome
     {
         real.produce(transaction.run)
         return try real.commit(inputs)
     }
 
-    private func isEvent(_ message: OutputMessage, _ transaction: WholeTransaction) -> Bool {
+    private func isEvent(_ message: OutputMessage, _ transaction: BufferedTransaction) -> Bool {
         World.eventTopics.contains(transaction.topics[message.topic])
     }
 
     /// Swaps the first event with the next one for the same partition.
-    private func swap(_ transaction: inout WholeTransaction) {
-        guard let one = transaction.messages.firstIndex(where: { isEvent($0, transaction) }) else { return }
-        let first = transaction.messages[one]
-        let next = transaction.messages[(one + 1)...].firstIndex {
+    private func swapEvents(_ transaction: inout BufferedTransaction) {
+        guard let firstIndex = transaction.messages.firstIndex(where: { isEvent($0, transaction) }) else { return }
+        let first = transaction.messages[firstIndex]
+        let next = transaction.messages[(firstIndex + 1)...].firstIndex {
             $0.topic == first.topic && $0.partition == first.partition
         }
-        if let next { transaction.messages.swapAt(one, next) }
+        if let next { transaction.messages.swapAt(firstIndex, next) }
     }
 
     /// Drops the last message whose topic satisfies `matchesTopic`.
-    private func forget(_ transaction: inout WholeTransaction, _ isMeant: (String) -> Bool) {
-        guard let place = transaction.messages.lastIndex(where: { isMeant(transaction.topics[$0.topic]) }) else {
+    private func dropLastMessage(_ transaction: inout BufferedTransaction, _ matchesTopic: (String) -> Bool) {
+        guard let index = transaction.messages.lastIndex(where: { matchesTopic(transaction.topics[$0.topic]) }) else {
             return
         }
-        transaction.messages.remove(at: place)
+        transaction.messages.remove(at: index)
     }
 
-    private func shift(_ inputs: inout InputPositions, by difference: Int64) {
-        guard !inputs.positions.isEmpty, inputs.positions[0].1 + difference >= 0, world.dice.one(in: 4) else { return }
-        inputs.positions[0].1 += difference
+    private func shiftOffset(_ inputs: inout InputOffsets, by difference: Int64) {
+        guard !inputs.offsets.isEmpty, inputs.offsets[0].1 + difference >= 0, world.random.one(in: 4) else { return }
+        inputs.offsets[0].1 += difference
     }
 
-    private func indexes(ofNotes prefix: String, _ transaction: WholeTransaction) -> [Int] {
+    private func indexes(withKeyPrefix prefix: String, _ transaction: BufferedTransaction) -> [Int] {
         transaction.messages.indices.filter { index in
             let message = transaction.messages[index]
             guard transaction.topics[message.topic] == World.outputs.intake, let key = message.key else { return false }
@@ -180,36 +181,36 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
         }
     }
 
-    private func sayReadUntilNow(_ transaction: inout WholeTransaction) {
-        guard let place = indexes(ofNotes: "positions/", transaction).first else { return }
-        var message = transaction.messages[place]
+    private func appendEarlyWatermark(_ transaction: inout BufferedTransaction) {
+        guard let index = indexes(withKeyPrefix: "positions/", transaction).first else { return }
+        var message = transaction.messages[index]
         message.key = transaction.append(Array("read-until".utf8))
-        message.value = transaction.append(Array(String(world.schedule.now).utf8))
+        message.value = transaction.append(Array(String(world.scheduler.now).utf8))
         transaction.messages.append(message)
     }
 
-    private func holdSourcePositions(_ transaction: inout WholeTransaction) {
-        let now = held
-        held = []
-        guard let form = transaction.messages.first(where: { transaction.topics[$0.topic] == World.outputs.intake })
+    private func delaySourceOffsets(_ transaction: inout BufferedTransaction) {
+        let previous = heldOffsetRecords
+        heldOffsetRecords = []
+        guard let template = transaction.messages.first(where: { transaction.topics[$0.topic] == World.outputs.intake })
         else {
-            held = now
+            heldOffsetRecords = previous
             return
         }
-        for place in indexes(ofNotes: "positions/", transaction).reversed() {
-            let message = transaction.messages.remove(at: place)
+        for index in indexes(withKeyPrefix: "positions/", transaction).reversed() {
+            let message = transaction.messages.remove(at: index)
             guard let key = message.key, let value = message.value else { continue }
-            held.append((Array(transaction.bytes.bytes[key]), Array(transaction.bytes.bytes[value])))
+            heldOffsetRecords.append((Array(transaction.bytes.bytes[key]), Array(transaction.bytes.bytes[value])))
         }
-        for note in now {
-            var message = form
-            (message.key, message.value) = (transaction.append(note.key), transaction.append(note.value))
+        for record in previous {
+            var message = template
+            (message.key, message.value) = (transaction.append(record.key), transaction.append(record.value))
             transaction.messages.append(message)
         }
     }
 
     /// Rewrites the journal records without their clock advances, and chains them to the last committed record.
-    private func leaveOutClock(_ transaction: inout WholeTransaction) {
+    private func removeClockAdvances(_ transaction: inout BufferedTransaction) {
         for (index, message) in transaction.messages.enumerated()
         where transaction.topics[message.topic] == World.outputs.journal {
             guard let range = message.value,
@@ -217,7 +218,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
             else { continue }
             let log = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: message.partition))
             let last = log.committed().last?.entry.value.flatMap { JournalRecord($0) }
-            for slice in record.slices.indices { record.slices[slice].endedAt = nil }
+            for slice in record.slices.indices { record.slices[slice].caughtUpAt = nil }
             let written = record.seal(after: record.batch == 0 ? .zero : last?.chain ?? .zero)
             transaction.messages[index].value = transaction.append(written)
         }
@@ -225,7 +226,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
 }
 
 /// All message runs of one transaction, merged into a single run.
-private struct WholeTransaction {
+private struct BufferedTransaction {
     let bytes = ByteBuffer()
     var topics: [String] = []
     var messages: [OutputMessage] = []
@@ -268,7 +269,7 @@ final class MutantReader: LogReader, @unchecked Sendable {
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         let range = try real.range(of: partition)
         if mutation != .journalReadTooShort { return range }
-        return (range.first, min(range.end, world.cluster.log(partition).stable))
+        return (range.first, min(range.end, world.cluster.log(partition).lastStableOffset))
     }
 
     func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition] {
@@ -294,17 +295,17 @@ final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
         self.world = world
     }
 
-    func tidy(
+    func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
     ) {
         if let newest = offsets.values.max() { world.cluster.log(journal).delete(before: newest) }
-        real.tidy(group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
+        real.cleanUp(group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
     }
 }
 
 /// A faulty housekeeper that trims the journal up to the newest batch that it knows, after another member has taken
 /// over the shard.
-final class LosingHousekeeper: Housekeeper, @unchecked Sendable {
+final class StaleHousekeeper: Housekeeper, @unchecked Sendable {
     private let real: SimulatedHousekeeper
     private let world: World
     private unowned let process: SimulatedProcess
@@ -317,17 +318,17 @@ final class LosingHousekeeper: Housekeeper, @unchecked Sendable {
         self.process = process
     }
 
-    func tidy(
+    func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
     ) {
         let isNew = newest[journal] == nil
         newest[journal] = offsets.values.max()
-        real.tidy(group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
+        real.cleanUp(group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
         if isNew { watch(journal) }
     }
 
     private func watch(_ journal: TopicPartition) {
-        world.schedule.after(100) { [weak self] in
+        world.scheduler.after(100) { [weak self] in
             guard let self, !process.isDead else { return }
             let input = TopicPartition(topic: world.options.topics[0], partition: journal.partition)
             let owner = world.cluster.group.owner(of: input)

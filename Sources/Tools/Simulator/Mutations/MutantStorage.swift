@@ -8,7 +8,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
     private let mutation: Mutation
     private let world: World
     /// The falsified identities that `list` returned, each with the real one.
-    private var truth: [(told: SnapshotIdentity, real: SnapshotIdentity)] = []
+    private var substitutions: [(reported: SnapshotIdentity, real: SnapshotIdentity)] = []
 
     init(_ real: any SnapshotStorage, _ mutation: Mutation, _ world: World) {
         self.real = real
@@ -18,7 +18,7 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
 
     func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
         let sink = try real.begin(identity)
-        return mutation == .abortedSnapshot ? HastySink(sink) : sink
+        return mutation == .abortedSnapshot ? EagerSnapshotSink(sink) : sink
     }
 
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
@@ -32,20 +32,20 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
             if record.batch == 0 { committed = [:] }
             committed[record.batch] = (record.chain, [UInt8](value))
         }
-        let told = usable.map { identity -> SnapshotIdentity in
+        let reported = usable.map { identity -> SnapshotIdentity in
             guard let (chain, record) = committed[identity.batch] else { return identity }
-            var told = identity
-            (told.chain, told.journalRecord) = (chain, record)
-            truth.append((told, identity))
-            return told
+            var reported = identity
+            (reported.chain, reported.journalRecord) = (chain, record)
+            substitutions.append((reported, identity))
+            return reported
         }
-        return (told, damaged)
+        return (reported, damaged)
     }
 
     func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
         throws(SnapshotFailure)
     {
-        var identity = truth.last { $0.told == identity }?.real ?? identity
+        var identity = substitutions.last { $0.reported == identity }?.real ?? identity
         if mutation == .firedAgain {
             let older = real.list(group: identity.group, shard: identity.shard).usable.last {
                 $0.batch < identity.batch
@@ -59,37 +59,37 @@ final class MutantStorage: SnapshotStorage, @unchecked Sendable {
         real.prune(group: group, shard: shard, keep: keep, isCurrent: isCurrent)
     }
 
-    func keepEvidence(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) throws(SnapshotFailure) -> String {
-        try real.keepEvidence(group: group, shard: shard, batch: batch, bytes: bytes)
+    func saveDiagnostics(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) throws(SnapshotFailure) -> String {
+        try real.saveDiagnostics(group: group, shard: shard, batch: batch, bytes: bytes)
     }
 }
 
 /// A faulty sink that publishes a snapshot as soon as it is on disk, without waiting for the batch to commit.
-private final class HastySink: SnapshotSink, @unchecked Sendable {
+private final class EagerSnapshotSink: SnapshotSink, @unchecked Sendable {
     private let real: any SnapshotSink
-    private var isHanded = false
+    private var hasCalledPublish = false
 
     init(_ real: any SnapshotSink) { self.real = real }
 
-    private func hurry() {
-        if isHanded || real.failure != nil || !real.isDurable { return }
-        isHanded = true
+    private func publishIfDurable() {
+        if hasCalledPublish || real.failure != nil || !real.isDurable { return }
+        hasCalledPublish = true
         real.publish()
     }
 
     var pending: Int { real.pending }
     var failure: SnapshotFailure? {
-        hurry()
+        publishIfDurable()
         return real.failure
     }
     func write(_ chunk: ByteBuffer) { real.write(chunk) }
     func finish() { real.finish() }
     var isDurable: Bool {
-        hurry()
+        publishIfDurable()
         return real.isDurable
     }
     var bytes: Int { real.bytes }
-    func publish() { hurry() }
-    var isPublished: Bool { isHanded && real.isPublished }
+    func publish() { publishIfDurable() }
+    var isPublished: Bool { hasCalledPublish && real.isPublished }
     func drop() { real.drop() }
 }

@@ -75,7 +75,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     case answerMovesClock
 
     /// True if runs with this mutation have a follower. Runs with any other mutation have none.
-    var isOfFollower: Bool {
+    var needsFollower: Bool {
         switch self {
         case .recordCutShort, .uncommittedFollowed, .answerMovesClock: true
         default: false
@@ -83,7 +83,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     }
 
     /// True if runs with this mutation have an intake. Runs with any other mutation have none.
-    var isOfIntake: Bool {
+    var needsIntake: Bool {
         switch self {
         case .readUntilTooEarly, .sourcePositionsLate, .readUntilIgnored, .readUntilHeardLate, .hiddenEventsPassed:
             true
@@ -92,7 +92,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     }
 
     /// The number of seeds, counted from 1, within which the mutation must be detected.
-    public var seeds: Int {
+    public var seedBudget: Int {
         switch self {
         case .commitBeforeFlush, .letterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
             .trimmedTooFar, .endTooLate, .recordLost, .uncommittedRead, .recordTwice, .jumpBelieved,
@@ -108,7 +108,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     }
 
     /// Biases the scenario towards conditions that expose the mutation, so that a few seeds are enough to detect it.
-    func focus(_ options: inout Options) {
+    func bias(_ options: inout Options) {
         let faults: [Fault]
         switch self {
         case .fileNotSynced, .folderNotSynced: faults = [.powerLoss, .kill]
@@ -184,10 +184,10 @@ public enum Mutation: String, CaseIterable, Sendable {
         }
     }
 
-    func vault(_ vault: any SnapshotStorage, _ world: World) -> any SnapshotStorage {
+    func storage(_ storage: any SnapshotStorage, _ world: World) -> any SnapshotStorage {
         switch self {
-        case .digestNotCompared, .abortedSnapshot, .firedAgain: MutantStorage(vault, self, world)
-        default: vault
+        case .digestNotCompared, .abortedSnapshot, .firedAgain: MutantStorage(storage, self, world)
+        default: storage
         }
     }
 
@@ -196,7 +196,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     {
         switch self {
         case .trimmedTooFar: MutantHousekeeper(housekeeper, world)
-        case .trimmedByLoser: LosingHousekeeper(housekeeper, world, process)
+        case .trimmedByLoser: StaleHousekeeper(housekeeper, world, process)
         default: housekeeper
         }
     }

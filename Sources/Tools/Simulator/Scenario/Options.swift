@@ -45,7 +45,7 @@ enum Fault: CaseIterable {
 
     /// The faults that are drawn from separate random generators, so that they do not change the rest of a seed's
     /// scenario.
-    static let later: [Fault] = [
+    static let drawnSeparately: [Fault] = [
         .skippedMarkers, .silentClient, .lateRequest, .lateClock, .registryAway, .replayKilled,
     ]
 }
@@ -99,53 +99,54 @@ struct Options {
     var hasIntake: Bool { topics.last == World.outputs.events }
 
     init(seed: UInt64) {
-        let dice = SeededRandom(seed, 1)
+        let random = SeededRandom(seed, 1)
         self.seed = seed
-        processes = dice.pick([1, 1, 2, 2, 3])
-        workers = dice.pick([1, 1, 2])
-        shards = Int32(dice.pick([1, 1, 2, 3]))
-        topics = Array(["in.a", "in.b", "in.c"].prefix(dice.pick([1, 1, 2, 3])))
-        isEventClock = dice.chance(30)
-        isTransactionalUpstream = dice.chance(35)
-        hasCreateTime = dice.chance(40)
-        emitFrom = isEventClock || dice.chance(70) ? .min : nil
-        snapshotEvery = dice.pick([100, 400, 1_000, 3_000, 30_000])
-        snapshotsKept = dice.pick([1, 2, 2, 3])
-        bounds.recordsPerSlice = dice.pick([1, 3, 10, 20_000])
+        processes = random.pick([1, 1, 2, 2, 3])
+        workers = random.pick([1, 1, 2])
+        shards = Int32(random.pick([1, 1, 2, 3]))
+        topics = Array(["in.a", "in.b", "in.c"].prefix(random.pick([1, 1, 2, 3])))
+        isEventClock = random.chance(30)
+        isTransactionalUpstream = random.chance(35)
+        hasCreateTime = random.chance(40)
+        emitFrom = isEventClock || random.chance(70) ? .min : nil
+        snapshotEvery = random.pick([100, 400, 1_000, 3_000, 30_000])
+        snapshotsKept = random.pick([1, 2, 2, 3])
+        bounds.recordsPerSlice = random.pick([1, 3, 10, 20_000])
         bounds.recordsWaiting = bounds.recordsPerSlice * SeededRandom(seed, 9).pick([1, 2])
-        bounds.slices = dice.pick([1, 3, 256])
-        bounds.records = dice.pick([4, 20, 400_000])
-        bounds.effectBytes = dice.pick([200, 32 << 20])
-        bounds.milliseconds = dice.pick([50, 1_000])
-        bounds.recordsOfFullRound = SeededRandom(seed, 10).pick([1, 10, 4_000])
-        bounds.snapshotBufferBytes = dice.pick([512, 4_096, 64 << 20])
-        bounds.snapshotPartBytes = dice.pick([64, 512, 256 << 10])
-        slowness = dice.pick([1, 3, 6, 10])
-        latency = dice.pick([2, 10, 60])
-        agreement = dice.pick([1_000, 3_000])
-        sessionMilliseconds = dice.pick([1_500, 3_000])
-        transactionMilliseconds = dice.pick([1_500, 4_000])
-        messageBytes = dice.pick([1_500, 1 << 20, 1 << 20])
-        rules = [dice.int(0...2)]
+        bounds.slices = random.pick([1, 3, 256])
+        bounds.records = random.pick([4, 20, 400_000])
+        bounds.effectBytes = random.pick([200, 32 << 20])
+        bounds.milliseconds = random.pick([50, 1_000])
+        bounds.recordsPerFullIteration = SeededRandom(seed, 10).pick([1, 10, 4_000])
+        bounds.snapshotBufferBytes = random.pick([512, 4_096, 64 << 20])
+        bounds.snapshotChunkTargetBytes = random.pick([64, 512, 256 << 10])
+        slowness = random.pick([1, 3, 6, 10])
+        latency = random.pick([2, 10, 60])
+        agreement = random.pick([1_000, 3_000])
+        sessionMilliseconds = random.pick([1_500, 3_000])
+        transactionMilliseconds = random.pick([1_500, 4_000])
+        messageBytes = random.pick([1_500, 1 << 20, 1 << 20])
+        rules = [random.int(0...2)]
         // Use a separate generator, so that a seed that predates limits still produces the same run.
-        let limited = SeededRandom(seed, 7)
+        let limitsRandom = SeededRandom(seed, 7)
         limits = (0...2).map { _ in
-            guard limited.chance(25) else { return StateLimits() }
+            guard limitsRandom.chance(25) else { return StateLimits() }
             return StateLimits(
-                customers: limited.pick([2, 6, Limits.customersPerShard]), bytes: limited.pick([nil, 600, 2_000]))
+                customers: limitsRandom.pick([2, 6, Limits.customersPerShard]),
+                bytes: limitsRandom.pick([nil, 600, 2_000]))
         }
-        customers = dice.pick([2, 5, 12, 30])
-        records = dice.pick([20, 40, 80, 160])
-        faults = Fault.allCases.filter { !Fault.later.contains($0) && dice.chance(35) }
+        customers = random.pick([2, 5, 12, 30])
+        records = random.pick([20, 40, 80, 160])
+        faults = Fault.allCases.filter { !Fault.drawnSeparately.contains($0) && random.chance(35) }
         if SeededRandom(seed, 11).chance(20) {
             faults.append(.silentClient)
             bounds.commitMilliseconds = 5_000
         }
-        let late = SeededRandom(seed, 12)
-        if late.chance(20) { faults.append(.lateClock) }
+        let lateRandom = SeededRandom(seed, 12)
+        if lateRandom.chance(20) { faults.append(.lateClock) }
         // On its own, a late request must not end any process. Combined with other faults, a transaction may time out
         // at the same moment, which looks like being fenced by a second process.
-        if late.chance(20) { faults = late.one(in: 3) ? [.lateRequest] : faults + [.lateRequest] }
+        if lateRandom.chance(20) { faults = lateRandom.one(in: 3) ? [.lateRequest] : faults + [.lateRequest] }
         // Only the producer that left a transaction hanging can end it. With several workers, another one may own the
         // shard by then and would wait for ever.
         if processes == 1 && workers == 1 && SeededRandom(seed, 8).chance(50) {
@@ -155,11 +156,11 @@ struct Options {
             // only recovery checks for hanging transactions.
             messageBytes = 1 << 20
         }
-        if faults.contains(.newVersion) { rules += [dice.int(0...2), dice.int(0...2)] }
-        faultMilliseconds = dice.pick([200, 600, 2_000])
-        chaosMilliseconds = dice.int64(4_000...14_000)
-        rebuilds = dice.chance(70)
-        variesInputs = faults.contains(.newVersion) && topics.count > 1 && dice.chance(50)
+        if faults.contains(.newVersion) { rules += [random.int(0...2), random.int(0...2)] }
+        faultMilliseconds = random.pick([200, 600, 2_000])
+        chaosMilliseconds = random.int64(4_000...14_000)
+        rebuilds = random.chance(70)
+        variesInputs = faults.contains(.newVersion) && topics.count > 1 && random.chance(50)
         // The group cannot detect two processes with the same name if their inputs differ
         // (docs/development/decisions/0007).
         if variesInputs { faults.removeAll { $0 == .takeOver } }
@@ -179,13 +180,13 @@ struct SourceOptions {
     /// Draws the sources. A run without an intake has none.
     init(_ options: Options) {
         guard options.hasIntake else { return }
-        let dice = SeededRandom(options.seed, 15)
-        topics = (0..<dice.int(1...2)).map { ("src.\($0)", Int32(dice.int(1...3))) }
-        if dice.one(in: 3) { growsAfter = dice.int64(0...options.chaosMilliseconds) }
+        let random = SeededRandom(options.seed, 15)
+        topics = (0..<random.int(1...2)).map { ("src.\($0)", Int32(random.int(1...3))) }
+        if random.one(in: 3) { growsAfter = random.int64(0...options.chaosMilliseconds) }
         hasRegistry = options.faults.contains(.registryAway)
     }
 
     /// Returns true for the third of all seeds that have an intake. The stream number is chosen to exclude the
     /// regression seeds that found a bug without an intake (Tests/SimulatorTests/SeedTests.swift).
-    static func areDrawn(_ seed: UInt64) -> Bool { SeededRandom(seed, 39).one(in: 3) }
+    static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 39).one(in: 3) }
 }

@@ -10,7 +10,7 @@ final class Fiber {
     private let stack: FiberStack
     fileprivate(set) var hasEnded = false
     /// The number of completed waits. A timeout compares it to detect that its wait is already over.
-    var waits = 0
+    var waitCount = 0
     var isWaiting = false
 
     init(_ name: String, _ process: SimulatedProcess?, _ stack: FiberStack, _ body: @escaping () -> Void) {
@@ -37,7 +37,7 @@ final class Fiber {
     func suspend() { stack.suspend() }
 
     /// The stack, if the fiber has ended and the stack can be reused.
-    var freed: FiberStack? { hasEnded ? stack : nil }
+    var freedStack: FiberStack? { hasEnded ? stack : nil }
 }
 
 /// Owns one CFiber stack, and frees it on deinitialisation.

@@ -4,15 +4,15 @@ import Model
 /// A seeded random generator. Each purpose has its own stream, so that an extra draw in one component does not affect
 /// the others.
 final class SeededRandom {
-    private var source: SplitMix64
+    private var generator: SplitMix64
 
-    init(_ seed: UInt64, _ purpose: UInt64 = 0) {
-        source = SplitMix64(
-            seed: seed &* 0x2545_F491_4F6C_DD1D &+ purpose &* 0x9E37_79B9_7F4A_7C15 &+ 0x5851_F42D_4C95_7F2D)
+    init(_ seed: UInt64, _ stream: UInt64 = 0) {
+        generator = SplitMix64(
+            seed: seed &* 0x2545_F491_4F6C_DD1D &+ stream &* 0x9E37_79B9_7F4A_7C15 &+ 0x5851_F42D_4C95_7F2D)
         _ = next()
     }
 
-    func next() -> UInt64 { source.next() }
+    func next() -> UInt64 { generator.next() }
 
     /// Returns a uniformly distributed number from `range`.
     func int(_ range: ClosedRange<Int>) -> Int {
@@ -30,11 +30,11 @@ final class SeededRandom {
     func pick<Element>(_ elements: [Element]) -> Element { elements[int(0...elements.count - 1)] }
 
     /// Returns a delay of up to `maximum` ms. Most delays are short, and a few are long.
-    func delay(_ most: Int64) -> Int64 {
+    func delay(_ maximum: Int64) -> Int64 {
         switch next() % 8 {
-        case 0..<5: int64(0...max(1, most / 20))
-        case 5, 6: int64(0...max(1, most / 4))
-        default: int64(0...max(1, most))
+        case 0..<5: int64(0...max(1, maximum / 20))
+        case 5, 6: int64(0...max(1, maximum / 4))
+        default: int64(0...max(1, maximum))
         }
     }
 

@@ -12,18 +12,18 @@ final class Trace {
 
     init(show: ((String) -> Void)?) { self.show = show }
 
-    func note(_ now: Int64, _ text: @autoclosure () -> String) {
+    func record(_ now: Int64, _ text: @autoclosure () -> String) {
         let line = text()
         count += 1
         buffer.append(digest)
         buffer.append(now)
         buffer.append(text: line)
         // Hash in blocks, because one digest of many lines is cheaper than one digest per line.
-        if buffer.count > 4_096 { chain() }
+        if buffer.count > 4_096 { updateDigest() }
         show?("\(Trace.pad(now - origin)) \(line)")
     }
 
-    func chain() {
+    func updateDigest() {
         digest = Digest(of: buffer.bytes)
         buffer.removeAll()
         buffer.append(digest)

@@ -4,12 +4,12 @@ import Worker
 
 /// A record or a transaction marker.
 struct LogEntry {
-    enum Fate: UInt8 { case open, committed, aborted }
+    enum TransactionOutcome: UInt8 { case open, committed, aborted }
 
     var isMarker = false
     /// The producer id, or 0 for a non-transactional record.
     var producer = 0
-    var fate = Fate.committed
+    var outcome = TransactionOutcome.committed
     /// The Kafka timestamp, ms.
     var timestamp: Int64
     /// The key and the value point into the run's arena.
@@ -24,7 +24,7 @@ struct LogEntry {
         self.headers = headers
     }
 
-    var isVisible: Bool { !isMarker && fate == .committed }
+    var isVisible: Bool { !isMarker && outcome == .committed }
 }
 
 /// The log of one partition. It keeps all records for the auditor: those that retention deleted lie below `start`, and
@@ -33,17 +33,17 @@ final class PartitionLog {
     let partition: TopicPartition
     private(set) var entries: [LogEntry] = []
     /// The contents of the log at each time that the topic was deleted and recreated.
-    private(set) var past: [[LogEntry]] = []
+    private(set) var previousLogs: [[LogEntry]] = []
     /// The log start offset.
     private(set) var start: Int64 = 0
     /// Every value that `start` has had.
-    private(set) var starts: Set<Int64> = [0]
+    private(set) var startOffsets: Set<Int64> = [0]
     /// The first offset of each open transaction, by producer.
-    private var open: [Int: Int64] = [:]
+    private var openTransactions: [Int: Int64] = [:]
     /// The last stable offset, up to which a `read_committed` consumer can read.
-    private(set) var stable: Int64 = 0
+    private(set) var lastStableOffset: Int64 = 0
     /// Called when `lastStableOffset` advances.
-    var onStable: () -> Void = {}
+    var onStableOffsetAdvanced: () -> Void = {}
 
     init(_ partition: TopicPartition) { self.partition = partition }
 
@@ -56,52 +56,52 @@ final class PartitionLog {
         var entry = entry
         entry.producer = producer
         if producer != 0 {
-            entry.fate = .open
-            if open[producer] == nil { open[producer] = end }
+            entry.outcome = .open
+            if openTransactions[producer] == nil { openTransactions[producer] = end }
         }
         entries.append(entry)
-        updateStable()
+        updateLastStableOffset()
         return end - 1
     }
 
     /// Writes the marker that commits or aborts the open transaction of `producer` in this partition.
-    func mark(_ producer: Int, _ fate: LogEntry.Fate, at now: Int64) {
-        guard let first = open.removeValue(forKey: producer) else { return }
+    func writeMarker(_ producer: Int, _ outcome: LogEntry.TransactionOutcome, at now: Int64) {
+        guard let first = openTransactions.removeValue(forKey: producer) else { return }
         for offset in Int(first)..<entries.count
-        where entries[offset].producer == producer && entries[offset].fate == .open {
-            entries[offset].fate = fate
+        where entries[offset].producer == producer && entries[offset].outcome == .open {
+            entries[offset].outcome = outcome
         }
         var marker = LogEntry(timestamp: now, key: nil, value: nil)
         marker.isMarker = true
         marker.producer = producer
-        marker.fate = fate
+        marker.outcome = outcome
         entries.append(marker)
-        updateStable()
+        updateLastStableOffset()
     }
 
-    private func updateStable() {
-        let stable = open.values.min() ?? end
-        if stable == self.stable { return }
-        self.stable = stable
-        onStable()
+    private func updateLastStableOffset() {
+        let lastStableOffset = openTransactions.values.min() ?? end
+        if lastStableOffset == self.lastStableOffset { return }
+        self.lastStableOffset = lastStableOffset
+        onStableOffsetAdvanced()
     }
 
     /// Deletes and recreates the partition, so that offsets start at 0 again.
-    func renew() {
-        past.append(entries)
-        (entries, open, start, stable) = ([], [:], 0, 0)
-        starts.insert(0)
+    func recreate() {
+        previousLogs.append(entries)
+        (entries, openTransactions, start, lastStableOffset) = ([], [:], 0, 0)
+        startOffsets.insert(0)
     }
 
-    var hasOpenTransactions: Bool { !open.isEmpty }
+    var hasOpenTransactions: Bool { !openTransactions.isEmpty }
 
     /// The entries from before the first recreation, or the current entries if there was none.
-    var original: [LogEntry] { past.first ?? entries }
+    var originalEntries: [LogEntry] { previousLogs.first ?? entries }
 
     /// Deletes the records before `offset`, but at most up to the high watermark.
     func delete(before offset: Int64) {
         start = max(start, min(offset, end))
-        starts.insert(start)
+        startOffsets.insert(start)
     }
 
     /// Returns the committed records from `offset` up to `limit`, including those that retention has deleted.
@@ -111,12 +111,12 @@ final class PartitionLog {
 
     /// Like `committed(from:below:)`, but reads the log as it was before the first recreation.
     func originallyCommitted(from offset: Int64, below limit: Int64) -> [(offset: Int64, entry: LogEntry)] {
-        PartitionLog.committed(original, from: offset, below: limit)
+        PartitionLog.committed(originalEntries, from: offset, below: limit)
     }
 
     /// Returns every record that was ever committed, including those from before a recreation.
     func everCommitted() -> [(offset: Int64, entry: LogEntry)] {
-        (past + [entries]).flatMap { PartitionLog.committed($0, from: 0, below: .max) }
+        (previousLogs + [entries]).flatMap { PartitionLog.committed($0, from: 0, below: .max) }
     }
 
     private static func committed(_ entries: [LogEntry], from offset: Int64, below limit: Int64)
@@ -124,18 +124,18 @@ final class PartitionLog {
     {
         var found: [(offset: Int64, entry: LogEntry)] = []
         let end = Int(min(limit, Int64(entries.count)))
-        for at in Int(offset)..<max(Int(offset), end) where entries[at].isVisible {
-            found.append((Int64(at), entries[at]))
+        for index in Int(offset)..<max(Int(offset), end) where entries[index].isVisible {
+            found.append((Int64(index), entries[index]))
         }
         return found
     }
 
     /// Returns the offset of the first committed record at or after `offset`, or nil if there is none.
-    func next(from offset: Int64) -> Int64? {
-        var at = Int(offset)
-        while at < entries.count {
-            if entries[at].isVisible { return Int64(at) }
-            at += 1
+    func nextCommittedOffset(from offset: Int64) -> Int64? {
+        var index = Int(offset)
+        while index < entries.count {
+            if entries[index].isVisible { return Int64(index) }
+            index += 1
         }
         return nil
     }
@@ -145,14 +145,14 @@ final class PartitionLog {
 final class Arena {
     private var blocks: [UnsafeMutableRawPointer] = []
     private var used = 0
-    private var room = 0
+    private var capacity = 0
 
     deinit { for block in blocks { block.deallocate() } }
 
-    func keep(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-        if bytes.count > room - used {
-            room = max(1 << 16, bytes.count)
-            blocks.append(.allocate(byteCount: room, alignment: 16))
+    func store(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        if bytes.count > capacity - used {
+            capacity = max(1 << 16, bytes.count)
+            blocks.append(.allocate(byteCount: capacity, alignment: 16))
             used = 0
         }
         let start = blocks[blocks.count - 1] + used
@@ -161,5 +161,5 @@ final class Arena {
         return UnsafeRawBufferPointer(start: start, count: bytes.count)
     }
 
-    func keep(_ bytes: [UInt8]) -> UnsafeRawBufferPointer { bytes.withUnsafeBytes { keep($0) } }
+    func store(_ bytes: [UInt8]) -> UnsafeRawBufferPointer { bytes.withUnsafeBytes { store($0) } }
 }

@@ -4,8 +4,8 @@ import Worker
 
 /// The brokers. They handle each request atomically, and `NetworkLink` simulates the latency.
 final class SimulatedCluster {
-    let schedule: Schedule
-    let dice: SeededRandom
+    let scheduler: Scheduler
+    let random: SeededRandom
     let arena = Arena()
     let group: SimulatedGroup
     /// The intake's consumer group, which has a single partition to assign.
@@ -13,25 +13,25 @@ final class SimulatedCluster {
     var groups: [SimulatedGroup] { [group, intakeGroup] }
     private(set) var logs: [TopicPartition: PartitionLog] = [:]
     private var transactions: [String: TransactionState] = [:]
-    private var producers = 0
+    private var lastProducerID = 0
 
     /// True while no client can reach a broker.
-    var isAway = false
+    var isDown = false
     /// The largest message that the dead-letter topic accepts, in bytes. A batch that contains a larger one is rejected
     /// as a whole.
     var messageBytes = 1 << 20
-    var letters = ""
+    var deadLetterTopic = ""
     var transactionMilliseconds: Int64 = 4_000
     /// The maximum delay before a transaction marker is written, in ms.
     var markerMilliseconds: Int64 = 20
     /// If true, aborts complete without writing any markers.
     var skipsMarkers = false
 
-    init(_ schedule: Schedule, dice: SeededRandom) {
-        self.schedule = schedule
-        self.dice = dice
-        group = SimulatedGroup("group", schedule, dice: dice)
-        intakeGroup = SimulatedGroup("intake group", schedule, dice: dice)
+    init(_ scheduler: Scheduler, random: SeededRandom) {
+        self.scheduler = scheduler
+        self.random = random
+        group = SimulatedGroup("group", scheduler, random: random)
+        intakeGroup = SimulatedGroup("intake group", scheduler, random: random)
     }
 
     func create(_ topic: String, partitions: Int32) {
@@ -47,142 +47,144 @@ final class SimulatedCluster {
 
     /// Returns a new producer id. Ids start at 1.
     func newProducer() -> Int {
-        producers += 1
-        return producers
+        lastProducerID += 1
+        return lastProducerID
     }
 
     // MARK: Transaction coordinator
 
-    enum Answer<Value> {
-        case done(Value)
+    enum Response<Value> {
+        case success(Value)
         /// The producer was fenced by a newer one with the same transactional id, or by a transaction timeout.
         case fenced
         /// The previous transaction is still completing.
         case concurrent
         /// The member's generation is stale, or the member is no longer in the group.
-        case refused(String)
+        case rejected(String)
         case tooLarge
     }
 
     private func transaction(_ id: String) -> TransactionState {
-        if let known = transactions[id] { return known }
+        if let existing = transactions[id] { return existing }
         let new = TransactionState(id, producer: newProducer())
         transactions[id] = new
         return new
     }
 
     /// Handles InitProducerId, which fences older producers with this id and aborts their open transaction.
-    func initialize(_ id: String) -> Answer<Int> {
+    func initProducer(_ id: String) -> Response<Int> {
         let state = transaction(id)
         switch state.status {
         case .empty:
             state.epoch += 1
-            return .done(state.epoch)
+            return .success(state.epoch)
         case .ongoing:
             state.epoch += 1
-            end(state, .aborted)
+            endTransaction(state, .aborted)
             return .concurrent
         case .ending: return .concurrent
         }
     }
 
-    private func open(_ id: String, _ epoch: Int) -> Answer<TransactionState> {
+    private func beginTransactionIfNeeded(_ id: String, _ epoch: Int) -> Response<TransactionState> {
         let state = transaction(id)
         if state.epoch != epoch { return .fenced }
         switch state.status {
         case .ending: return .concurrent
-        case .ongoing: return .done(state)
+        case .ongoing: return .success(state)
         case .empty:
             state.status = .ongoing
-            state.number += 1
-            let number = state.number
-            schedule.after(transactionMilliseconds + dice.int64(0...500)) { [unowned self] in
+            state.sequence += 1
+            let sequence = state.sequence
+            scheduler.after(transactionMilliseconds + random.int64(0...500)) { [unowned self] in
                 // On timeout, the broker aborts the transaction and fences its producer.
-                guard state.number == number, state.status == .ongoing else { return }
-                schedule.trace.note(schedule.now, "broker: the transaction of \(id) timed out")
+                guard state.sequence == sequence, state.status == .ongoing else { return }
+                scheduler.trace.record(scheduler.now, "broker: the transaction of \(id) timed out")
                 state.epoch += 1
-                end(state, .aborted)
+                endTransaction(state, .aborted)
             }
-            return .done(state)
+            return .success(state)
         }
     }
 
     /// Appends messages to one partition, and responds with their offsets.
-    func produce(_ id: String, _ epoch: Int, _ partition: TopicPartition, _ messages: [LogEntry]) -> Answer<[Int64]> {
-        switch open(id, epoch) {
-        case .done(let state):
-            if letters == partition.topic && messages.contains(where: { $0.value?.count ?? 0 > messageBytes }) {
+    func produce(_ id: String, _ epoch: Int, _ partition: TopicPartition, _ messages: [LogEntry]) -> Response<[Int64]> {
+        switch beginTransactionIfNeeded(id, epoch) {
+        case .success(let state):
+            if deadLetterTopic == partition.topic && messages.contains(where: { $0.value?.count ?? 0 > messageBytes }) {
                 return .tooLarge
             }
             let log = log(partition)
             if !state.logs.contains(where: { $0 === log }) { state.logs.append(log) }
-            return .done(messages.map { log.append($0, producer: state.producer) })
+            return .success(messages.map { log.append($0, producer: state.producer) })
         case .fenced: return .fenced
         case .concurrent: return .concurrent
-        case .refused(let text): return .refused(text)
+        case .rejected(let text): return .rejected(text)
         case .tooLarge: return .tooLarge
         }
     }
 
     /// Handles TxnOffsetCommit.
-    func send(_ id: String, _ epoch: Int, _ positions: [(TopicPartition, Int64)], _ membership: SimulatedMembership)
-        -> Answer<Void>
+    func commitOffsets(
+        _ id: String, _ epoch: Int, _ offsets: [(TopicPartition, Int64)], _ membership: SimulatedMembership
+    )
+        -> Response<Void>
     {
-        switch open(id, epoch) {
-        case .done(let state):
-            if let problem = membership.group.problem(of: membership) { return .refused(problem) }
-            state.holder = membership.group
-            membership.group.hold(positions, producer: state.producer)
-            return .done(())
+        switch beginTransactionIfNeeded(id, epoch) {
+        case .success(let state):
+            if let problem = membership.group.offsetCommitError(of: membership) { return .rejected(problem) }
+            state.offsetsGroup = membership.group
+            membership.group.addPendingOffsets(offsets, producer: state.producer)
+            return .success(())
         case .fenced: return .fenced
         case .concurrent: return .concurrent
-        case .refused(let text): return .refused(text)
+        case .rejected(let text): return .rejected(text)
         case .tooLarge: return .tooLarge
         }
     }
 
     /// Handles EndTxn. From this point on, the outcome of the transaction is final.
-    func end(_ id: String, _ epoch: Int, _ fate: LogEntry.Fate) -> Answer<Void> {
+    func endTransaction(_ id: String, _ epoch: Int, _ outcome: LogEntry.TransactionOutcome) -> Response<Void> {
         let state = transaction(id)
         if state.epoch != epoch { return .fenced }
         switch state.status {
         case .ending: return .concurrent
-        case .empty: return .done(())
+        case .empty: return .success(())
         case .ongoing:
-            end(state, fate)
-            return .done(())
+            endTransaction(state, outcome)
+            return .success(())
         }
     }
 
     /// Writes the transaction's markers one at a time, in random order.
-    private func end(_ state: TransactionState, _ fate: LogEntry.Fate) {
+    private func endTransaction(_ state: TransactionState, _ outcome: LogEntry.TransactionOutcome) {
         state.status = .ending
-        let (logs, holder) = (state.logs, state.holder)
-        (state.logs, state.holder) = ([], nil)
-        if skipsMarkers && fate == .aborted {
-            schedule.after(dice.delay(markerMilliseconds)) { [unowned self] in
+        let (logs, offsetsGroup) = (state.logs, state.offsetsGroup)
+        (state.logs, state.offsetsGroup) = ([], nil)
+        if skipsMarkers && outcome == .aborted {
+            scheduler.after(random.delay(markerMilliseconds)) { [unowned self] in
                 state.status = .empty
-                schedule.trace.note(schedule.now, "broker: the transaction of \(state.id) is left hanging")
+                scheduler.trace.record(scheduler.now, "broker: the transaction of \(state.id) is left hanging")
             }
             return
         }
-        var left = logs.count + 1
-        let done = { [unowned self] in
-            left -= 1
-            if left == 0 {
+        var remaining = logs.count + 1
+        let markerWritten = { [unowned self] in
+            remaining -= 1
+            if remaining == 0 {
                 state.status = .empty
-                schedule.trace.note(schedule.now, "broker: \(state.id) \(fate)")
+                scheduler.trace.record(scheduler.now, "broker: \(state.id) \(outcome)")
             }
         }
         for log in logs {
-            schedule.after(dice.delay(markerMilliseconds)) { [unowned self] in
-                log.mark(state.producer, fate, at: schedule.now)
-                done()
+            scheduler.after(random.delay(markerMilliseconds)) { [unowned self] in
+                log.writeMarker(state.producer, outcome, at: scheduler.now)
+                markerWritten()
             }
         }
-        schedule.after(dice.delay(markerMilliseconds)) {
-            holder?.end(state.producer, fate)
-            done()
+        scheduler.after(random.delay(markerMilliseconds)) {
+            offsetsGroup?.endTransaction(state.producer, outcome)
+            markerWritten()
         }
     }
 }
@@ -196,10 +198,10 @@ private final class TransactionState {
     var epoch = 0
     var status = Status.empty
     /// The number of transactions that have been started.
-    var number = 0
+    var sequence = 0
     var logs: [PartitionLog] = []
     /// The group in which the transaction has pending offsets.
-    var holder: SimulatedGroup?
+    var offsetsGroup: SimulatedGroup?
 
     init(_ id: String, producer: Int) {
         self.id = id

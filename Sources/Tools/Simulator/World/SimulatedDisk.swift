@@ -11,7 +11,7 @@ final class SimulatedDisk: @unchecked Sendable {
         /// The writes since the last sync.
         var writes: [(offset: Int, bytes: [UInt8])] = []
         var modified: Int64
-        var holder: Int32?
+        var lockHolder: Int32?
 
         init(modified: Int64) { self.modified = modified }
     }
@@ -22,7 +22,7 @@ final class SimulatedDisk: @unchecked Sendable {
         unowned var process: SimulatedProcess
     }
 
-    private enum NameChange {
+    private enum DirectoryChange {
         case add(String, File)
         case remove(String)
         case rename(String, String)
@@ -30,35 +30,35 @@ final class SimulatedDisk: @unchecked Sendable {
 
     static let folder = "/snapshots"
     private let world: World
-    private let dice: SeededRandom
+    private let random: SeededRandom
     private var names: [String: File] = [:]
     private var syncedNames: [String: File] = [:]
-    private var changes: [NameChange] = []
+    private var changes: [DirectoryChange] = []
     private var handles: [Int32: Handle] = [:]
     private var lastHandle: Int32 = 1_000
 
     var isFull = false
     /// If true, fsync fails and makes nothing durable.
-    var isBroken = false
+    var failsSync = false
     /// If true, reads fail.
-    var isUnreadable = false
+    var failsReads = false
     /// The maximum duration of an fsync, in ms.
     var syncMilliseconds: Int64 = 3
     /// The number of bits that were flipped.
-    private(set) var rotten = 0
+    private(set) var flippedBits = 0
     private(set) var wipes = 0
     /// The number of snapshots that were copied to a wrong name.
     private(set) var misnamed = 0
 
-    init(_ world: World, dice: SeededRandom) {
+    init(_ world: World, random: SeededRandom) {
         self.world = world
-        self.dice = dice
+        self.random = random
     }
 
     /// The names of all files, sorted.
     var listing: [String] { names.keys.sorted() }
 
-    func isFolder(_ number: Int32) -> Bool { handles[number].map { $0.file == nil } ?? false }
+    func isFolder(_ descriptor: Int32) -> Bool { handles[descriptor].map { $0.file == nil } ?? false }
 
     // MARK: Faults
 
@@ -66,18 +66,18 @@ final class SimulatedDisk: @unchecked Sendable {
     func losePower() {
         for change in changes {
             // A journaling file system keeps a prefix of the directory changes, in order.
-            if dice.one(in: 3) { break }
+            if random.one(in: 3) { break }
             SimulatedDisk.apply(change, to: &syncedNames)
         }
         names = syncedNames
         changes = []
         handles = [:]
         for (_, file) in names.sorted(by: { $0.key < $1.key }) {
-            file.holder = nil
+            file.lockHolder = nil
             if file.writes.isEmpty { continue }
             file.content = file.synced
-            for (offset, bytes) in file.writes where dice.chance(60) {
-                let kept = dice.one(in: 3) ? dice.int(0...bytes.count) : bytes.count
+            for (offset, bytes) in file.writes where random.chance(60) {
+                let kept = random.one(in: 3) ? random.int(0...bytes.count) : bytes.count
                 SimulatedDisk.put(bytes.prefix(kept), at: offset, in: &file.content)
             }
             file.writes = []
@@ -86,29 +86,29 @@ final class SimulatedDisk: @unchecked Sendable {
     }
 
     /// Flips one bit of one snapshot. Returns false if there is no snapshot.
-    func rot() -> Bool {
+    func flipBit() -> Bool {
         let snapshots = listing.filter { $0.hasSuffix(".snapshot") }
-        guard !snapshots.isEmpty, let file = names[dice.pick(snapshots)], !file.content.isEmpty else { return false }
-        let place = dice.int(0...file.content.count - 1)
-        let bit: UInt8 = 1 << UInt8(dice.int(0...7))
-        file.content[place] ^= bit
-        if place < file.synced.count { file.synced[place] ^= bit }
-        rotten += 1
+        guard !snapshots.isEmpty, let file = names[random.pick(snapshots)], !file.content.isEmpty else { return false }
+        let index = random.int(0...file.content.count - 1)
+        let bit: UInt8 = 1 << UInt8(random.int(0...7))
+        file.content[index] ^= bit
+        if index < file.synced.count { file.synced[index] ^= bit }
+        flippedBits += 1
         return true
     }
 
     /// Copies a snapshot to the name of another shard, batch or chain. Returns false if no copy was made.
-    func misname() -> Bool {
+    func copyToWrongName() -> Bool {
         let snapshots = listing.filter { $0.hasSuffix(".snapshot") }
         guard !snapshots.isEmpty else { return false }
-        let name = dice.pick(snapshots)
+        let name = random.pick(snapshots)
         guard let file = names[name] else { return false }
         var parts = name.split(separator: ".").map { String($0) }
-        let place = parts.count - dice.pick([2, 3, 4])
-        var digits = Array(parts[place].utf8)
-        let digit = digits.count - 1 - (place == parts.count - 2 ? 0 : dice.int(0...1))
+        let index = parts.count - random.pick([2, 3, 4])
+        var digits = Array(parts[index].utf8)
+        let digit = digits.count - 1 - (index == parts.count - 2 ? 0 : random.int(0...1))
         digits[digit] = UInt8(ascii: "0") + (digits[digit] == UInt8(ascii: "0") ? 1 : 0)
-        parts[place] = String(decoding: digits, as: UTF8.self)
+        parts[index] = String(decoding: digits, as: UTF8.self)
         let copy = File(modified: file.modified)
         (copy.content, copy.synced) = (file.content, file.content)
         let other = parts.joined(separator: ".")
@@ -129,13 +129,13 @@ final class SimulatedDisk: @unchecked Sendable {
     }
 
     /// Closes all files that `process` has open.
-    func forget(_ process: SimulatedProcess) {
-        for (number, handle) in handles.sorted(by: { $0.key < $1.key }) where handle.process === process {
-            close(number)
+    func closeFiles(_ process: SimulatedProcess) {
+        for (descriptor, handle) in handles.sorted(by: { $0.key < $1.key }) where handle.process === process {
+            close(descriptor)
         }
     }
 
-    private static func apply(_ change: NameChange, to names: inout [String: File]) {
+    private static func apply(_ change: DirectoryChange, to names: inout [String: File]) {
         switch change {
         case .add(let name, let file): names[name] = file
         case .remove(let name): names[name] = nil
@@ -143,7 +143,7 @@ final class SimulatedDisk: @unchecked Sendable {
         }
     }
 
-    private func change(_ change: NameChange) {
+    private func change(_ change: DirectoryChange) {
         SimulatedDisk.apply(change, to: &names)
         changes.append(change)
     }
@@ -167,31 +167,31 @@ final class SimulatedDisk: @unchecked Sendable {
             enter(process) ? open(name(path), flags, process) : SimulatedDisk.fail(EIO)
         }
         calls.close = { [self] in close($0) }
-        calls.status = { [self] number in
-            guard let file = handles[number]?.file else { return nil }
+        calls.status = { [self] descriptor in
+            guard let file = handles[descriptor]?.file else { return nil }
             return FileStatus(size: file.content.count, modified: Int(file.modified / 1_000), isFile: true)
         }
         calls.lock = { [self] in lock($0) }
-        calls.pread = { [self, unowned process] number, target, count, offset in
-            guard enter(process), !isUnreadable, let file = handles[number]?.file else {
+        calls.pread = { [self, unowned process] descriptor, target, count, offset in
+            guard enter(process), !failsReads, let file = handles[descriptor]?.file else {
                 return Int(SimulatedDisk.fail(EIO))
             }
             let part = file.content.dropFirst(offset).prefix(count)
             UnsafeMutableRawBufferPointer(start: target, count: count).copyBytes(from: part)
             return part.count
         }
-        calls.write = { [self, unowned process] number, bytes, count in
+        calls.write = { [self, unowned process] descriptor, bytes, count in
             enter(process)
-                ? write(number, UnsafeRawBufferPointer(start: bytes, count: count)) : Int(SimulatedDisk.fail(EIO))
+                ? write(descriptor, UnsafeRawBufferPointer(start: bytes, count: count)) : Int(SimulatedDisk.fail(EIO))
         }
-        calls.sync = { [self, unowned process] number in
-            enter(process) ? sync(number, process) : SimulatedDisk.fail(EIO)
+        calls.sync = { [self, unowned process] descriptor in
+            enter(process) ? sync(descriptor, process) : SimulatedDisk.fail(EIO)
         }
         calls.rename = { [self, unowned process] from, to in
             guard enter(process) else { return SimulatedDisk.fail(EIO) }
             guard names[name(from)] != nil else { return SimulatedDisk.fail(ENOENT) }
             change(.rename(name(from), name(to)))
-            world.schedule.trace.note(world.schedule.now, "disk: renamed a file to \(name(to))")
+            world.scheduler.trace.record(world.scheduler.now, "disk: renamed a file to \(name(to))")
             return 0
         }
         calls.unlink = { [self, unowned process] path in
@@ -206,7 +206,7 @@ final class SimulatedDisk: @unchecked Sendable {
 
     /// Passes a crash point at the start of a system call. Returns false if the process is dead.
     private func enter(_ process: SimulatedProcess) -> Bool {
-        process.point("file")
+        process.crashPoint("file")
         return !process.isDead
     }
 
@@ -228,40 +228,40 @@ final class SimulatedDisk: @unchecked Sendable {
         }
         if names[name] != nil && flags & O_EXCL != 0 { return SimulatedDisk.fail(EEXIST) }
         if isFull { return SimulatedDisk.fail(ENOSPC) }
-        let file = File(modified: world.schedule.now)
+        let file = File(modified: world.scheduler.now)
         change(.add(name, file))
         handles[lastHandle] = Handle(file: file, process: process)
         return lastHandle
     }
 
-    private func close(_ number: Int32) {
-        if let file = handles[number]?.file, file.holder == number { file.holder = nil }
-        handles[number] = nil
+    private func close(_ descriptor: Int32) {
+        if let file = handles[descriptor]?.file, file.lockHolder == descriptor { file.lockHolder = nil }
+        handles[descriptor] = nil
     }
 
-    private func lock(_ number: Int32) -> Int32 {
-        guard let file = handles[number]?.file else { return SimulatedDisk.fail(EBADF) }
-        if let holder = file.holder, holder != number { return SimulatedDisk.fail(EWOULDBLOCK) }
-        file.holder = number
+    private func lock(_ descriptor: Int32) -> Int32 {
+        guard let file = handles[descriptor]?.file else { return SimulatedDisk.fail(EBADF) }
+        if let lockHolder = file.lockHolder, lockHolder != descriptor { return SimulatedDisk.fail(EWOULDBLOCK) }
+        file.lockHolder = descriptor
         return 0
     }
 
-    private func write(_ number: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
-        guard let handle = handles[number], let file = handle.file else { return Int(SimulatedDisk.fail(EBADF)) }
-        if isFull && dice.one(in: 2) { return Int(SimulatedDisk.fail(ENOSPC)) }
-        let count = dice.one(in: 4) ? dice.int(1...bytes.count) : bytes.count
+    private func write(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
+        guard let handle = handles[descriptor], let file = handle.file else { return Int(SimulatedDisk.fail(EBADF)) }
+        if isFull && random.one(in: 2) { return Int(SimulatedDisk.fail(ENOSPC)) }
+        let count = random.one(in: 4) ? random.int(1...bytes.count) : bytes.count
         let part = [UInt8](bytes.prefix(count))
         SimulatedDisk.put(part, at: handle.offset, in: &file.content)
         file.writes.append((handle.offset, part))
-        file.modified = world.schedule.now
-        handles[number]?.offset += count
+        file.modified = world.scheduler.now
+        handles[descriptor]?.offset += count
         return count
     }
 
-    private func sync(_ number: Int32, _ process: SimulatedProcess) -> Int32 {
-        world.schedule.wait(dice.delay(syncMilliseconds))
-        guard !process.isDead, let handle = handles[number] else { return SimulatedDisk.fail(EIO) }
-        if isBroken { return SimulatedDisk.fail(EIO) }
+    private func sync(_ descriptor: Int32, _ process: SimulatedProcess) -> Int32 {
+        world.scheduler.wait(random.delay(syncMilliseconds))
+        guard !process.isDead, let handle = handles[descriptor] else { return SimulatedDisk.fail(EIO) }
+        if failsSync { return SimulatedDisk.fail(EIO) }
         if let file = handle.file {
             file.synced = file.content
             file.writes = []

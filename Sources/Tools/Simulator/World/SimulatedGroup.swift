@@ -25,40 +25,40 @@ final class SimulatedGroup: @unchecked Sendable {
         /// The member's client, or nil if it has disappeared without leaving the group.
         var client: SimulatedSource?
         let topics: [String]
-        var seenAt: Int64
+        var lastSeenAt: Int64
         var hasJoined = true
         var assignment: [TopicPartition] = []
 
-        init(_ instance: String, id: Int, _ client: SimulatedSource, seenAt: Int64) {
+        init(_ instance: String, id: Int, _ client: SimulatedSource, lastSeenAt: Int64) {
             self.instance = instance
             self.id = id
             self.client = client
             topics = client.topics
-            self.seenAt = seenAt
+            self.lastSeenAt = lastSeenAt
         }
     }
 
-    enum Heartbeat { case fine, rebalance, unknown, fenced }
+    enum Heartbeat { case ok, rebalance, unknown, fenced }
 
     private let name: String
-    private let schedule: Schedule
-    private let dice: SeededRandom
+    private let scheduler: Scheduler
+    private let random: SeededRandom
     private(set) var generation = 0
-    private var isPreparing = false
+    private var isRebalancing = false
     /// The members, sorted by instance name.
     private var members: [Member] = []
     private var lastID = 0
     private(set) var committed: [TopicPartition: Int64] = [:]
-    private var held: [(producer: Int, positions: [(TopicPartition, Int64)])] = []
+    private var pendingOffsets: [(producer: Int, offsets: [(TopicPartition, Int64)])] = []
 
     var sessionMilliseconds: Int64 = 3_000
     var partitions: [String: Int32] = [:]
 
     /// Creates a group. `name` is only used in the trace.
-    init(_ name: String, _ schedule: Schedule, dice: SeededRandom) {
+    init(_ name: String, _ scheduler: Scheduler, random: SeededRandom) {
         self.name = name
-        self.schedule = schedule
-        self.dice = dice
+        self.scheduler = scheduler
+        self.random = random
     }
 
     private func member(_ instance: String) -> Member? { members.first { $0.instance == instance } }
@@ -68,108 +68,110 @@ final class SimulatedGroup: @unchecked Sendable {
     /// Handles JoinGroup. The response is delivered through `SimulatedSource.joined`.
     func join(_ client: SimulatedSource) {
         if let member = member(client.instance) {
-            member.seenAt = schedule.now
+            member.lastSeenAt = scheduler.now
             let isSame = member.client === client && member.id == client.member
             if !isSame {
                 // A static member rejoins, which fences the previous holder of its name.
                 lastID += 1
                 member.id = lastID
                 if let old = member.client, old !== client, old.isJoining {
-                    schedule.after(dice.delay(40)) { old.replaced() }
+                    scheduler.after(random.delay(40)) { old.replaced() }
                 }
                 member.client = client
             }
             client.member = member.id
-            if isPreparing {
+            if isRebalancing {
                 member.hasJoined = true
                 finishIfAllJoined()
             } else {
-                answer(member)
+                sendJoinResponse(member)
             }
             return
         }
         lastID += 1
         client.member = lastID
-        let new = Member(client.instance, id: lastID, client, seenAt: schedule.now)
+        let new = Member(client.instance, id: lastID, client, lastSeenAt: scheduler.now)
         members.append(new)
         members.sort { $0.instance < $1.instance }
-        prepare()
+        startRebalance()
         new.hasJoined = true
         finishIfAllJoined()
     }
 
     /// Delivers a delayed JoinGroup request after its own retry. The coordinator treats it as another process with this
     /// name, and the response reaches no client.
-    func joinAgain(_ name: String) {
+    func deliverLateJoin(_ name: String) {
         guard let member = members.first(where: { $0.instance.hasPrefix(name) && $0.client != nil }) else { return }
         lastID += 1
         member.id = lastID
-        if let client = member.client, client.isJoining { schedule.after(dice.delay(40)) { client.replaced() } }
+        if let client = member.client, client.isJoining { scheduler.after(random.delay(40)) { client.replaced() } }
     }
 
     func heartbeat(_ instance: String, _ id: Int, _ generation: Int) -> Heartbeat {
         guard let member = member(instance) else { return .unknown }
         if member.id != id { return .fenced }
-        member.seenAt = schedule.now
-        if isPreparing { return member.hasJoined ? .fine : .rebalance }
-        return generation == self.generation ? .fine : .unknown
+        member.lastSeenAt = scheduler.now
+        if isRebalancing { return member.hasJoined ? .ok : .rebalance }
+        return generation == self.generation ? .ok : .unknown
     }
 
     /// Disconnects a client without leaving the group, so that its session times out.
-    func forget(_ client: SimulatedSource) {
+    func disconnect(_ client: SimulatedSource) {
         for member in members where member.client === client { member.client = nil }
     }
 
     /// Restarts all session timeouts, as a coordinator does when it comes back up.
-    func renewSessions() { for member in members { member.seenAt = schedule.now } }
+    func renewSessions() { for member in members { member.lastSeenAt = scheduler.now } }
 
     /// Removes the members whose sessions have timed out. This is called periodically.
     func expireSessions() {
-        let gone = members.filter { member in
-            let isWaiting = isPreparing && member.hasJoined && member.client != nil
-            return !isWaiting && schedule.now - member.seenAt > sessionMilliseconds
+        let expired = members.filter { member in
+            let isWaiting = isRebalancing && member.hasJoined && member.client != nil
+            return !isWaiting && scheduler.now - member.lastSeenAt > sessionMilliseconds
         }
-        if gone.isEmpty { return }
-        for member in gone { schedule.trace.note(schedule.now, "\(name): the session of \(member.instance) timed out") }
-        members.removeAll { member in gone.contains { $0 === member } }
-        prepare()
+        if expired.isEmpty { return }
+        for member in expired {
+            scheduler.trace.record(scheduler.now, "\(name): the session of \(member.instance) timed out")
+        }
+        members.removeAll { member in expired.contains { $0 === member } }
+        startRebalance()
         finishIfAllJoined()
     }
 
-    private func prepare() {
-        if isPreparing { return }
-        isPreparing = true
+    private func startRebalance() {
+        if isRebalancing { return }
+        isRebalancing = true
         for member in members { member.hasJoined = false }
     }
 
     private func finishIfAllJoined() {
-        guard isPreparing, members.allSatisfy(\.hasJoined) else { return }
+        guard isRebalancing, members.allSatisfy(\.hasJoined) else { return }
         let count = members.count
-        schedule.after(dice.delay(300)) { [unowned self] in
-            guard isPreparing, members.count == count, members.allSatisfy(\.hasJoined) else { return }
-            isPreparing = false
+        scheduler.after(random.delay(300)) { [unowned self] in
+            guard isRebalancing, members.count == count, members.allSatisfy(\.hasJoined) else { return }
+            isRebalancing = false
             generation += 1
-            deal()
-            schedule.trace.note(
-                schedule.now,
+            assignPartitions()
+            scheduler.trace.record(
+                scheduler.now,
                 "\(name): generation \(generation): "
                     + members.map { "\($0.instance) \($0.assignment.count)" }.joined(separator: ", "))
             for member in members {
-                member.seenAt = schedule.now
-                answer(member)
+                member.lastSeenAt = scheduler.now
+                sendJoinResponse(member)
             }
         }
     }
 
     /// Computes the range assignment: each topic's subscribers get contiguous partitions, in the order of their names.
-    private func deal() {
+    private func assignPartitions() {
         for member in members { member.assignment = [] }
         for (topic, count) in partitions.sorted(by: { $0.key < $1.key }) {
             let subscribed = members.filter { $0.topics.contains(topic) }
             if subscribed.isEmpty { continue }
             var next: Int32 = 0
-            for (place, member) in subscribed.enumerated() {
-                let share = count / Int32(subscribed.count) + (place < Int(count) % subscribed.count ? 1 : 0)
+            for (rank, member) in subscribed.enumerated() {
+                let share = count / Int32(subscribed.count) + (rank < Int(count) % subscribed.count ? 1 : 0)
                 for index in next..<next + share {
                     member.assignment.append(TopicPartition(topic: topic, partition: index))
                 }
@@ -178,15 +180,15 @@ final class SimulatedGroup: @unchecked Sendable {
         }
     }
 
-    private func answer(_ member: Member) {
+    private func sendJoinResponse(_ member: Member) {
         let (client, id, assignment, generation) = (member.client, member.id, member.assignment, generation)
-        schedule.after(dice.delay(40)) { client?.joined(member: id, generation: generation, assignment) }
+        scheduler.after(random.delay(40)) { client?.joined(member: id, generation: generation, assignment) }
     }
 
     // MARK: Offsets
 
     /// Returns the reason why this member may not commit offsets, or nil if it may.
-    func problem(of membership: SimulatedMembership) -> String? {
+    func offsetCommitError(of membership: SimulatedMembership) -> String? {
         guard let member = member(membership.instance) else { return "unknown member" }
         if member.id != membership.member { return "another member has this instance's name" }
         return membership.generation == generation ? nil : "generation \(membership.generation), expected \(generation)"
@@ -200,30 +202,30 @@ final class SimulatedGroup: @unchecked Sendable {
     }
 
     /// Stores the offsets of an open transaction until it ends.
-    func hold(_ positions: [(TopicPartition, Int64)], producer: Int) {
-        if let place = held.firstIndex(where: { $0.producer == producer }) {
-            held[place].positions += positions
+    func addPendingOffsets(_ offsets: [(TopicPartition, Int64)], producer: Int) {
+        if let index = pendingOffsets.firstIndex(where: { $0.producer == producer }) {
+            pendingOffsets[index].offsets += offsets
         } else {
-            held.append((producer, positions))
+            pendingOffsets.append((producer, offsets))
         }
     }
 
-    func end(_ producer: Int, _ fate: LogEntry.Fate) {
-        guard let place = held.firstIndex(where: { $0.producer == producer }) else { return }
-        let positions = held.remove(at: place).positions
-        if fate == .committed { for (partition, position) in positions { committed[partition] = position } }
+    func endTransaction(_ producer: Int, _ outcome: LogEntry.TransactionOutcome) {
+        guard let index = pendingOffsets.firstIndex(where: { $0.producer == producer }) else { return }
+        let offsets = pendingOffsets.remove(at: index).offsets
+        if outcome == .committed { for (partition, offset) in offsets { committed[partition] = offset } }
     }
 
     /// Returns true if an open transaction has a pending offset for any of these partitions.
     func isUnstable(_ partitions: [TopicPartition]) -> Bool {
-        held.contains { $0.positions.contains { partitions.contains($0.0) } }
+        pendingOffsets.contains { $0.offsets.contains { partitions.contains($0.0) } }
     }
 
     /// Removes all committed offsets, as offset retention does.
-    func forgetPositions() { committed = [:] }
+    func removeOffsets() { committed = [:] }
 
     /// Removes the committed offsets of a deleted topic.
-    func forgetPositions(of topic: String) { committed = committed.filter { $0.key.topic != topic } }
+    func removeOffsets(of topic: String) { committed = committed.filter { $0.key.topic != topic } }
 
     /// Returns the instance name of the member that currently owns `partition`.
     func owner(of partition: TopicPartition) -> String? {

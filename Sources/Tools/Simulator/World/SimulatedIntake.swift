@@ -8,20 +8,20 @@ enum SimulatedIntake {
     /// The transactional id that all members of the group share.
     static let transactionalID = "\(World.group)/intake"
 
-    static func stage(_ process: SimulatedProcess, _ world: World, _ observer: any WorkerObserver) -> IntakeStage {
+    static func makeStage(_ process: SimulatedProcess, _ world: World, _ observer: any WorkerObserver) -> IntakeStage {
         let version = world.versions[process.version]
         var options = IntakeOptions(
             sources: world.sourceOptions.topics.map { mapping($0.name, version.money) },
             group: World.group, directInputs: version.mappings.map(\.topic).filter { $0 != World.outputs.events },
             maxFuture: version.maxFuture, topics: World.outputs, partitions: world.options.shards,
             rebuilds: process.rebuilds)
-        options.followsTheWall = version.clockMode == .wall
+        options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(
             options,
             IntakePorts(
                 source: { () throws(TransportFailure) in
-                    process.point("client")
+                    process.crashPoint("client")
                     if process.isDead { throw .fatal("killed") }
                     let source = SimulatedSource(
                         world, process, world.cluster.intakeGroup, instance: "\(process.instance)-intake",
@@ -35,23 +35,23 @@ enum SimulatedIntake {
                 },
                 reader: { () throws(TransportFailure) in SimulatedReader(world, process) },
                 partitionCounts: { () throws(TransportFailure) in
-                    process.point("counts")
-                    let answer = process.link.call(5_000) { () -> [String: Int32] in
+                    process.crashPoint("counts")
+                    let response = process.link.call(5_000) { () -> [String: Int32] in
                         Dictionary(world.sourcePartitions.map { ($0.topic, 1) }, uniquingKeysWith: +)
                     }
                     if process.isDead { throw .fatal("killed") }
-                    guard let answer else { throw .retriable("partition counts: no response") }
-                    return answer
+                    guard let response else { throw .retriable("partition counts: no response") }
+                    return response
                 },
                 directPositions: { partitions throws(TransportFailure) in
-                    process.point("direct offsets")
+                    process.crashPoint("direct offsets")
                     let group = world.cluster.group
-                    let answer = process.link.call(5_000) { group.committed.filter { partitions.contains($0.key) } }
+                    let response = process.link.call(5_000) { group.committed.filter { partitions.contains($0.key) } }
                     if process.isDead { throw .fatal("killed") }
-                    guard let answer else { throw .retriable("committed offsets of the shards: no response") }
-                    return answer
+                    guard let response else { throw .retriable("committed offsets of the shards: no response") }
+                    return response
                 }, schemas: { SimulatedRegistry(world, process) },
-                lanes: SimulatedExecutorFactory(world: world, process: process), clock: process.clock,
+                executors: SimulatedExecutorFactory(world: world, process: process), clock: process.clock,
                 observer: observer))
     }
 
@@ -61,7 +61,7 @@ enum SimulatedIntake {
         let fields = Field.allCases.map { ($0, [SourceMapping.Source.at(paths($0.name), .init())]) }
         let events = [SourceMapping.Kind.purchase, .refund, .order, .click].map { kind in
             SourceMapping.Event(
-                kind: kind, when: [[.init(places: paths("type"), patterns: [TextPattern(kind.rawValue)])]],
+                kind: kind, when: [[.init(paths: paths("type"), patterns: [TextPattern(kind.rawValue)])]],
                 fields: Dictionary(uniqueKeysWithValues: fields))
         }
         return SourceMapping(topic: topic, events: events, money: money)
@@ -79,23 +79,23 @@ final class SimulatedRegistry: SchemaSource {
     /// The Avro field that holds the event as a string.
     static let field = "text"
     /// The ids of the only schema. There are many, so that the intake has to fetch it more than once.
-    private static let schemas: ClosedRange<Int> = 1...20
+    private static let schemaIDs: ClosedRange<Int> = 1...20
     private let world: World
     private let process: SimulatedProcess
 
     init(_ world: World, _ process: SimulatedProcess) { (self.world, self.process) = (world, process) }
 
-    func schema(_ id: UInt32) -> SchemaAnswer {
-        process.point("schema")
-        if world.isRegistryAway || process.isDead { return .unreachable("the registry does not respond") }
+    func schema(_ id: UInt32) -> SchemaLookup {
+        process.crashPoint("schema")
+        if world.isRegistryDown || process.isDead { return .unreachable("the registry does not respond") }
         let fields = #"[{"name":"\#(SimulatedRegistry.field)","type":"string"}]"#
         return .schema(RegisteredSchema(text: #"{"type":"record","name":"Event","fields":\#(fields)}"#))
     }
 
     /// Encodes a string in the registry's wire format: a zero byte, the schema id, the length as an Avro number, and
     /// the bytes.
-    static func packed(_ text: String, _ dice: SeededRandom) -> [UInt8] {
-        var (bytes, length) = ([0, 0, 0, 0, UInt8(dice.int(schemas))], text.utf8.count * 2)
+    static func encodeAvro(_ text: String, _ random: SeededRandom) -> [UInt8] {
+        var (bytes, length) = ([0, 0, 0, 0, UInt8(random.int(schemaIDs))], text.utf8.count * 2)
         while length > 127 {
             bytes.append(UInt8(length & 127 | 128))
             length >>= 7
@@ -104,41 +104,43 @@ final class SimulatedRegistry: SchemaSource {
     }
 }
 
-/// Reads the intake's `read-until` watermark from committed records, as `IntakeFollower` in KafkaTransport does.
+/// Reads the intake's `read-until` watermark from committed records, as `IntakeProgressReader` in KafkaTransport does.
 final class SimulatedIntakeFollower {
     private let world: World
     private unowned let process: SimulatedProcess
     /// The next offset to read. It is nil until a broker has been reached, and reading then starts at the end offset.
-    private var position: Int64?
-    private var latest: (readUntil: Int64, heardAt: Int64)?
+    private var nextOffset: Int64?
+    private var latest: (readUntil: Int64, receivedAt: Int64)?
     /// The age after which a watermark is ignored as stale, in ms.
-    private static let patience: Int64 = 2_000
+    private static let maxAgeMilliseconds: Int64 = 2_000
 
     init(_ world: World, _ process: SimulatedProcess) {
         self.world = world
         self.process = process
-        look()
+        schedulePoll()
     }
 
     var readUntil: Int64? {
-        latest.flatMap { world.schedule.now - $0.heardAt <= SimulatedIntakeFollower.patience ? $0.readUntil : nil }
+        latest.flatMap {
+            world.scheduler.now - $0.receivedAt <= SimulatedIntakeFollower.maxAgeMilliseconds ? $0.readUntil : nil
+        }
     }
 
-    private func look() {
-        world.schedule.after(world.dice.int64(10...200)) { [weak self] in
+    private func schedulePoll() {
+        world.scheduler.after(world.random.int64(10...200)) { [weak self] in
             guard let self, !process.isDead else { return }
             if !process.isPaused && !process.cannotReachBrokers { read() }
-            look()
+            schedulePoll()
         }
     }
 
     private func read() {
-        let log = world.cluster.log(World.intakeNotes)
-        for (offset, entry) in log.committed(from: position ?? log.end, below: log.stable) {
+        let log = world.cluster.log(World.intakeStatePartition)
+        for (offset, entry) in log.committed(from: nextOffset ?? log.end, below: log.lastStableOffset) {
             let record = RawRecord(
                 offset: offset, timestamp: entry.timestamp, key: entry.key, value: entry.value, message: nil)
-            if let readUntil = IntakeClock.readUntil(record) { latest = (readUntil, world.schedule.now) }
+            if let readUntil = IntakeProgressDecoder.readUntil(record) { latest = (readUntil, world.scheduler.now) }
         }
-        position = max(position ?? log.end, log.stable)
+        nextOffset = max(nextOffset ?? log.end, log.lastStableOffset)
     }
 }

@@ -9,7 +9,7 @@ import Worker
 final class SimulatedSource: RecordSource, @unchecked Sendable {
     private enum State: Equatable {
         /// The consumer joins the group with its next heartbeat.
-        case out
+        case unjoined
         case joining
         case member
         /// The worker has been notified of a revocation, and has not given up its partitions yet.
@@ -25,20 +25,20 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     let topics: [String]
     var member: Int?
     private var generation = 0
-    private var state = State.out
+    private var state = State.unjoined
     private(set) var isClosed = false
     var isJoining: Bool { state == .joining }
     private var events: [GroupEvent] = []
     private var positions: [TopicPartition: Int64] = [:]
     /// The last end offset that `take` reported for each partition.
-    private var toldEnd: [TopicPartition: Int64] = [:]
-    private var answers: [TopicPartition: EndAnswer] = [:]
-    private var assignment = 0
+    private var reportedEndOffsets: [TopicPartition: Int64] = [:]
+    private var endOffsetSamples: [TopicPartition: EndOffsetSample] = [:]
+    private var assignmentEpoch = 0
     /// True if the worker has received an assignment and has not yet called `assign` or `unassign`. Like librdkafka,
     /// the consumer reports no further rebalance until then.
-    private var owesAnswer = false
-    private var isRung = false
-    private var waiting: Fiber?
+    private var isAwaitingAssign = false
+    private var isSignalled = false
+    private var waitingFiber: Fiber?
     private var isDown = false
     /// True if a mutation makes this consumer also deliver the records of uncommitted transactions.
     private var seesUncommitted: Bool {
@@ -59,68 +59,68 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         self.group = group
         self.instance = instance
         self.topics = topics
-        beat(after: 1)
-        probe(after: world.dice.int64(1...150))
+        scheduleHeartbeat(after: 1)
+        scheduleProbe(after: world.random.int64(1...150))
     }
 
-    private var schedule: Schedule { world.schedule }
-    private var isLost: Bool { isClosed || process.isDead }
+    private var scheduler: Scheduler { world.scheduler }
+    private var isDefunct: Bool { isClosed || process.isDead }
 
     // MARK: Waiting
 
-    var wake: @Sendable () -> Void { { [weak self] in self?.ring() } }
+    var wake: @Sendable () -> Void { { [weak self] in self?.wakeUp() } }
 
-    private func ring() {
-        isRung = true
-        guard let fiber = waiting else { return }
-        waiting = nil
-        schedule.wake(fiber)
+    private func wakeUp() {
+        isSignalled = true
+        guard let fiber = waitingFiber else { return }
+        waitingFiber = nil
+        scheduler.wake(fiber)
     }
 
     func wait(timeout: Int32) {
-        process.point("wait")
-        if isRung {
-            isRung = false
-            return schedule.giveWay()
+        process.crashPoint("wait")
+        if isSignalled {
+            isSignalled = false
+            return scheduler.yieldControl()
         }
-        waiting = schedule.current
-        schedule.wait(Int64(timeout) * world.options.slowness)
-        waiting = nil
-        isRung = false
+        waitingFiber = scheduler.current
+        scheduler.wait(Int64(timeout) * world.options.slowness)
+        waitingFiber = nil
+        isSignalled = false
     }
 
     /// Wakes the worker after a short delay, because records may have arrived.
-    func noteArrival(_ partition: TopicPartition) {
+    func notifyOfRecords(_ partition: TopicPartition) {
         guard positions[partition] != nil else { return }
-        schedule.after(world.dice.delay(30)) { [weak self] in self?.ring() }
+        scheduler.after(world.random.delay(30)) { [weak self] in self?.wakeUp() }
     }
 
     func poll(timeout: Int32) -> GroupEvent? {
-        process.point("poll")
-        if isLost { return .failed(.fatal("killed")) }
+        process.crashPoint("poll")
+        if isDefunct { return .failed(.fatal("killed")) }
         if events.isEmpty {
-            if timeout > 0 { wait(timeout: timeout) } else { schedule.giveWay() }
+            if timeout > 0 { wait(timeout: timeout) } else { scheduler.yieldControl() }
         }
-        if isLost { return .failed(.fatal("killed")) }
+        if isDefunct { return .failed(.fatal("killed")) }
         return events.isEmpty ? nil : events.removeFirst()
     }
 
     private func push(_ event: GroupEvent) {
         events.append(event)
-        ring()
+        wakeUp()
     }
 
     // MARK: Group membership
 
-    private func beat(after milliseconds: Int64) {
-        schedule.after(milliseconds) { [weak self] in
-            guard let self, !isLost else { return }
-            beatOnce()
-            beat(after: world.dice.int64(200...400))
+    private func scheduleHeartbeat(after milliseconds: Int64) {
+        scheduler.after(milliseconds) { [weak self] in
+            guard let self, !isDefunct else { return }
+            heartbeat()
+            scheduleHeartbeat(after: world.random.int64(200...400))
         }
     }
 
-    private func beatOnce() {
+    private func heartbeat() {
         if process.isPaused { return }
         if process.cannotReachBrokers {
             if !isDown { push(.connection(problem: "the brokers are unreachable")) }
@@ -129,26 +129,26 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         }
         if isDown { push(.connection(problem: nil)) }
         isDown = false
-        schedule.after(world.dice.delay(30)) { [weak self] in
-            guard let self, !isLost, !process.cannotReachBrokers else { return }
-            speak()
+        scheduler.after(world.random.delay(30)) { [weak self] in
+            guard let self, !isDefunct, !process.cannotReachBrokers else { return }
+            contactCoordinator()
         }
     }
 
     /// Sends one request to the coordinator: a JoinGroup or a heartbeat.
-    private func speak() {
+    private func contactCoordinator() {
         guard let group else { return }
         switch state {
-        case .out:
+        case .unjoined:
             state = .joining
             group.join(self)
         case .joining, .replaced: break
         case .member, .revoking:
             guard let member else { return }
             switch group.heartbeat(instance, member, generation) {
-            case .fine: break
-            case .rebalance: if state == .member && !owesAnswer { revoke(lost: false) }
-            case .unknown: if state == .member && !owesAnswer { revoke(lost: true) }
+            case .ok: break
+            case .rebalance: if state == .member && !isAwaitingAssign { revoke(lost: false) }
+            case .unknown: if state == .member && !isAwaitingAssign { revoke(lost: true) }
             case .fenced: replaced()
             }
         }
@@ -157,7 +157,7 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     /// Fences this consumer because another client has joined under its name. A consumer that is waiting for its
     /// JoinGroup response learns this immediately, and any other with its next heartbeat.
     func replaced() {
-        if isLost || state == .replaced { return }
+        if isDefunct || state == .replaced { return }
         state = .replaced
         push(.failed(.fenced("another member has the name \(instance)")))
     }
@@ -169,10 +169,10 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
 
     /// Handles the JoinGroup response.
     func joined(member: Int, generation: Int, _ assigned: [TopicPartition]) {
-        guard let group, !isLost, state == .joining, member == self.member else { return }
+        guard let group, !isDefunct, state == .joining, member == self.member else { return }
         state = .member
         self.generation = generation
-        owesAnswer = true
+        isAwaitingAssign = true
         push(
             .assigned(
                 assigned,
@@ -181,31 +181,33 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     }
 
     func assign(_ positions: [TopicPartition: Int64]) throws(TransportFailure) {
-        process.point("assign")
-        if isLost { throw .fatal("killed") }
+        process.crashPoint("assign")
+        if isDefunct { throw .fatal("killed") }
         self.positions = positions
-        owesAnswer = false
-        toldEnd = [:]
-        answers = [:]
-        assignment += 1
-        schedule.trace.note(
-            schedule.now,
+        isAwaitingAssign = false
+        reportedEndOffsets = [:]
+        endOffsetSamples = [:]
+        assignmentEpoch += 1
+        scheduler.trace.record(
+            scheduler.now,
             "\(instance): reads "
                 + positions.sorted { $0.key.description < $1.key.description }.map { "\($0.key)@\($0.value)" }.joined(
                     separator: " "))
-        ring()
+        wakeUp()
     }
 
     func unassign() {
         positions = [:]
-        owesAnswer = false
-        answers = [:]
-        assignment += 1
+        isAwaitingAssign = false
+        endOffsetSamples = [:]
+        assignmentEpoch += 1
         if state == .revoking {
-            state = .out
-            schedule.after(world.dice.delay(20)) { [weak self] in
-                guard let self, !isLost, !process.isPaused, state == .out, !process.cannotReachBrokers else { return }
-                speak()
+            state = .unjoined
+            scheduler.after(world.random.delay(20)) { [weak self] in
+                guard let self, !isDefunct, !process.isPaused, state == .unjoined, !process.cannotReachBrokers else {
+                    return
+                }
+                contactCoordinator()
             }
         }
     }
@@ -213,23 +215,23 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     func close() {
         if isClosed { return }
         isClosed = true
-        group?.forget(self)
+        group?.disconnect(self)
         world.remove(self)
         unassign()
     }
 
-    func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+    func committedOffsets(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         guard let group else { preconditionFailure("a consumer without a group has no committed offsets") }
-        let until = schedule.now + 5_000
-        while schedule.now < until {
-            process.point("committed")
-            let answer = process.link.call(1_000) { () -> [TopicPartition: Int64]? in
+        let until = scheduler.now + 5_000
+        while scheduler.now < until {
+            process.crashPoint("committed")
+            let response = process.link.call(1_000) { () -> [TopicPartition: Int64]? in
                 if group.isUnstable(partitions) { return nil }
                 return group.committed.filter { partitions.contains($0.key) }
             }
-            if isLost { throw .fatal("killed") }
-            if let answer, let positions = answer { return positions }
-            schedule.wait(100)
+            if isDefunct { throw .fatal("killed") }
+            if let response, let positions = response { return positions }
+            scheduler.wait(100)
         }
         throw .retriable("the committed offsets are not stable")
     }
@@ -239,32 +241,32 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
     func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) throws(TransportFailure)
         -> Int64?
     {
-        process.point("take")
-        if isLost { throw .fatal("killed") }
-        guard var next = positions[partition], !process.cannotReachBrokers, !world.dice.one(in: 8) else { return nil }
+        process.crashPoint("take")
+        if isDefunct { throw .fatal("killed") }
+        guard var next = positions[partition], !process.cannotReachBrokers, !world.random.one(in: 8) else { return nil }
         let log = world.cluster.log(partition)
         if next < log.start || next > log.end { throw .fatal("\(partition): the records at offset \(next) are gone") }
-        let stable = seesUncommitted ? log.end : log.stable
-        var left = min(limit, world.dice.one(in: 3) ? world.dice.int(1...4) : limit)
+        let stable = seesUncommitted ? log.end : log.lastStableOffset
+        var remaining = min(limit, world.random.one(in: 3) ? world.random.int(1...4) : limit)
         let count = records.count
-        while left > 0 && next < stable {
+        while remaining > 0 && next < stable {
             let entry = log.entries[Int(next)]
             if entry.isVisible || seesUncommitted && !entry.isMarker {
                 records.append(
                     RawRecord(
                         offset: next, timestamp: entry.timestamp, key: entry.key, value: entry.value,
-                        message: world.number(partition, next)))
-                left -= 1
+                        message: world.handle(partition, next)))
+                remaining -= 1
             }
             next += 1
         }
         // Skip the markers and aborted records that follow the last record.
         while next < stable && !log.entries[Int(next)].isVisible && !seesUncommitted { next += 1 }
         // Often the consumer only sees those with the next fetch response.
-        if records.count > count, let last = records.last, world.dice.one(in: 2) { next = last.offset + 1 }
+        if records.count > count, let last = records.last, world.random.one(in: 2) { next = last.offset + 1 }
         positions[partition] = next
-        guard next == stable, toldEnd[partition] != next else { return nil }
-        toldEnd[partition] = next
+        guard next == stable, reportedEndOffsets[partition] != next else { return nil }
+        reportedEndOffsets[partition] = next
         return next
     }
 
@@ -274,32 +276,33 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
 
     // MARK: End offsets
 
-    private func probe(after milliseconds: Int64) {
-        schedule.after(milliseconds) { [weak self] in
-            guard let self, !isLost else { return }
-            if !process.isPaused && !process.cannotReachBrokers && !positions.isEmpty { ask() }
-            probe(after: world.dice.int64(150...400))
+    private func scheduleProbe(after milliseconds: Int64) {
+        scheduler.after(milliseconds) { [weak self] in
+            guard let self, !isDefunct else { return }
+            if !process.isPaused && !process.cannotReachBrokers && !positions.isEmpty { requestEndOffsets() }
+            scheduleProbe(after: world.random.int64(150...400))
         }
     }
 
-    private func ask() {
-        let number = assignment
+    private func requestEndOffsets() {
+        let epoch = assignmentEpoch
         for partition in positions.keys.sorted(by: { $0.description < $1.description }) {
-            let askedAt = process.clock.now()
+            let requestedAt = process.clock.now()
             // Read the watermark before requesting the end offset, as the real prober does.
             let isEvents = partition.topic == World.outputs.events
             let readUntil = isEvents ? process.intakeFollower?.readUntil : nil
-            schedule.after(world.dice.delay(20)) { [weak self] in
-                guard let self, !isLost, !process.cannotReachBrokers, assignment == number else { return }
+            scheduler.after(world.random.delay(20)) { [weak self] in
+                guard let self, !isDefunct, !process.cannotReachBrokers, assignmentEpoch == epoch else { return }
                 if isEvents && readUntil == nil { return }
                 let log = world.cluster.log(partition)
-                let answer = EndAnswer(
-                    offset: isEvents ? log.end : log.stable, askedAt: askedAt, readUntil: readUntil)
-                world.noteAnswer(partition, answer)
-                answers[partition] = answer
+                let sample = EndOffsetSample(
+                    offset: isEvents ? log.end : log.lastStableOffset, requestedAt: requestedAt,
+                    sourceWatermark: readUntil)
+                world.recordEndOffset(partition, sample)
+                endOffsetSamples[partition] = sample
             }
         }
     }
 
-    func end(of partition: TopicPartition) -> EndAnswer? { answers[partition] }
+    func endOffset(of partition: TopicPartition) -> EndOffsetSample? { endOffsetSamples[partition] }
 }

@@ -25,7 +25,7 @@ package struct DeadLetterID: Hashable, CustomStringConvertible {
 }
 
 /// A copy of a Kafka record that owns its bytes.
-package struct KeptRecord {
+package struct CopiedRecord {
     var timestamp: Int64?
     var key: [UInt8]?
     var value: [UInt8]?
@@ -40,8 +40,8 @@ package struct KeptRecord {
 
     /// Returns the value of the last header with this name, because rfmd appends its headers after those of the
     /// original record.
-    func header(_ name: String, from begin: Int = 0) -> String? {
-        headers[begin...].last { $0.name == name }?.value.map { String(decoding: $0, as: UTF8.self) }
+    func header(_ name: String, from start: Int = 0) -> String? {
+        headers[start...].last { $0.name == name }?.value.map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// Returns the value of a header that rfmd added to this dead letter.
@@ -49,14 +49,14 @@ package struct KeptRecord {
     /// If the rejected record itself came from a dead-letter topic, it already has headers with the same names, and
     /// those come first. rfmd's own headers start with `topic`, so the search starts at the last such header.
     func error(_ name: String) -> String? {
-        let begin = headers.lastIndex { $0.name == DeadLetter.headerPrefix + "topic" } ?? 0
-        return header(DeadLetter.headerPrefix + name, from: begin)
+        let start = headers.lastIndex { $0.name == DeadLetter.headerPrefix + "topic" } ?? 0
+        return header(DeadLetter.headerPrefix + name, from: start)
     }
 }
 
 package struct StoredDeadLetter {
-    var place: DeadLetterID
-    var record: KeptRecord
+    var id: DeadLetterID
+    var record: CopiedRecord
     /// The partition and offset of the rejected record.
     var source: TopicPartition
     var offset: Int64
@@ -64,13 +64,13 @@ package struct StoredDeadLetter {
     var isReplayed: Bool
 
     /// Returns nil if the record is not one of rfmd's dead letters.
-    package init?(_ record: KeptRecord, at place: DeadLetterID, isReplayed: Bool) {
+    package init?(_ record: CopiedRecord, at id: DeadLetterID, isReplayed: Bool) {
         guard record.error("reason") != nil, let topic = record.error("topic"),
             let partition = record.error("partition").flatMap({ Int32($0) }),
             let offset = record.error("offset").flatMap({ Int64($0) }), (0..<Int64.max).contains(offset)
         else { return nil }
         self.record = record
-        self.place = place
+        self.id = id
         self.isReplayed = isReplayed
         source = TopicPartition(topic: topic, partition: partition)
         self.offset = offset
@@ -83,9 +83,9 @@ package struct StoredDeadLetter {
     /// Whether the original value was replaced by a short note.
     var isTruncated: Bool { record.error("truncated") == "true" }
     /// The headers of the rejected record, without those that rfmd added.
-    var ownHeaders: [RecordHeader] { StoredDeadLetter.ownHeaders(record.headers) }
+    var originalHeaders: [RecordHeader] { StoredDeadLetter.originalHeaders(record.headers) }
 
-    static func ownHeaders(_ headers: [RecordHeader]) -> [RecordHeader] {
+    static func originalHeaders(_ headers: [RecordHeader]) -> [RecordHeader] {
         headers.filter { !$0.name.hasPrefix(DeadLetter.headerPrefix) }
     }
 }
@@ -100,22 +100,22 @@ final class DeadLetterQueue {
     let topic: String
     private let reader: PartitionReader
     /// Reads single records, which may be needed while `reader` is scanning dead letters.
-    private let picker: PartitionReader
+    private let lookupReader: PartitionReader
     /// The end offset of each partition.
-    private var ends: [Int64] = []
+    private var endOffsets: [Int64] = []
     private(set) var replayed: Set<DeadLetterID> = []
-    private let waiting: (String) -> Void
+    private let onWait: (String) -> Void
 
     /// Opens the topic and loads its replay markers. `onWait` is called with a message when a read takes long.
-    init(_ client: ClientOptions, topic: String, partitions: Int32, waiting: @escaping (String) -> Void)
+    init(_ client: ClientOptions, topic: String, partitions: Int32, onWait: @escaping (String) -> Void)
         throws(TransportFailure)
     {
         self.topic = topic
-        self.waiting = waiting
+        self.onWait = onWait
         reader = try PartitionReader(client, name: client.instance)
-        picker = try PartitionReader(client, name: client.instance)
+        lookupReader = try PartitionReader(client, name: client.instance)
         for partition in 0..<partitions {
-            ends.append(try reader.range(of: TopicPartition(topic: topic, partition: partition)).end)
+            endOffsets.append(try reader.range(of: TopicPartition(topic: topic, partition: partition)).end)
         }
         for partition in 0..<partitions {
             try read(partition) { (offset, record) throws(TransportFailure) in
@@ -129,56 +129,56 @@ final class DeadLetterQueue {
 
     func close() {
         reader.close()
-        picker.close()
+        lookupReader.close()
     }
 
     /// Calls `body` with each dead letter, partition by partition, until it returns false.
-    func letters(_ body: (StoredDeadLetter) throws(TransportFailure) -> Bool) throws(TransportFailure) {
-        var goesOn = true
-        for partition in ends.indices.map(Int32.init) where goesOn {
+    func forEachDeadLetter(_ body: (StoredDeadLetter) throws(TransportFailure) -> Bool) throws(TransportFailure) {
+        var shouldContinue = true
+        for partition in endOffsets.indices.map(Int32.init) where shouldContinue {
             try read(partition) { (offset, record) throws(TransportFailure) in
-                let place = DeadLetterID(partition: partition, offset: offset)
-                guard goesOn,
-                    let letter = StoredDeadLetter(record, at: place, isReplayed: self.replayed.contains(place))
+                let id = DeadLetterID(partition: partition, offset: offset)
+                guard shouldContinue,
+                    let deadLetter = StoredDeadLetter(record, at: id, isReplayed: self.replayed.contains(id))
                 else { return }
-                goesOn = try body(letter)
+                shouldContinue = try body(deadLetter)
             }
         }
     }
 
     /// Returns the dead letter with this id, or nil if there is none.
-    func letter(at place: DeadLetterID) throws(TransportFailure) -> StoredDeadLetter? {
-        guard Int(place.partition) < ends.count, place.offset < ends[Int(place.partition)] else { return nil }
-        let partition = TopicPartition(topic: topic, partition: place.partition)
-        guard let record = try record(of: partition, at: place.offset) else { return nil }
-        return StoredDeadLetter(record, at: place, isReplayed: replayed.contains(place))
+    func deadLetter(at id: DeadLetterID) throws(TransportFailure) -> StoredDeadLetter? {
+        guard Int(id.partition) < endOffsets.count, id.offset < endOffsets[Int(id.partition)] else { return nil }
+        let partition = TopicPartition(topic: topic, partition: id.partition)
+        guard let record = try record(of: partition, at: id.offset) else { return nil }
+        return StoredDeadLetter(record, at: id, isReplayed: replayed.contains(id))
     }
 
     /// Returns the record at an offset of any topic, or nil if it has been deleted.
-    func record(of partition: TopicPartition, at offset: Int64) throws(TransportFailure) -> KeptRecord? {
-        var found: KeptRecord?
-        try read(picker, partition, from: offset, end: offset + 1) { (at, record) throws(TransportFailure) in
+    func record(of partition: TopicPartition, at offset: Int64) throws(TransportFailure) -> CopiedRecord? {
+        var found: CopiedRecord?
+        try read(lookupReader, partition, from: offset, end: offset + 1) { (at, record) throws(TransportFailure) in
             if at == offset { found = record }
         }
         return found
     }
 
     private func read(
-        _ partition: Int32, _ body: (Int64, KeptRecord) throws(TransportFailure) -> Void
+        _ partition: Int32, _ body: (Int64, CopiedRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         try read(
-            reader, TopicPartition(topic: topic, partition: partition), from: 0, end: ends[Int(partition)],
+            reader, TopicPartition(topic: topic, partition: partition), from: 0, end: endOffsets[Int(partition)],
             body)
     }
 
     private func read(
         _ reader: PartitionReader, _ partition: TopicPartition, from: Int64, end: Int64,
-        _ body: (Int64, KeptRecord) throws(TransportFailure) -> Void
+        _ body: (Int64, CopiedRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         try reader.read(
-            partition, from: from, end: end, waiting: waiting,
+            partition, from: from, end: end, onWait: onWait,
             body: { (raw: RawRecord) throws(TransportFailure) in
-                try body(raw.offset, KeptRecord(raw, headers: reader.headers(of: raw)))
+                try body(raw.offset, CopiedRecord(raw, headers: reader.headers(of: raw)))
             })
     }
 }

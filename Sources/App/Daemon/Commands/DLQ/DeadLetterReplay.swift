@@ -17,8 +17,8 @@ final class DeadLetterReplay {
     }
 
     /// The maximum number of dead letters, and of bytes, in one transaction.
-    private static let mostLetters = 1_000
-    private static let mostBytes = 8 << 20
+    private static let maxDeadLetters = 1_000
+    private static let maxBytes = 8 << 20
     /// The header on a resent record that holds the topic, partition and offset of its dead letter.
     private static let sourceHeader = "rfmd-replayed-from"
 
@@ -26,26 +26,26 @@ final class DeadLetterReplay {
     private let queue: DeadLetterQueue
     /// The partition count of each input topic.
     private let inputs: [String: Int32]
-    private var pending: [(letter: StoredDeadLetter, record: KeptRecord)] = []
+    private var pending: [(letter: StoredDeadLetter, record: CopiedRecord)] = []
     private var pendingBytes = 0
     private(set) var replayed = 0
     private(set) var skipped: [Skipped: Int] = [:]
-    private let tell: (StoredDeadLetter, Skipped) -> Void
+    private let onSkip: (StoredDeadLetter, Skipped) -> Void
 
     /// `queue` must be opened after `producer` is initialised, so that it has every marker that an earlier replay
     /// committed. Without a producer this is a dry run, which counts dead letters as if they were sent.
     init(
         _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32],
-        tell: @escaping (StoredDeadLetter, Skipped) -> Void
+        onSkip: @escaping (StoredDeadLetter, Skipped) -> Void
     ) {
         self.producer = producer
         self.queue = queue
         self.inputs = inputs
-        self.tell = tell
+        self.onSkip = onSkip
     }
 
     private enum Plan {
-        case send(KeptRecord)
+        case send(CopiedRecord)
         case skip(Skipped)
     }
 
@@ -63,9 +63,11 @@ final class DeadLetterReplay {
         } else {
             record.timestamp = letter.timestamp
         }
-        record.headers = StoredDeadLetter.ownHeaders(record.headers).filter { $0.name != DeadLetterReplay.sourceHeader }
-        let place = "\(queue.topic)[\(letter.place.partition)]@\(letter.place.offset)"
-        record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(place.utf8)))
+        record.headers = StoredDeadLetter.originalHeaders(record.headers).filter {
+            $0.name != DeadLetterReplay.sourceHeader
+        }
+        let location = "\(queue.topic)[\(letter.id.partition)]@\(letter.id.offset)"
+        record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(location.utf8)))
         return .send(record)
     }
 
@@ -75,7 +77,7 @@ final class DeadLetterReplay {
         case .send(let record):
             pending.append((letter, record))
             pendingBytes += (record.key?.count ?? 0) + (record.value?.count ?? 0)
-            if pending.count >= DeadLetterReplay.mostLetters || pendingBytes >= DeadLetterReplay.mostBytes {
+            if pending.count >= DeadLetterReplay.maxDeadLetters || pendingBytes >= DeadLetterReplay.maxBytes {
                 try flush()
             }
         }
@@ -83,7 +85,7 @@ final class DeadLetterReplay {
 
     private func skip(_ letter: StoredDeadLetter, _ reason: Skipped) {
         skipped[reason, default: 0] += 1
-        tell(letter, reason)
+        onSkip(letter, reason)
     }
 
     /// Sends the pending dead letters.
@@ -95,45 +97,45 @@ final class DeadLetterReplay {
             replayed += letters.count
             return
         }
-        if try isCommitted(letters, producer) {
+        if try commitWithRetries(letters, producer) {
             replayed += letters.count
             return
         }
         // One oversized record makes the broker reject a whole batch. Retry one by one, so that only that record is
         // skipped.
         for letter in letters {
-            if try isCommitted([letter], producer) { replayed += 1 } else { skip(letter.letter, .tooLarge) }
+            if try commitWithRetries([letter], producer) { replayed += 1 } else { skip(letter.letter, .tooLarge) }
         }
-        try producer.abortGivenUp()
+        try producer.abortAbandonedTransaction()
     }
 
     /// Commits the dead letters in one transaction, retrying if needed. Returns false if a broker rejects one as too
     /// large.
-    private func isCommitted(
-        _ letters: [(letter: StoredDeadLetter, record: KeptRecord)], _ producer: TransactionalProducer
+    private func commitWithRetries(
+        _ letters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> Bool {
         while true {
             switch try commit(letters, producer) {
             case .committed: return true
             case .refused: return false
-            case .again: continue
+            case .retry: continue
             }
         }
     }
 
     private func commit(
-        _ letters: [(letter: StoredDeadLetter, record: KeptRecord)], _ producer: TransactionalProducer
+        _ letters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> CommitOutcome {
         let run = RunWriter(producer)
         for (letter, record) in letters {
             try run.add(
-                topic: run.topicNumber(letter.source.topic), partition: letter.source.partition, key: record.key,
-                value: record.value, headers: run.headersNumber(record.headers), timestamp: record.timestamp)
+                topic: run.topicIndex(letter.source.topic), partition: letter.source.partition, key: record.key,
+                value: record.value, headers: run.addHeaders(record.headers), timestamp: record.timestamp)
             let mark = RecordHeader(
-                name: DeadLetterQueue.replayedHeader, value: Array(String(letter.place.offset).utf8))
+                name: DeadLetterQueue.replayedHeader, value: Array(String(letter.id.offset).utf8))
             try run.add(
-                topic: run.topicNumber(queue.topic), partition: letter.place.partition, key: nil, value: nil,
-                headers: run.headersNumber([mark]))
+                topic: run.topicIndex(queue.topic), partition: letter.id.partition, key: nil, value: nil,
+                headers: run.addHeaders([mark]))
         }
         return try run.commit(.none)
     }

@@ -6,14 +6,15 @@ import Worker
 
 package enum DeadLetterText {
     /// Appends one line of `rfmd dlq list`.
-    package static func appendLine(_ letter: StoredDeadLetter, to buffer: ByteBuffer) {
-        let place = pad("\(letter.place)", 12)
-        let time = letter.timestamp.map { CivilTime.text($0) } ?? "-"
-        let source = pad(escaped("\(letter.source)@\(letter.offset)"), 32)
-        let mark = (letter.isTruncated ? " (truncated)" : "") + (letter.isReplayed ? " (replayed)" : "")
+    package static func appendLine(_ deadLetter: StoredDeadLetter, to buffer: ByteBuffer) {
+        let id = pad("\(deadLetter.id)", 12)
+        let time = deadLetter.timestamp.map { CivilTime.text($0) } ?? "-"
+        let source = pad(escaped("\(deadLetter.source)@\(deadLetter.offset)"), 32)
+        let flags = (deadLetter.isTruncated ? " (truncated)" : "") + (deadLetter.isReplayed ? " (replayed)" : "")
         buffer.append(
             text:
-                "\(place) \(pad(time, 24)) \(source) \(escaped(letter.reason)): \(escaped(letter.message))\(mark)\n")
+                "\(id) \(pad(time, 24)) \(source) \(escaped(deadLetter.reason)): \(escaped(deadLetter.message))\(flags)\n"
+        )
     }
 
     /// Appends the last line of `rfmd dlq list`, which counts the dead letters by reason.
@@ -22,56 +23,57 @@ package enum DeadLetterText {
         let total = counts.values.reduce(0, +)
         buffer.append(
             text:
-                "\(letters(total))\(total == 0 ? "" : ": " + reasons.joined(separator: ", ")); \(replayed) replayed\n")
+                "\(countText(total))\(total == 0 ? "" : ": " + reasons.joined(separator: ", ")); \(replayed) replayed\n"
+        )
     }
 
-    static func letters(_ count: Int) -> String { count == 1 ? "1 dead letter" : "\(count) dead letters" }
+    static func countText(_ count: Int) -> String { count == 1 ? "1 dead letter" : "\(count) dead letters" }
 
     private static func pad(_ text: String, _ width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.count))
     }
 
     /// Appends all details of one dead letter.
-    package static func appendWhole(_ letter: StoredDeadLetter, to buffer: ByteBuffer) {
+    package static func appendDetails(_ deadLetter: StoredDeadLetter, to buffer: ByteBuffer) {
         func line(_ name: String, _ value: String) { buffer.append(text: "\(pad(name, 10)) \(value)\n") }
-        line("id", "\(letter.place)\(letter.isReplayed ? " (replayed)" : "")")
-        line("record", escaped("\(letter.source)@\(letter.offset)"))
-        line("time", letter.timestamp.map { CivilTime.text($0) } ?? "-")
-        line("reason", "\(escaped(letter.reason)): \(escaped(letter.message))")
-        if letter.isTruncated {
+        line("id", "\(deadLetter.id)\(deadLetter.isReplayed ? " (replayed)" : "")")
+        line("record", escaped("\(deadLetter.source)@\(deadLetter.offset)"))
+        line("time", deadLetter.timestamp.map { CivilTime.text($0) } ?? "-")
+        line("reason", "\(escaped(deadLetter.reason)): \(escaped(deadLetter.message))")
+        if deadLetter.isTruncated {
             line("truncated", "the value was replaced by a note; the original record may still be in its input")
         }
-        line("key", letter.record.key.map(text) ?? "none")
-        for header in letter.ownHeaders {
+        line("key", deadLetter.record.key.map(text) ?? "none")
+        for header in deadLetter.originalHeaders {
             line("header", "\(escaped(header.name)): \(header.value.map(text) ?? "none")")
         }
-        line("value", letter.record.value.map { "\($0.count) bytes\n\(text($0))" } ?? "none")
+        line("value", deadLetter.record.value.map { "\($0.count) bytes\n\(text($0))" } ?? "none")
         buffer.append(contentsOf: "\n")
     }
 
     /// Appends a dead letter as one line of JSON. If `whole` is set, it includes the headers and the value.
-    package static func appendJSON(_ letter: StoredDeadLetter, whole: Bool, to buffer: ByteBuffer) {
-        buffer.append(text: "{\"letter\":\"\(letter.place)\",\"topic\":")
-        buffer.appendJSON(letter.source.topic)
+    package static func appendJSON(_ deadLetter: StoredDeadLetter, whole: Bool, to buffer: ByteBuffer) {
+        buffer.append(text: "{\"letter\":\"\(deadLetter.id)\",\"topic\":")
+        buffer.appendJSON(deadLetter.source.topic)
         buffer.append(
-            text: ",\"partition\":\(letter.source.partition),\"offset\":\(letter.offset),\"timestamp\":")
-        buffer.appendInstant(letter.timestamp)
+            text: ",\"partition\":\(deadLetter.source.partition),\"offset\":\(deadLetter.offset),\"timestamp\":")
+        buffer.appendTimestamp(deadLetter.timestamp)
         buffer.append(contentsOf: ",\"reason\":")
-        buffer.appendJSON(letter.reason)
+        buffer.appendJSON(deadLetter.reason)
         buffer.append(contentsOf: ",\"message\":")
-        buffer.appendJSON(letter.message)
-        buffer.append(text: ",\"truncated\":\(letter.isTruncated),\"replayed\":\(letter.isReplayed)")
-        append("key", letter.record.key, to: buffer)
+        buffer.appendJSON(deadLetter.message)
+        buffer.append(text: ",\"truncated\":\(deadLetter.isTruncated),\"replayed\":\(deadLetter.isReplayed)")
+        append("key", deadLetter.record.key, to: buffer)
         if whole {
             buffer.append(contentsOf: ",\"headers\":[")
-            for (number, header) in letter.ownHeaders.enumerated() {
+            for (number, header) in deadLetter.originalHeaders.enumerated() {
                 buffer.append(contentsOf: number == 0 ? "{\"name\":" : ",{\"name\":")
                 buffer.appendJSON(header.name)
                 append("value", header.value, to: buffer)
                 buffer.append(contentsOf: "}")
             }
             buffer.append(contentsOf: "]")
-            append("value", letter.record.value, to: buffer)
+            append("value", deadLetter.record.value, to: buffer)
         }
         buffer.append(contentsOf: "}\n")
     }
@@ -95,7 +97,7 @@ package enum DeadLetterText {
     static func escaped(_ text: String) -> String {
         var result = String.UnicodeScalarView()
         for scalar in text.unicodeScalars {
-            if scalar.steersTerminal {
+            if scalar.isTerminalControl {
                 result.append(contentsOf: "\\u{\(String(scalar.value, radix: 16))}".unicodeScalars)
             } else {
                 result.append(scalar)

@@ -14,23 +14,23 @@ struct DemoCockpit {
 
     /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's.
     init(_ configuration: Configuration, _ daemon: Service) throws(CockpitFailure) {
-        ProcessMetrics.noteStart()
-        let health = HealthAnswers(loopLimit: Run.loopLimit, configuration)
-        health.begin(daemon)
-        let watch = DaemonWatch(at: "the demo") { path in
+        ProcessMetrics.recordStart()
+        let health = HealthEndpoints(stallLimit: RunCommand.stallLimit, configuration)
+        health.attach(daemon)
+        let monitor = DaemonMonitor(at: "the demo") { path in
             let parts = path.split(separator: "?")
-            let question = HTTPRequest(String(parts[0]), parts.count > 1 ? [String(parts[1]): ""] : [:])
-            guard case .whole(let bytes) = health.answer(question).body else { return "" }
+            let request = HTTPRequest(String(parts[0]), parts.count > 1 ? [String(parts[1]): ""] : [:])
+            guard case .whole(let bytes) = health.respond(request).body else { return "" }
             return String(decoding: bytes, as: UTF8.self)
         }
-        service = try CockpitService(configuration, watch, Logger(minimum: .error))
+        service = try CockpitService(configuration, monitor, Logger(minimum: .error))
     }
 
     /// Runs until `shouldStop` returns true. Passes the link to `show` once the cockpit has caught up.
-    func run(isOver: () -> Bool, show: (String) -> Void) {
+    func run(shouldStop: () -> Bool, show: (String) -> Void) {
         var isShown = false
-        while !isOver() {
-            service.goOn()
+        while !shouldStop() {
+            service.poll()
             if !isShown, service.isCaughtUp(within: 5_000), let link = service.link {
                 isShown = true
                 show("Open this shop in the cockpit: \(link)")

@@ -41,7 +41,7 @@ final class DiskFile: ImportFile {
         }
         if status.st_mode & S_IFMT != S_IFREG {
             defer { close(opened) }
-            descriptor = try DiskFile.keep(opened, name)
+            descriptor = try DiskFile.copyToTemporaryFile(opened, name)
             fstat(descriptor, &status)
             size = Int(status.st_size)
             return
@@ -51,7 +51,7 @@ final class DiskFile: ImportFile {
 
     deinit { close(descriptor) }
 
-    private static func keep(_ source: Int32, _ name: String) throws(FileFailure) -> Int32 {
+    private static func copyToTemporaryFile(_ source: Int32, _ name: String) throws(FileFailure) -> Int32 {
         guard let file = tmpfile() else {
             throw FileFailure(
                 message: "cannot create a temporary file for '\(name)': \(String(cString: strerror(errno)))")

@@ -16,15 +16,15 @@ enum ImportCommand {
             return ExitCode.usage
         }
         let progress = ImportProgress()
-        var surroundings = ImportSurroundings(
-            now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.tell($0, $1) })
+        var surroundings = ImportEnvironment(
+            now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
         var configuration: Configuration?
         // The default configuration is optional. It may be missing, or unreadable for this user.
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
             configuration = loadConfiguration(path, isForKafka: invocation.flags.contains("send"))
             guard let configuration else { return ExitCode.configuration }
-            configuration.help(&surroundings)
+            configuration.applyDefaults(&surroundings)
         }
         do throws(FileFailure) {
             if let shop = invocation.value("shop") { surroundings.prefixes = try prefixes(of: shop, configuration) }
@@ -32,9 +32,9 @@ enum ImportCommand {
         } catch {
             progress.end()
             printError("rfmd import: \(error.message)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
-        return ExitCode.done
+        return ExitCode.success
     }
 
     private static func prefixes(of shop: String, _ configuration: Configuration?) throws(FileFailure) -> ShopPrefixes {
@@ -58,19 +58,19 @@ enum ImportCommand {
         choices.isNamedOnce = invocation.flags.contains("named-once")
         choices.zone = invocation.value("zone")
         choices.currency = invocation.value("currency")?.uppercased()
-        choices.sales = invocation.value("sales")?.split(separator: ",").map(String.init) ?? []
-        choices.otherStatuses = invocation.value("no-sales")?.split(separator: ",").map(String.init) ?? []
+        choices.saleStatuses = invocation.value("sales")?.split(separator: ",").map(String.init) ?? []
+        choices.nonSaleStatuses = invocation.value("no-sales")?.split(separator: ",").map(String.init) ?? []
         if let text = invocation.value("exported") {
-            guard let instant = CivilTime.parse(text) else {
+            guard let time = CivilTime.parse(text) else {
                 throw Refusal("--exported: '\(text)' is not an RFC 3339 time such as 2026-11-23T00:00:00Z")
             }
-            choices.exported = instant
+            choices.exportTime = time
         }
         if let text = invocation.value("dates") {
             guard let order = DateOrder(rawValue: text) else {
                 throw Refusal("--dates: '\(text)' is neither dmy (day first) nor mdy (month first)")
             }
-            choices.dates = order
+            choices.dateOrder = order
         }
         if let text = invocation.value("discounts") {
             guard let form = ImportChoices.DiscountForm(rawValue: text.lowercased()) else {
@@ -82,25 +82,25 @@ enum ImportCommand {
             guard text == "," || text == "." else {
                 throw Refusal("--decimal: '\(text)' is neither , nor . (the decimal separator)")
             }
-            choices.decimal = text.utf8.first
+            choices.decimalSeparator = text.utf8.first
         }
         return choices
     }
 
     private static func run(
-        _ invocation: Invocation, _ choices: ImportChoices, _ surroundings: ImportSurroundings,
+        _ invocation: Invocation, _ choices: ImportChoices, _ surroundings: ImportEnvironment,
         _ configuration: Configuration?, _ progress: ImportProgress
     ) throws(FileFailure) {
         var paths: [String] = []
         for path in invocation.operands { paths += try DiskFile.paths(at: path) }
         let target = invocation.flags.contains("dry-run") ? nil : invocation.value("output")
         let isStream = target == "-"
-        var file: StateFile?
+        var file: AtomicFile?
         if let target, !isStream {
-            for source in paths where StateFile.isSame(target, source) {
+            for source in paths where AtomicFile.isSame(target, source) {
                 throw FileFailure(message: "--output '\(target)' is also an input file, and would be overwritten")
             }
-            file = try StateFile(target)
+            file = try AtomicFile(target)
         }
         var files: [any ImportFile] = []
         for path in paths { files.append(try DiskFile(path)) }
@@ -111,19 +111,19 @@ enum ImportCommand {
         }
         progress.end()
         // If the events go to standard output, print the report to standard error so that the two do not mix.
-        let tell = isStream || target == "/dev/stdout" ? printError : printOut
-        tell(importer.report)
+        let printReport = isStream || target == "/dev/stdout" ? printError : printOut
+        printReport(importer.report)
         if importer.isEmpty {
             throw FileFailure(
                 message:
                     "no row is an order that counts; the report lists the rows that were left out, and why\(importer.emptyHint)"
             )
         }
-        for currency in importer.currencies where configuration?.knows(currency) == false {
-            tell("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")
+        for currency in importer.currencies where configuration?.supportsCurrency(currency) == false {
+            printReport("\(currency) has no rate in money.rates of the configuration: rfmd will reject these orders\n")
         }
-        if invocation.value("shop") == nil, let shops = configuration?.shopsToName, !shops.isEmpty {
-            tell(
+        if invocation.value("shop") == nil, let shops = configuration?.shopsThatMustBeNamed, !shops.isEmpty {
+            printReport(
                 "If these are the orders of \(shops.joined(separator: " or ")), add --shop with that name. Otherwise later updates and refunds from that shop's inputs will not match them\n"
             )
         }
@@ -134,20 +134,20 @@ enum ImportCommand {
             if let failure = output.failure { throw FileFailure(message: failure) }
         } else if let file, let target {
             try file.write { output in importer.writeEvents(to: output.buffer) { output.flushIfLong() } }
-            tell("Written to \(target)\n")
+            printReport("Written to \(target)\n")
         }
         if invocation.flags.contains("dry-run") { return }
         if invocation.flags.contains("send") {
             guard let configuration else {
                 throw FileFailure(message: "--send needs your rfmd configuration: add --config FILE")
             }
-            if let currency = importer.currencies.first(where: { !configuration.knows($0) }) {
+            if let currency = importer.currencies.first(where: { !configuration.supportsCurrency($0) }) {
                 throw FileFailure(message: "nothing was sent: \(currency) needs a rate in money.rates")
             }
-            if let undecided = importer.undecided { throw FileFailure(message: "nothing was sent: \(undecided)") }
-            tell(try ImportSender(configuration, shop: invocation.value("shop"), progress).send(importer))
+            if let undecided = importer.pendingDecision { throw FileFailure(message: "nothing was sent: \(undecided)") }
+            printReport(try ImportSender(configuration, shop: invocation.value("shop"), progress).send(importer))
         } else if target == nil {
-            tell("Nothing was written: add --output FILE or --send\n")
+            printReport("Nothing was written: add --output FILE or --send\n")
         }
     }
 }
@@ -155,21 +155,21 @@ enum ImportCommand {
 extension Configuration {
     /// Passes the time zone and the currency to the import if the configuration sets them explicitly. Their defaults
     /// say nothing about a shop's files.
-    fileprivate func help(_ surroundings: inout ImportSurroundings) {
-        let isSaid = { (place: FileLocation) in place != FileLocation(line: 1, column: 1) }
-        if isSaid(settings.time.zone.place) { surroundings.zone = version.zone }
-        if isSaid(settings.money.currency.place) { surroundings.currency = version.money.currency }
+    fileprivate func applyDefaults(_ surroundings: inout ImportEnvironment) {
+        let isExplicit = { (location: FileLocation) in location != FileLocation(line: 1, column: 1) }
+        if isExplicit(settings.time.zone.location) { surroundings.zone = version.zone }
+        if isExplicit(settings.money.currency.location) { surroundings.currency = version.money.currency }
     }
 
     /// The shops for which an import needs --shop, because otherwise its orders would not be attributed to them.
-    fileprivate var shopsToName: [String] {
+    fileprivate var shopsThatMustBeNamed: [String] {
         let shops = Dictionary(grouping: sources, by: \.shop)
         return shops.filter {
-            ShopPrefixes($1) != ShopPrefixes() || shops.count > 1 && $1.contains(where: \.asksForOwners)
+            ShopPrefixes($1) != ShopPrefixes() || shops.count > 1 && $1.contains(where: \.tracksOwners)
         }.keys.sorted()
     }
 
-    fileprivate func knows(_ currency: String) -> Bool {
+    fileprivate func supportsCurrency(_ currency: String) -> Bool {
         currency == version.money.currency || version.money.rates[currency] != nil
     }
 }

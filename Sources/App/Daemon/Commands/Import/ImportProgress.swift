@@ -11,11 +11,11 @@ final class ImportProgress {
 
     init() { last = clock.now }
 
-    func tell(_ table: String, _ rows: Int) {
+    func update(_ table: String, _ rows: Int) {
         guard isShown, clock.now - last > .seconds(1) else { return }
         last = clock.now
         isOpen = true
-        let name = String(String.UnicodeScalarView(table.unicodeScalars.filter { !$0.steersTerminal }))
+        let name = String(String.UnicodeScalarView(table.unicodeScalars.filter { !$0.isTerminalControl }))
         printError("\r\u{1B}[K\(name): \(rows) rows")
     }
 

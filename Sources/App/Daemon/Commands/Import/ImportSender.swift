@@ -37,19 +37,19 @@ struct ImportSender {
         guard let partitions = live.partitions(of: topic) else {
             throw FileFailure(message: "nothing was sent: there is no topic '\(topic)' yet. Start rfmd first")
         }
-        if let (source, count) = try IntakeReach(configuration).missing(in: live) {
+        if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
             throw FileFailure(
                 message:
                     "nothing was sent: the intake has not yet read \(count) records, some of them in '\(source)', so the live customer ids are not known. "
                     + "Start rfmd, and send again when `rfmd status` shows no lag")
         }
-        let look = LiveTopicScan(importer, configuration.version.money)
+        let scan = LiveTopicScan(importer, configuration.version.money)
         for mapping in mappings where live.partitions(of: mapping.topic) != nil {
-            try look.read(mapping.topic, of: live, by: mapping) { progress.tell("'\(mapping.topic)'", $0) }
+            try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
         }
         progress.end()
-        let joined = try look.join()
-        guard let placement = look.placement(among: partitions) else {
+        let joined = try scan.join()
+        guard let placement = scan.placement(among: partitions) else {
             throw FileFailure(
                 message:
                     "nothing was sent: the producers of the inputs use a partitioner that rfmd does not know. Write the "
@@ -59,10 +59,10 @@ struct ImportSender {
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
             // could be attributed to two customers.
-            let isTold = try ImportedOwners(configuration, shop: shop, client).tell(importer)
+            let isRegistered = try ImportedOwners(configuration, shop: shop, client).register(importer)
             let count = try write(importer, to: topic, partitions, placement)
             let hint =
-                isTold
+                isRegistered
                 ? ""
                 : "The customers of these orders could not be registered with the intake: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
                     + "'\(client.group)/'. Until then, a refund that carries only the id of one of these orders becomes a dead letter\n"
@@ -78,7 +78,7 @@ struct ImportSender {
     // MARK: Sending
 
     private func write(
-        _ importer: Importer, to topic: String, _ partitions: Int32, _ placement: KeyPlacement
+        _ importer: Importer, to topic: String, _ partitions: Int32, _ placement: KeyPartitioner
     ) throws(TransportFailure) -> Int {
         let producer = try PlainProducer(client, name: "import")
         defer { producer.close() }
@@ -92,7 +92,7 @@ struct ImportSender {
             let timestamp = hasIntake ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,
-                header: ("rfm-backfill", event.isTold ? "told" : "true"), timestamp: timestamp)
+                header: ("rfm-backfill", event.isAlreadyKnown ? "told" : "true"), timestamp: timestamp)
             count += 1
         }
         try producer.flush()

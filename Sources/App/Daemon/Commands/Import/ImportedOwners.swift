@@ -13,7 +13,7 @@ struct ImportedOwners {
     /// The shop that the orders belong to. It is nil if no input looks up the customer of an order, or if there are
     /// several shops and none was named.
     private let shop: String?
-    private static let patience: Int64 = 30_000
+    private static let timeoutMilliseconds: Int64 = 30_000
     private static let messageBytes = 1 << 20
 
     init(_ configuration: Configuration, shop named: String?, _ client: ClientOptions) {
@@ -21,22 +21,22 @@ struct ImportedOwners {
         topic = configuration.outputs.intake
         let sources = configuration.sources.filter { named == nil || $0.shop == named }
         let shops = Set(sources.map(\.shop))
-        shop = shops.count == 1 && sources.contains(where: \.asksForOwners) ? shops.first : nil
+        shop = shops.count == 1 && sources.contains(where: \.tracksOwners) ? shops.first : nil
     }
 
     /// Writes the customer of each recent order to the intake's topic. Returns false if the user lacks the ACLs, in
     /// which case the intake does not learn about the orders.
-    func tell(_ importer: Importer) throws(TransportFailure) -> Bool {
+    func register(_ importer: Importer) throws(TransportFailure) -> Bool {
         guard let shop else { return true }
         do throws(TransportFailure) {
             let producer = try PlainProducer(client, name: "import-owners")
             defer { producer.close() }
-            let since = TrustedClock().now() - Int64(Limits.ordersKnown) * CivilTime.millisecondsPerDay
+            let since = TrustedClock().now() - Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
             let partition = TopicPartition(topic: topic, partition: 0)
             let value = ByteBuffer()
             var count = 0
             try importer.forEachOrder(since: since) { (order, customer) throws(TransportFailure) in
-                let note = IntakeOwner.note(shop: shop, order: order, customer: customer)
+                let note = OrderOwnerEncoder.record(shop: shop, order: order, customer: customer)
                 count += 1
                 value.removeAll()
                 value.append(contentsOf: note.value)
@@ -44,7 +44,7 @@ struct ImportedOwners {
             }
             if count == 0 { return true }
             try producer.flush()
-            try beginAnew()
+            try restartIntake()
             return true
         } catch {
             if case .denied = error { return false }
@@ -54,10 +54,10 @@ struct ImportedOwners {
 
     /// Fences the intake by initialising a producer with its transactional id. The intake restarts at once and reloads
     /// its topic, including the new records.
-    private func beginAnew() throws(TransportFailure) {
+    private func restartIntake() throws(TransportFailure) {
         let producer = try TransactionalProducer(client, name: "intake", messageBytes: ImportedOwners.messageBytes)
         defer { producer.close() }
-        let until = TrustedClock.monotonic() + ImportedOwners.patience
+        let until = TrustedClock.monotonic() + ImportedOwners.timeoutMilliseconds
         try producer.initialize { TrustedClock.monotonic() > until }
     }
 }

@@ -19,11 +19,11 @@ final class LiveTopicScan {
     private let records: LiveRecords
     private var keys: [(id: [UInt8], partition: Int32)] = []
     /// The live orders that are not in the files, with one order id for each.
-    private var others: [Purchase: String] = [:]
+    private var liveOnlyOrders: [Purchase: String] = [:]
 
     /// The number of keys to sample per partition, which is enough to detect the producers' partitioner.
-    private static let mostKeys = 1_000
-    private static let mostOthers = 100_000
+    private static let maxKeysPerPartition = 1_000
+    private static let maxLiveOnlyOrders = 100_000
 
     init(_ importer: Importer, _ money: MoneyRules) {
         (self.importer, self.money, records) = (importer, money, LiveRecords(importer))
@@ -34,22 +34,22 @@ final class LiveTopicScan {
     {
         let decoder = RecordDecoder(mapping, money: money)
         var count = 0
-        var (partition, looked) = (Int32(-1), 0)
-        let isCutOff = try live.forEachRecord(of: topic) { record, index, headers in
+        var (partition, sampled) = (Int32(-1), 0)
+        let isTruncated = try live.forEachRecord(of: topic) { record, index, headers in
             count += 1
             if count % 10_000 == 0 { progress(count) }
             guard let key = record.key else { return }
-            if index != partition { (partition, looked) = (index, 0) }
-            if looked < LiveTopicScan.mostKeys {
-                looked += 1
+            if index != partition { (partition, sampled) = (index, 0) }
+            if sampled < LiveTopicScan.maxKeysPerPartition {
+                sampled += 1
                 keys.append((Array(key), partition))
             }
-            take(record.value, String(decoding: key, as: UTF8.self), headers, decoder)
+            process(record.value, String(decoding: key, as: UTF8.self), headers, decoder)
         }
-        if isCutOff { records.isCutOff = true }
+        if isTruncated { records.isTruncated = true }
     }
 
-    private func take(
+    private func process(
         _ value: UnsafeRawBufferPointer?, _ customer: String, _ headers: [RecordHeader], _ decoder: RecordDecoder
     ) {
         let isImported = headers.contains { $0.name == "rfm-backfill" }
@@ -62,14 +62,16 @@ final class LiveTopicScan {
             return
         }
         let order = (id, decoder.event.pointee.occurredAt)
-        if !isImported, decoder.event.pointee.kind == .order, let told = decoder.standing.pointee.updatedAt {
-            records.addStanding(of: id, at: told)
+        if !isImported, decoder.event.pointee.kind == .order, let updatedAt = decoder.orderState.pointee.updatedAt {
+            records.addOrderUpdate(of: id, at: updatedAt)
         }
         let isInFiles = records.add(customer: customer, order: order, isImported: isImported)
-        if !isInFiles && !isImported && others.count < LiveTopicScan.mostOthers { others[purchase] = id }
+        if !isInFiles && !isImported && liveOnlyOrders.count < LiveTopicScan.maxLiveOnlyOrders {
+            liveOnlyOrders[purchase] = id
+        }
     }
 
-    private static func purchase(_ decoder: RecordDecoder) -> (what: Purchase, id: String)? {
+    private static func purchase(_ decoder: RecordDecoder) -> (key: Purchase, id: String)? {
         let event = decoder.event.pointee
         guard event.kind == .purchase || event.kind == .order, !event.order.isEmpty, let amount = event.amount else {
             return nil
@@ -82,24 +84,24 @@ final class LiveTopicScan {
     /// Gives the customers in the files their live ids, and returns a report for the user. Throws if the import would
     /// duplicate a customer or an order.
     func join() throws(FileFailure) -> String {
-        let told: String
-        do throws(Refusal) { told = try records.join() } catch {
+        let report: String
+        do throws(Refusal) { report = try records.join() } catch {
             throw FileFailure(message: "nothing was sent: \(error.message)")
         }
-        if let problem = renumbered() { throw FileFailure(message: "nothing was sent: \(problem)") }
-        return told
+        if let problem = orderIDMismatch() { throw FileFailure(message: "nothing was sent: \(problem)") }
+        return report
     }
 
     /// Returns an error message if the live topics appear to hold the files' orders under different ids, and otherwise
     /// nil.
-    private func renumbered() -> String? {
-        if others.isEmpty { return nil }
+    private func orderIDMismatch() -> String? {
+        if liveOnlyOrders.isEmpty { return nil }
         let decoder = RecordDecoder(.native(topic: ""), money: money)
         var count = 0
         var example = ("", "")
         importer.forEachEvent { event in
-            guard !event.isTold, case .event = decoder.decode(event.json),
-                let (purchase, id) = LiveTopicScan.purchase(decoder), let known = others[purchase]
+            guard !event.isAlreadyKnown, case .event = decoder.decode(event.json),
+                let (purchase, id) = LiveTopicScan.purchase(decoder), let known = liveOnlyOrders[purchase]
             else { return }
             count += 1
             example = (id, known)
@@ -112,8 +114,8 @@ final class LiveTopicScan {
 
     /// Returns the partitioner that matches all sampled keys, or nil if none does. An existing customer must stay on
     /// the partition that holds their state.
-    func placement(among partitions: Int32) -> KeyPlacement? {
-        KeyPlacement.allCases.first { placement in
+    func placement(among partitions: Int32) -> KeyPartitioner? {
+        KeyPartitioner.allCases.first { placement in
             keys.allSatisfy { key in
                 key.id.withUnsafeBytes { placement.partition(of: $0, among: partitions) } == key.partition
             }

@@ -12,7 +12,7 @@ struct CockpitFailure: Error {
 }
 
 struct CockpitClient {
-    struct Answer {
+    struct Response {
         var status: Int
         var body: [UInt8]
 
@@ -20,49 +20,49 @@ struct CockpitClient {
     }
 
     private let configuration: Configuration
-    private static let mostBytes = 1 << 30
+    private static let maxResponseBytes = 1 << 30
     /// The timeout of one request, in milliseconds.
-    private static let patience = 120_000
+    private static let timeoutMilliseconds = 120_000
 
     init(_ configuration: Configuration) { self.configuration = configuration }
 
     private var socket: String { configuration.settings.cockpit.socket.value }
 
     /// Whether a cockpit accepts connections on the socket.
-    var isAnswered: Bool { LocalSocket.isAnswered(socket) }
+    var isReachable: Bool { LocalSocket.isListening(socket) }
 
     /// Explains why the cockpit cannot be reached.
-    var whyNot: String {
+    var unreachableReason: String {
         LocalSocket.isForbidden(socket) ? "this user may not open \(socket)" : "no cockpit is running on this machine"
     }
 
-    func ask(_ question: HTTPRequest) throws(CockpitFailure) -> Answer {
-        guard isAnswered else {
+    func send(_ request: HTTPRequest) throws(CockpitFailure) -> Response {
+        guard isReachable else {
             throw CockpitFailure(
                 text:
                     "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user who may open the socket"
             )
         }
-        var options = WebClient.Options(mostBytes: CockpitClient.mostBytes)
-        (options.socket, options.mostMilliseconds) = (socket, CockpitClient.patience)
-        let parameters = question.parameters.sorted { $0.key < $1.key }.map {
+        var options = WebClient.Options(maxResponseBytes: CockpitClient.maxResponseBytes)
+        (options.socket, options.timeoutMilliseconds) = (socket, CockpitClient.timeoutMilliseconds)
+        let parameters = request.parameters.sorted { $0.key < $1.key }.map {
             "\(CockpitClient.encoded($0.key))=\(CockpitClient.encoded($0.value))"
         }
-        let path = question.path.split(separator: "/").map { CockpitClient.encoded(String($0)) }.joined(separator: "/")
+        let path = request.path.split(separator: "/").map { CockpitClient.encoded(String($0)) }.joined(separator: "/")
         let url = "http://localhost/\(path)?\(parameters.joined(separator: "&"))"
         do throws(WebClient.Failure) {
-            let answer = try WebClient.answer(
-                to: url, post: question.method == "POST" ? question.body : nil, options,
+            let response = try WebClient.response(
+                to: url, post: request.method == "POST" ? request.body : nil, options,
                 clock: TrustedClock.monotonic)
-            return Answer(status: answer.status, body: answer.body)
+            return Response(status: response.status, body: response.body)
         } catch { throw CockpitFailure(text: "the cockpit at \(socket): \(error.text)") }
     }
 
     private static func encoded(_ text: String) -> String {
-        let plain = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~".utf8)
+        let unreserved = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~".utf8)
         let digits = Array("0123456789ABCDEF")
         return text.utf8.map { byte in
-            plain.contains(byte)
+            unreserved.contains(byte)
                 ? String(UnicodeScalar(byte)) : "%\(digits[Int(byte >> 4)])\(digits[Int(byte & 15)])"
         }.joined()
     }

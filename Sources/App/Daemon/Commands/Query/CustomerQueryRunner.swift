@@ -13,10 +13,10 @@ import Worker
 final class CustomerQueryRunner {
     /// The cockpit client and the configuration, or nil when a state file is queried.
     private let live: (client: CockpitClient, configuration: Configuration)?
-    private var own: (shards: FollowedShards, cockpit: Cockpit)?
-    private static let noticeMilliseconds: Int64 = 2_000
+    private var local: (shards: FollowedShards, cockpit: Cockpit)?
+    private static let progressIntervalMilliseconds: Int64 = 2_000
     /// How long a problem may block loading before the query fails, in milliseconds.
-    private static let patience: Int64 = 15_000
+    private static let blockedLimitMilliseconds: Int64 = 15_000
 
     init(_ configuration: Configuration) { live = (CockpitClient(configuration), configuration) }
 
@@ -24,67 +24,69 @@ final class CustomerQueryRunner {
     init(state path: String) throws(FileFailure) {
         live = nil
         let shards = FollowedShards()
-        shards.begin([try SavedState.read(path)])
-        own = (shards, Cockpit(shards, .init()))
+        shards.start([try SavedState.read(path)])
+        local = (shards, Cockpit(shards, .init()))
     }
 
-    deinit { own?.shards.stop() }
+    deinit { local?.shards.stop() }
 
-    func ask(_ question: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Answer {
-        if own == nil, let live, live.client.isAnswered { return try live.client.ask(question) }
-        let answer = try makeState().answer(question)
-        switch answer.body {
-        case .whole(let bytes): return .init(status: Int(answer.status), body: bytes)
+    func send(_ request: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Response {
+        if local == nil, let live, live.client.isReachable { return try live.client.send(request) }
+        let response = try loadLocalState().handle(request)
+        switch response.body {
+        case .whole(let bytes): return .init(status: Int(response.status), body: bytes)
         case .parts(let next):
             var all: [UInt8] = []
             while true {
                 switch next() {
                 case .bytes(let bytes): all += bytes
-                case .end: return .init(status: Int(answer.status), body: all)
-                case .broken: throw CockpitFailure(text: "a shard became unavailable during the query: try again")
+                case .end: return .init(status: Int(response.status), body: all)
+                case .aborted: throw CockpitFailure(text: "a shard became unavailable during the query: try again")
                 }
             }
         }
     }
 
     /// Warns if the results are stale or lack shards, because they would otherwise look current and complete.
-    func tellDoubts() {
-        guard own != nil || live?.client.isAnswered == true, let status = try? ask(HTTPRequest("/v1/status")).text
+    func printWarnings() {
+        guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text
         else { return }
-        let away = status.ranges(of: #""state":"away""#).count
-        if away > 0 { printError("\(away) shards are unavailable: their customers are missing\n") }
+        let unavailable = status.ranges(of: #""state":"away""#).count
+        if unavailable > 0 { printError("\(unavailable) shards are unavailable: their customers are missing\n") }
         guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
         else { return }
         printError(
-            "results are as of \(CivilTime.text(TrustedClock.machine().real - seconds * 1_000)): there has been no update from the daemon since then\n"
+            "results are as of \(CivilTime.text(TrustedClock.systemClocks().real - seconds * 1_000)): there has been no update from the daemon since then\n"
         )
     }
 
-    private func makeState() throws(CockpitFailure) -> Cockpit {
-        if let own { return own.cockpit }
+    private func loadLocalState() throws(CockpitFailure) -> Cockpit {
+        if let local { return local.cockpit }
         guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
-        printError("\(live.client.whyNot): loading the state from the snapshots and the journal, which takes a while\n")
+        printError(
+            "\(live.client.unreachableReason): loading the state from the snapshots and the journal, which takes a while\n"
+        )
         let shards = FollowedShards()
         let cockpit = Cockpit(shards, .init(configuration))
-        own = (shards, cockpit)
-        let search = FollowerSearch(configuration, evidence: "/tmp", FollowerLog(logger: Logger(minimum: .error)))
-        var nextNoticeAt = TrustedClock.monotonic() + CustomerQueryRunner.noticeMilliseconds
-        var inTheWaySince: Int64?
-        while !shards.haveJournal {
-            search.goOn(shards)
+        local = (shards, cockpit)
+        let starter = FollowerStarter(configuration, reportFolder: "/tmp", FollowerLog(logger: Logger(minimum: .error)))
+        var nextProgressAt = TrustedClock.monotonic() + CustomerQueryRunner.progressIntervalMilliseconds
+        var blockedSince: Int64?
+        while !shards.haveAppliedJournal {
+            starter.poll(shards)
             usleep(50_000)
             // Without a timeout, a problem that only the operator can fix would block forever.
             let now = TrustedClock.monotonic()
-            if let problem = shards.lastingProblem {
-                let since = inTheWaySince ?? now
-                inTheWaySince = since
-                if now - since > CustomerQueryRunner.patience { throw CockpitFailure(text: problem) }
+            if let problem = shards.blockingProblem {
+                let since = blockedSince ?? now
+                blockedSince = since
+                if now - since > CustomerQueryRunner.blockedLimitMilliseconds { throw CockpitFailure(text: problem) }
             } else {
-                inTheWaySince = nil
+                blockedSince = nil
             }
-            if TrustedClock.monotonic() < nextNoticeAt { continue }
-            nextNoticeAt = TrustedClock.monotonic() + CustomerQueryRunner.noticeMilliseconds
+            if TrustedClock.monotonic() < nextProgressAt { continue }
+            nextProgressAt = TrustedClock.monotonic() + CustomerQueryRunner.progressIntervalMilliseconds
             printError("\(shards.statusLine)\n")
         }
         return cockpit
@@ -97,18 +99,18 @@ extension Cockpit.Options {
         self.init(customerLink: settings.customerLink?.value, followUp: settings.followUp?.value) { ladders in
             let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
             do throws(TransportFailure) {
-                return .success(try OutputEnds(client: client, topics: configuration.outputs).ask(ladders))
+                return .success(try OutputEndOffsets(client: client, topics: configuration.outputs).fetch(ladders))
             } catch { return .failure(.init(text: error.text)) }
         }
     }
 
     init(
         customerLink: String? = nil, followUp: String? = nil,
-        ends: @escaping Ends = { _ in .failure(.init(text: "a state file has no event topics")) }
+        ends: @escaping EndOffsetFetcher = { _ in .failure(.init(text: "a state file has no event topics")) }
     ) {
         self.init(
             customerLink: customerLink, followUp: followUp, version: programVersion,
-            startedAt: TrustedClock.machine().real,
+            startedAt: TrustedClock.systemClocks().real,
             rules: { file in
                 if let version = file.withUnsafeBytes({ Version(encoded: $0) }), let rules = try? version.ruleset() {
                     return .success((version, rules))
@@ -119,6 +121,6 @@ extension Cockpit.Options {
                 } catch {
                     return .failure(.init(text: error.problems.map(\.description).joined(separator: "\n")))
                 }
-            }, ends: ends)
+            }, fetchEndOffsets: ends)
     }
 }

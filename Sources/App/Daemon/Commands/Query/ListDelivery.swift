@@ -15,13 +15,13 @@ struct ListDelivery {
 
     /// Delivers the list and returns its destinations.
     func run() throws(Failure) -> [String] {
-        var places: [String] = []
-        if let folder = list.folder?.value { places.append(try write(into: folder)) }
+        var destinations: [String] = []
+        if let folder = list.folder?.value { destinations.append(try write(into: folder)) }
         if !list.mail.isEmpty {
             try send(to: list.mail.map(\.value))
-            places.append(list.mail.map(\.value).joined(separator: ", "))
+            destinations.append(list.mail.map(\.value).joined(separator: ", "))
         }
-        return places
+        return destinations
     }
 
     /// The file name. It contains the date in the machine's time zone, because recipients of a daily list expect their
@@ -29,8 +29,8 @@ struct ListDelivery {
     private var fileName: String {
         var (now, local) = (time(nil), tm())
         localtime_r(&now, &local)
-        func two(_ value: Int32) -> String { value < 10 ? "0\(value)" : "\(value)" }
-        return "\(list.name)-\(1900 + local.tm_year)-\(two(local.tm_mon + 1))-\(two(local.tm_mday)).csv"
+        func twoDigits(_ value: Int32) -> String { value < 10 ? "0\(value)" : "\(value)" }
+        return "\(list.name)-\(1900 + local.tm_year)-\(twoDigits(local.tm_mon + 1))-\(twoDigits(local.tm_mday)).csv"
     }
 
     /// Writes to a temporary file and renames it, so that readers of the folder never see a partial file.
@@ -73,13 +73,13 @@ struct ListDelivery {
             throw Failure(
                 text: "there is no sendmail on this machine: install a mail server, such as Debian's msmtp-mta")
         }
-        var ends: [Int32] = [0, 0]
-        guard pipe(&ends) == 0 else { throw Failure(text: String(cString: strerror(errno))) }
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        var pipeEnds: [Int32] = [0, 0]
+        guard pipe(&pipeEnds) == 0 else { throw Failure(text: String(cString: strerror(errno))) }
+        for end in pipeEnds { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO)
+        posix_spawn_file_actions_adddup2(&actions, pipeEnds[0], STDIN_FILENO)
         // `-i` stops a line with a single dot from ending the message. `--` stops an address from being read as an
         // option.
         let arguments = [program, "-i", "--"] + addresses
@@ -87,14 +87,14 @@ struct ListDelivery {
         defer { for pointer in pointers { free(pointer) } }
         var child: pid_t = 0
         let code = posix_spawn(&child, program, &actions, nil, &pointers, environ)
-        close(ends[0])
+        close(pipeEnds[0])
         guard code == 0 else {
-            close(ends[1])
+            close(pipeEnds[1])
             throw Failure(text: "\(program): \(String(cString: strerror(code)))")
         }
         signal(SIGPIPE, SIG_IGN)
-        let isWritten = ListDelivery.write(message(to: addresses), to: ends[1])
-        close(ends[1])
+        let isWritten = ListDelivery.write(message(to: addresses), to: pipeEnds[1])
+        close(pipeEnds[1])
         var status: Int32 = 0
         while waitpid(child, &status, 0) < 0 && errno == EINTR {}
         guard isWritten, status == 0 else { throw Failure(text: "\(program) did not accept the mail") }
@@ -122,7 +122,7 @@ struct ListDelivery {
 }
 
 enum Base64 {
-    private static let signs = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
+    private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
     /// The number of bytes that encode to one line of 76 characters.
     private static let bytesPerLine = 57
 
@@ -135,9 +135,9 @@ enum Base64 {
             for at in stride(from: line.startIndex, to: line.endIndex, by: 3) {
                 let three = line[at..<min(line.endIndex, at + 3)]
                 let value = three.reduce(UInt32(0)) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - three.count))
-                for place in 0..<4 {
+                for index in 0..<4 {
                     out.append(
-                        place > three.count ? UInt8(ascii: "=") : signs[Int(value >> UInt32(18 - 6 * place) & 63)])
+                        index > three.count ? UInt8(ascii: "=") : alphabet[Int(value >> UInt32(18 - 6 * index) & 63)])
                 }
             }
             out.append(UInt8(ascii: "\n"))

@@ -35,22 +35,22 @@ struct NamedList {
             printError("rfmd query: the list '\(list.name)' has neither folder nor mail in the configuration\n")
             return ExitCode.configuration
         }
-        let table: CockpitClient.Answer
+        let table: CockpitClient.Response
         do throws(CockpitFailure) {
-            table = try CustomerQueryRunner(configuration).ask(HTTPRequest("/v1/customers.csv", parameters))
+            table = try CustomerQueryRunner(configuration).send(HTTPRequest("/v1/customers.csv", parameters))
         } catch { return fail(error.text) }
         guard table.status == 200 else { return fail(table.text) }
         let customers = max(0, NamedList.rows(of: table.body) - 1)
         do throws(ListDelivery.Failure) {
-            let places = try ListDelivery(list: list, table: table.body, customers: customers).run()
-            printOut("\(customers) customers: \(places.joined(separator: ", "))\n")
-            return ExitCode.done
+            let destinations = try ListDelivery(list: list, table: table.body, customers: customers).run()
+            printOut("\(customers) customers: \(destinations.joined(separator: ", "))\n")
+            return ExitCode.success
         } catch { return fail(error.text) }
     }
 
     private func fail(_ text: String) -> Int32 {
         printError("rfmd query: \(text)\n")
-        return ExitCode.failed
+        return ExitCode.failure
     }
 
     /// Counts the rows of a CSV file. A line break inside a quoted field, such as a customer id, does not end a row.

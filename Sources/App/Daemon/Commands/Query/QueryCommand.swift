@@ -11,11 +11,11 @@ enum QueryCommand {
     }
 
     /// Creates the query runner, either for the file given by --state or for the daemon's state.
-    private static func questions(_ invocation: Invocation) throws(Stop) -> CustomerQueryRunner {
+    private static func makeRunner(_ invocation: Invocation) throws(Stop) -> CustomerQueryRunner {
         if let path = invocation.value("state") {
             do throws(FileFailure) { return try CustomerQueryRunner(state: path) } catch {
-                printError("rfmd \(invocation.verb): \(error.message)\n")
-                throw Stop(code: ExitCode.failed)
+                printError("rfmd \(invocation.command): \(error.message)\n")
+                throw Stop(code: ExitCode.failure)
             }
         }
         guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
@@ -59,81 +59,81 @@ enum QueryCommand {
             list.fill(&parameters)
             if invocation.flags.contains("deliver") { return list.deliver(parameters) }
         }
-        let questions: CustomerQueryRunner
-        do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
-        defer { questions.tellDoubts() }
+        let runner: CustomerQueryRunner
+        do throws(Stop) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        defer { runner.printWarnings() }
         do throws(CockpitFailure) {
             switch formats.first {
-            case "count": return show(try questions.ask(HTTPRequest("/v1/count.txt", parameters)))
-            case "csv": return show(try questions.ask(HTTPRequest("/v1/customers.csv", parameters)))
-            case "json": return show(try questions.ask(HTTPRequest("/v1/customers.ndjson", parameters)))
+            case "count": return show(try runner.send(HTTPRequest("/v1/count.txt", parameters)))
+            case "csv": return show(try runner.send(HTTPRequest("/v1/customers.csv", parameters)))
+            case "json": return show(try runner.send(HTTPRequest("/v1/customers.ndjson", parameters)))
             default: break
             }
             parameters["limit"] = parameters["limit"] ?? "20"
-            let table = try questions.ask(HTTPRequest("/v1/customers.txt", parameters))
+            let table = try runner.send(HTTPRequest("/v1/customers.txt", parameters))
             guard table.status == 200 else { return show(table) }
             let rows = table.text.split(separator: "\n").map {
                 $0.split(separator: "\t", omittingEmptySubsequences: false).map { String($0) }
             }
             for line in TextTable.lines(rows) { printOut(line + "\n") }
-            let count = try questions.ask(HTTPRequest("/v1/count.txt", parameters))
-            let figures = count.text.split(separator: "\n").joined().split(separator: "\t")
-            let sum = figures.count > 1 ? "; the sum of \(parameters["sum"] ?? "") is \(figures[1])" : ""
-            printOut("\n\(figures.first ?? "0") customers\(sum)\n")
-            return ExitCode.done
+            let count = try runner.send(HTTPRequest("/v1/count.txt", parameters))
+            let totals = count.text.split(separator: "\n").joined().split(separator: "\t")
+            let sum = totals.count > 1 ? "; the sum of \(parameters["sum"] ?? "") is \(totals[1])" : ""
+            printOut("\n\(totals.first ?? "0") customers\(sum)\n")
+            return ExitCode.success
         } catch {
             printError("rfmd query: \(error.text)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
     }
 
     static func explain(_ invocation: Invocation) -> Int32 {
-        let questions: CustomerQueryRunner
-        do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
-        defer { questions.tellDoubts() }
+        let runner: CustomerQueryRunner
+        do throws(Stop) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        defer { runner.printWarnings() }
         let isJSON = invocation.flags.contains("json")
         // Pass the id as a parameter, because an id such as gid://shop/Customer/17 would lose a slash in the URL path.
         var parameters = ["id": invocation.operands[0]]
         if !isJSON { parameters["as"] = "text" }
         do throws(CockpitFailure) {
-            return show(try questions.ask(HTTPRequest("/v1/customer", parameters)), newLine: isJSON)
+            return show(try runner.send(HTTPRequest("/v1/customer", parameters)), newLine: isJSON)
         } catch {
             printError("rfmd explain: \(error.text)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
     }
 
     static func whatIf(_ invocation: Invocation) -> Int32 {
         // The new configuration may refer to files next to it, so load it here and send the compiled rules version.
-        guard let tried = loadConfiguration(invocation.operands[0], isForKafka: false) else {
+        guard let candidate = loadConfiguration(invocation.operands[0], isForKafka: false) else {
             return ExitCode.configuration
         }
-        let questions: CustomerQueryRunner
-        do throws(Stop) { questions = try self.questions(invocation) } catch { return error.code }
-        defer { questions.tellDoubts() }
+        let runner: CustomerQueryRunner
+        do throws(Stop) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        defer { runner.printWarnings() }
         let isJSON = invocation.flags.contains("json")
         do throws(CockpitFailure) {
-            let question = HTTPRequest(
-                "/v1/whatif", isJSON ? [:] : ["as": "text"], post: tried.version.encoded)
-            let answer = try questions.ask(question)
-            if isJSON || answer.status != 200 { return show(answer, newLine: isJSON) }
-            let lines = answer.text.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
+            let request = HTTPRequest(
+                "/v1/whatif", isJSON ? [:] : ["as": "text"], post: candidate.version.encoded)
+            let response = try runner.send(request)
+            if isJSON || response.status != 200 { return show(response, newLine: isJSON) }
+            let lines = response.text.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
             for line in TextTable.lines(lines.dropLast()) { printOut(line + "\n") }
             printOut("\(lines.last?.first ?? "")\n")
-            return ExitCode.done
+            return ExitCode.success
         } catch {
             printError("rfmd whatif: \(error.text)\n")
-            return ExitCode.failed
+            return ExitCode.failure
         }
     }
 
     /// Prints the result or the error in a response, and returns the exit code.
-    private static func show(_ answer: CockpitClient.Answer, newLine: Bool = false) -> Int32 {
-        if answer.status == 200 {
-            printOut(answer.text + (newLine ? "\n" : ""))
-            return ExitCode.done
+    private static func show(_ response: CockpitClient.Response, newLine: Bool = false) -> Int32 {
+        if response.status == 200 {
+            printOut(response.text + (newLine ? "\n" : ""))
+            return ExitCode.success
         }
-        printError(answer.text)
-        return answer.status == 422 || answer.status == 400 ? ExitCode.usage : ExitCode.failed
+        printError(response.text)
+        return response.status == 422 || response.status == 400 ? ExitCode.usage : ExitCode.failure
     }
 }

@@ -8,13 +8,13 @@ final class LineReader {
     private let path: String
     private let command: String
     /// Whether a line that holds a JSON array is a valid record.
-    private let mayBeArrays: Bool
+    private let allowsArrays: Bool
     private var bytes: UnsafeMutableRawBufferPointer
     /// The range of `bytes` that has been read from the file but not yet returned.
-    private var held = 0..<0
+    private var unread = 0..<0
     private var isAtEnd = false
     /// Whether any bytes have been read, and whether a non-empty line has been returned.
-    private var (hasBegun, hasText) = (false, false)
+    private var (hasStarted, hasText) = (false, false)
     /// The transcoder, if the file is in UTF-16.
     private var utf16: UTF16Text?
     /// The number of the line that was returned last, starting at 1.
@@ -24,8 +24,8 @@ final class LineReader {
 
     /// Opens a file, or standard input if `path` is `-`. `command` is the command line that error messages suggest for
     /// reading a converted file.
-    init(_ path: String, mayBeArrays: Bool, command: String) throws(FileFailure) {
-        (self.path, self.mayBeArrays, self.command) = (path, mayBeArrays, command)
+    init(_ path: String, allowsArrays: Bool, command: String) throws(FileFailure) {
+        (self.path, self.allowsArrays, self.command) = (path, allowsArrays, command)
         descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             throw FileFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
@@ -43,13 +43,13 @@ final class LineReader {
     func next() throws(FileFailure) -> UnsafeRawBufferPointer? {
         var searched = 0
         while true {
-            let rest = UnsafeRawBufferPointer(rebasing: bytes[held])
-            if let (length, taken) = end(of: rest, from: searched) {
-                return try give(rest, length: length, taken: taken)
+            let rest = UnsafeRawBufferPointer(rebasing: bytes[unread])
+            if let (length, consumed) = end(of: rest, from: searched) {
+                return try takeLine(rest, length: length, consumed: consumed)
             }
             // Search a trailing carriage return again, because a line feed may follow it.
             searched = rest.last == 0x0D ? rest.count - 1 : rest.count
-            if isAtEnd { return rest.isEmpty ? nil : try give(rest, length: rest.count, taken: rest.count) }
+            if isAtEnd { return rest.isEmpty ? nil : try takeLine(rest, length: rest.count, consumed: rest.count) }
             if searched > Limits.replayLineBytes {
                 throw FileFailure(
                     message: "'\(path)', line \(number + 1), is longer than \(Limits.replayLineBytes) bytes: "
@@ -61,34 +61,36 @@ final class LineReader {
 
     /// Finds the end of the first line, which is LF, CR or CRLF. Returns the length of the line without and with its
     /// terminator, or nil if more input is needed.
-    private func end(of rest: UnsafeRawBufferPointer, from: Int) -> (length: Int, taken: Int)? {
+    private func end(of rest: UnsafeRawBufferPointer, from: Int) -> (length: Int, consumed: Int)? {
         guard let base = rest.baseAddress else { return nil }
         func first(_ byte: Int32, before end: Int) -> Int? {
             memchr(base + from, byte, end - from).map { UnsafeRawPointer($0) - base }
         }
-        let feed = first(0x0A, before: rest.count)
-        guard let mark = first(0x0D, before: feed ?? rest.count) else { return feed.map { ($0, $0 + 1) } }
-        if mark + 1 == feed { return (mark, mark + 2) }
-        return mark + 1 == rest.count && !isAtEnd ? nil : (mark, mark + 1)
+        let lineFeed = first(0x0A, before: rest.count)
+        guard let carriageReturn = first(0x0D, before: lineFeed ?? rest.count) else {
+            return lineFeed.map { ($0, $0 + 1) }
+        }
+        if carriageReturn + 1 == lineFeed { return (carriageReturn, carriageReturn + 2) }
+        return carriageReturn + 1 == rest.count && !isAtEnd ? nil : (carriageReturn, carriageReturn + 1)
     }
 
-    private func give(
-        _ rest: UnsafeRawBufferPointer, length: Int, taken: Int
+    private func takeLine(
+        _ rest: UnsafeRawBufferPointer, length: Int, consumed: Int
     ) throws(FileFailure) -> UnsafeRawBufferPointer {
-        held = held.lowerBound + taken..<held.upperBound
+        unread = unread.lowerBound + consumed..<unread.upperBound
         number += 1
         var line = UnsafeRawBufferPointer(rebasing: rest[..<length])
-        line = plain(line)
+        line = cleaned(line)
         if !hasText && !line.isEmpty {
             hasText = true
-            try check(line)
+            try checkFormat(line)
         }
         return line
     }
 
     /// Removes editing artefacts that are not valid JSON: a byte order mark, non-breaking spaces between values, and
     /// the comma after an object that was copied from an array.
-    private func plain(_ line: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+    private func cleaned(_ line: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         var line = line
         if line.starts(with: [0xEF, 0xBB, 0xBF]) { line = UnsafeRawBufferPointer(rebasing: line.dropFirst(3)) }
         if line.last == UInt8(ascii: ","), line.dropLast().last == UInt8(ascii: "}") {
@@ -97,15 +99,15 @@ final class LineReader {
         guard let base = line.baseAddress, memchr(base, 0xC2, line.count) != nil else { return line }
         // This reader owns the bytes, so it may modify them.
         let bytes = UnsafeMutableRawBufferPointer(mutating: line)
-        var (isInText, isEscaped) = (false, false)
+        var (isInString, isEscaped) = (false, false)
         for at in bytes.indices {
             if isEscaped {
                 isEscaped = false
             } else if bytes[at] == UInt8(ascii: "\"") {
-                isInText.toggle()
+                isInString.toggle()
             } else if bytes[at] == UInt8(ascii: "\\") {
-                isEscaped = isInText
-            } else if !isInText, bytes[at] == 0xC2, at + 1 < bytes.count, bytes[at + 1] == 0xA0 {
+                isEscaped = isInString
+            } else if !isInString, bytes[at] == 0xC2, at + 1 < bytes.count, bytes[at + 1] == 0xA0 {
                 (bytes[at], bytes[at + 1]) = (0x20, 0x20)
             }
         }
@@ -114,21 +116,22 @@ final class LineReader {
 
     /// Throws if the first line shows that the file is not NDJSON. The user then gets one error instead of one per
     /// line.
-    private func check(_ first: UnsafeRawBufferPointer) throws(FileFailure) {
-        if mayBeArrays, first.first == UInt8(ascii: "["), first.last == UInt8(ascii: "]") { return }
-        guard let other = OtherFile(first) else { return }
-        let remedy = path == "-" ? other.remedy : other.remedy.replacing("FILE", with: ShellText.word(path))
+    private func checkFormat(_ first: UnsafeRawBufferPointer) throws(FileFailure) {
+        if allowsArrays, first.first == UInt8(ascii: "["), first.last == UInt8(ascii: "]") { return }
+        guard let other = WrongFileFormat(first) else { return }
+        let converter = path == "-" ? other.converter : other.converter.replacing("FILE", with: ShellText.word(path))
         throw FileFailure(
             message:
-                "'\(path)' is \(other.what), not NDJSON (one event per line). Convert it: \(remedy) | \(command) -")
+                "'\(path)' is \(other.formatName), not NDJSON (one event per line). Convert it: \(converter) | \(command) -"
+        )
     }
 
     private func readMore() throws(FileFailure) {
-        if bytes.count - held.upperBound < LineReader.chunk { makeRoom() }
-        let free = UnsafeMutableRawBufferPointer(rebasing: bytes[held.upperBound...])
+        if bytes.count - unread.upperBound < LineReader.chunk { makeRoom() }
+        let free = UnsafeMutableRawBufferPointer(rebasing: bytes[unread.upperBound...])
         var count = try read(into: free)
-        if !hasBegun {
-            hasBegun = true
+        if !hasStarted {
+            hasStarted = true
             // A byte order mark may arrive over several reads.
             while count > 0 && count < 4 {
                 let more = try read(into: UnsafeMutableRawBufferPointer(rebasing: free[count...]))
@@ -143,14 +146,14 @@ final class LineReader {
             free.copyBytes(from: whole)
             count = whole.count
         }
-        held = held.lowerBound..<held.upperBound + count
+        unread = unread.lowerBound..<unread.upperBound + count
     }
 
     /// Reads less than `free` can hold, because converting UTF-16 to UTF-8 can make the text 50% longer.
     private func read(into free: UnsafeMutableRawBufferPointer) throws(FileFailure) -> Int {
-        let most = min(free.count, LineReader.chunk / 2)
-        var count = Glibc.read(descriptor, free.baseAddress, most)
-        while count < 0 && errno == EINTR { count = Glibc.read(descriptor, free.baseAddress, most) }
+        let limit = min(free.count, LineReader.chunk / 2)
+        var count = Glibc.read(descriptor, free.baseAddress, limit)
+        while count < 0 && errno == EINTR { count = Glibc.read(descriptor, free.baseAddress, limit) }
         if count < 0 {
             throw FileFailure(message: "cannot read '\(path)', line \(number + 1): \(String(cString: strerror(errno)))")
         }
@@ -159,7 +162,7 @@ final class LineReader {
 
     /// Moves the unread bytes to the front of the buffer, and grows the buffer if a single line fills it.
     private func makeRoom() {
-        let rest = bytes[held]
+        let rest = bytes[unread]
         let target: UnsafeMutableRawBufferPointer =
             rest.count + LineReader.chunk <= bytes.count ? bytes : .allocate(byteCount: 2 * bytes.count, alignment: 16)
         if let to = target.baseAddress, let from = UnsafeMutableRawBufferPointer(rebasing: rest).baseAddress {
@@ -167,6 +170,6 @@ final class LineReader {
         }
         if target.baseAddress != bytes.baseAddress { bytes.deallocate() }
         bytes = target
-        held = 0..<rest.count
+        unread = 0..<rest.count
     }
 }

@@ -13,12 +13,12 @@ final class OfflineInput {
     let source: SourceMapping?
     /// The index of the input's mapping in the rules version. If `source` is set, this is the mapping of the intake's
     /// events topic.
-    let number: Int
+    let mappingIndex: Int
     /// The mapper for `source`. The code that reads records sets it.
     var mapper: OfflineMapper?
 
-    init(topic: String, source: SourceMapping?, number: Int) {
-        (self.topic, self.source, self.number) = (topic, source, number)
+    init(topic: String, source: SourceMapping?, mappingIndex: Int) {
+        (self.topic, self.source, self.mappingIndex) = (topic, source, mappingIndex)
     }
 }
 
@@ -27,7 +27,7 @@ extension Configuration {
         let source = sources.first { $0.topic == topic }
         let read = source == nil ? topic : Configuration.eventsTopic(settings)
         return version.mappings.firstIndex { $0.topic == read }.map {
-            OfflineInput(topic: topic, source: source, number: $0)
+            OfflineInput(topic: topic, source: source, mappingIndex: $0)
         }
     }
 
@@ -39,7 +39,7 @@ final class OfflineMapper {
     let mapper: RecordMapper
     private let bytes = ByteBuffer(capacity: 1_024)
     /// How long to wait for a schema registry, in milliseconds.
-    private static let patience: Int64 = 10_000
+    private static let timeoutMilliseconds: Int64 = 10_000
 
     init(_ source: SourceMapping, owners: any OrderOwners, _ registry: RegistryOptions?) {
         let schemas = registry.map { SchemaRegistry($0, clock: TrustedClock.monotonic) }
@@ -49,13 +49,13 @@ final class OfflineMapper {
     /// Maps one record. `now` is used as the timestamp if the record has none.
     func read(_ record: OfflineRecord, now: Int64) throws(FileFailure) -> RecordMapper.Outcome {
         let source = source(record, now)
-        let until = TrustedClock.monotonic() + OfflineMapper.patience
+        let until = TrustedClock.monotonic() + OfflineMapper.timeoutMilliseconds
         while true {
             let outcome = mapper.read(source)
             guard case .waiting(let reason) = outcome else { return outcome }
             // Retry until the timeout. The registry client limits how often it sends a request.
             if TrustedClock.monotonic() > until {
-                throw FileFailure(message: "cannot read \(record.place) yet: \(reason)")
+                throw FileFailure(message: "cannot read \(record.location) yet: \(reason)")
             }
             usleep(50_000)
         }
@@ -67,22 +67,22 @@ final class OfflineMapper {
             timestamp: record.timestamp ?? now, key: record.key, value: record.value)
         if record.headers.isEmpty { return source }
         bytes.removeAll()
-        func keep(_ text: some Collection<UInt8>) -> Range<Int> {
+        func store(_ text: some Collection<UInt8>) -> Range<Int> {
             let start = bytes.count
             bytes.append(contentsOf: Array(text))
             return start..<bytes.count
         }
-        let places = record.headers.map { (name: keep($0.name.utf8), value: $0.value.map { keep($0) }) }
+        let ranges = record.headers.map { (name: store($0.name.utf8), value: $0.value.map { store($0) }) }
         func text(_ range: Range<Int>) -> UnsafeRawBufferPointer {
             UnsafeRawBufferPointer(rebasing: bytes.bytes[range])
         }
-        source.headers = places.map { (name: text($0.name), value: $0.value.map(text)) }
+        source.headers = ranges.map { (name: text($0.name), value: $0.value.map(text)) }
         return source
     }
 }
 
 /// Remembers which customer placed each order, for the duration of one command.
-final class KnownOwners: OrderOwners {
+final class InMemoryOrderOwners: OrderOwners {
     private struct Order: Hashable {
         var source: String
         var id: [UInt8]

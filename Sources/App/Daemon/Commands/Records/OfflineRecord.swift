@@ -29,7 +29,7 @@ struct OfflineRecord {
     var value: UnsafeRawBufferPointer?
     var headers: [RecordHeader] = []
 
-    var place: String { origin.file.map { "line \(line) of '\($0)'" } ?? "\(origin.partition)@\(offset)" }
+    var location: String { origin.file.map { "line \(line) of '\($0)'" } ?? "\(origin.partition)@\(offset)" }
 }
 
 /// A source that returns records in order.
@@ -43,7 +43,7 @@ protocol OfflineRecords: AnyObject {
 final class FileRecords: OfflineRecords {
     private var files: ArraySlice<String>
     private let command: String
-    private let mayBeArrays: Bool
+    private let allowsArrays: Bool
     private var lines: LineReader?
     private var origin: OfflineRecord.Origin
     /// The total number of lines in the earlier files.
@@ -53,7 +53,7 @@ final class FileRecords: OfflineRecords {
     /// reading a converted file.
     init(_ files: [String], _ input: OfflineInput, command: String) {
         (self.files, self.command) = (files[...], command)
-        mayBeArrays = input.source?.readsArrays == true
+        allowsArrays = input.source?.readsArrays == true
         origin = OfflineRecord.Origin(file: "", TopicPartition(topic: input.topic, partition: 0))
     }
 
@@ -66,7 +66,7 @@ final class FileRecords: OfflineRecords {
             guard let next = files.popFirst() else { return nil }
             origin = OfflineRecord.Origin(file: next, origin.partition)
             linesBefore += lines?.number ?? 0
-            lines = try LineReader(next, mayBeArrays: mayBeArrays, command: command)
+            lines = try LineReader(next, allowsArrays: allowsArrays, command: command)
         }
     }
 
@@ -101,8 +101,8 @@ final class FileRecords: OfflineRecords {
             let rest = line[(tab + 1)...]
             // A key may be a JSON object, as in Debezium. Within an object, a value never directly follows a closing
             // brace, so a tab there must separate the key from the value.
-            let isBehindKey = line.first != UInt8(ascii: "{") || line[tab - 1] == UInt8(ascii: "}")
-            if isBehindKey, rest.first == UInt8(ascii: "{") || rest.elementsEqual("null".utf8) { return tab + 1 }
+            let followsKey = line.first != UInt8(ascii: "{") || line[tab - 1] == UInt8(ascii: "}")
+            if followsKey, rest.first == UInt8(ascii: "{") || rest.elementsEqual("null".utf8) { return tab + 1 }
             at = tab + 1
         }
         return nil

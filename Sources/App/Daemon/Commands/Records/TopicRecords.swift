@@ -33,7 +33,7 @@ final class LiveTopics {
 
     /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
     /// records of its partition, or the last ones if `last` is set.
-    func records(of topic: String, share: Int = .max, last: Bool = false) throws(FileFailure) -> [PartitionRecords] {
+    func records(of topic: String, limit: Int = .max, last: Bool = false) throws(FileFailure) -> [PartitionRecords] {
         guard let count = partitions[topic] else {
             let others = partitions.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
@@ -41,14 +41,16 @@ final class LiveTopics {
                 message: "there is no topic '\(topic)' at \(bootstrap), or this user is not authorised to see it\(hint)"
             )
         }
-        let most = Int64(max(1, share / Int(max(1, count))))
+        let perPartition = Int64(max(1, limit / Int(max(1, count))))
         var all: [PartitionRecords] = []
         for index in 0..<count {
             let partition = TopicPartition(topic: topic, partition: index)
             do throws(TransportFailure) {
                 let range = try reader.range(of: partition)
                 var part = range.first..<max(range.first, range.end)
-                if part.count > most { part = last ? range.end - most..<range.end : range.first..<range.first + most }
+                if part.count > perPartition {
+                    part = last ? range.end - perPartition..<range.end : range.first..<range.first + perPartition
+                }
                 all.append(PartitionRecords(reader, partition, part, bootstrap))
             } catch { throw LiveTopics.failure(error, bootstrap) }
         }
@@ -60,20 +62,20 @@ final class LiveTopics {
     func forEachRecord(
         of topic: String, _ body: (RawRecord, Int32, [RecordHeader]) -> Void
     ) throws(FileFailure) -> Bool {
-        var isCutOff = false
+        var isTruncated = false
         for index in 0..<(partitions[topic] ?? 0) {
             let partition = TopicPartition(topic: topic, partition: index)
             do throws(TransportFailure) {
                 let range = try reader.range(of: partition)
-                if range.first > 0 { isCutOff = true }
+                if range.first > 0 { isTruncated = true }
                 try reader.read(
-                    partition, from: range.first, end: range.end, waiting: { printError("\($0)\n") },
+                    partition, from: range.first, end: range.end, onWait: { printError("\($0)\n") },
                     body: { (record: RawRecord) throws(TransportFailure) in
                         body(record, index, reader.headers(of: record))
                     })
             } catch { throw LiveTopics.failure(error, bootstrap) }
         }
-        return isCutOff
+        return isTruncated
     }
 }
 
@@ -87,31 +89,31 @@ extension ClientOptions {
             properties: kafka.properties.map { ($0.name, $0.value.value) },
             onLog: { level, _, text in if level <= 3 { printError("librdkafka: \(text)\n") } })
         // Use the highest client limit, so that the topic's own limit decides whether a record is too large.
-        largestRecord = ClientOptions.mostMessageBytes
+        largestRecord = ClientOptions.maxMessageBytes
     }
 }
 
 extension PartitionReader {
     /// The number of consecutive empty one-second polls after which the user is notified.
-    private static let quietPolls = 5
+    private static let emptyPollsBeforeNotice = 5
 
     /// Reads a range of offsets for an interactive command. If no records arrive for a while, it calls `onWait` with an
     /// explanation.
     func read(
-        _ partition: TopicPartition, from: Int64, end: Int64, waiting: (String) -> Void,
+        _ partition: TopicPartition, from: Int64, end: Int64, onWait: (String) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
-        var quiet = 0
+        var emptyPolls = 0
         try read(
             partition, from: from, end: end,
             progress: { () throws(TransportFailure) in
-                quiet += 1
-                if quiet == PartitionReader.quietPolls {
-                    waiting("waiting for the broker, or for the end of an open transaction, in \(partition)")
+                emptyPolls += 1
+                if emptyPolls == PartitionReader.emptyPollsBeforeNotice {
+                    onWait("waiting for the broker, or for the end of an open transaction, in \(partition)")
                 }
             },
             body: { (record: RawRecord) throws(TransportFailure) in
-                quiet = 0
+                emptyPolls = 0
                 try body(record)
             })
     }
@@ -124,15 +126,15 @@ final class PartitionRecords: OfflineRecords {
     private let bootstrap: String
     /// Whether the range starts after offset 0. For a read from the beginning, this means that records have been
     /// deleted.
-    let hasLostItsBeginning: Bool
+    let isTruncated: Bool
     /// The offsets that have not been fetched yet.
-    private var rest: Range<Int64>
-    private var held: ArraySlice<Held> = []
+    private var remaining: Range<Int64>
+    private var buffered: ArraySlice<BufferedRecord> = []
     private let bytes = ByteBuffer()
     /// The number of records in a chunk. Each chunk costs a request to the broker.
-    private static let ahead: Int64 = 4_000
+    private static let chunkSize: Int64 = 4_000
 
-    private struct Held {
+    private struct BufferedRecord {
         var offset: Int64
         var timestamp: Int64?
         var key: Range<Int>?
@@ -141,14 +143,14 @@ final class PartitionRecords: OfflineRecords {
     }
 
     init(_ reader: PartitionReader, _ partition: TopicPartition, _ range: Range<Int64>, _ bootstrap: String) {
-        (self.reader, rest, self.bootstrap) = (reader, range, bootstrap)
+        (self.reader, remaining, self.bootstrap) = (reader, range, bootstrap)
         origin = OfflineRecord.Origin(partition)
-        hasLostItsBeginning = range.lowerBound > 0
+        isTruncated = range.lowerBound > 0
     }
 
     func next() throws(FileFailure) -> OfflineRecord? {
-        while held.isEmpty && !rest.isEmpty { try readAhead() }
-        guard let record = held.popFirst() else { return nil }
+        while buffered.isEmpty && !remaining.isEmpty { try readAhead() }
+        guard let record = buffered.popFirst() else { return nil }
         return OfflineRecord(
             origin: origin, offset: record.offset, timestamp: record.timestamp, key: record.key.map(text),
             value: record.value.map(text), headers: record.headers)
@@ -160,9 +162,11 @@ final class PartitionRecords: OfflineRecords {
 
     private func readAhead() throws(FileFailure) {
         bytes.removeAll()
-        var read: [Held] = []
-        let end = rest.count > PartitionRecords.ahead ? rest.lowerBound + PartitionRecords.ahead : rest.upperBound
-        func keep(_ text: UnsafeRawBufferPointer?) -> Range<Int>? {
+        var read: [BufferedRecord] = []
+        let end =
+            remaining.count > PartitionRecords.chunkSize
+            ? remaining.lowerBound + PartitionRecords.chunkSize : remaining.upperBound
+        func store(_ text: UnsafeRawBufferPointer?) -> Range<Int>? {
             guard let text else { return nil }
             let start = bytes.count
             bytes.append(contentsOf: text)
@@ -171,15 +175,15 @@ final class PartitionRecords: OfflineRecords {
         let partition = origin.partition
         do throws(TransportFailure) {
             try reader.read(
-                partition, from: rest.lowerBound, end: end, waiting: { printError("\($0)\n") },
+                partition, from: remaining.lowerBound, end: end, onWait: { printError("\($0)\n") },
                 body: { (record: RawRecord) throws(TransportFailure) in
                     read.append(
-                        Held(
-                            offset: record.offset, timestamp: record.timestamp, key: keep(record.key),
-                            value: keep(record.value), headers: reader.headers(of: record)))
+                        BufferedRecord(
+                            offset: record.offset, timestamp: record.timestamp, key: store(record.key),
+                            value: store(record.value), headers: reader.headers(of: record)))
                 })
         } catch { throw LiveTopics.failure(error, bootstrap) }
-        held = read[...]
-        rest = end..<rest.upperBound
+        buffered = read[...]
+        remaining = end..<remaining.upperBound
     }
 }

@@ -33,16 +33,16 @@ final class MergedRecords {
         decoders = configuration.version.mappings.map { RecordDecoder($0, money: configuration.version.money) }
         for input in sources.map(\.input) where sources.count > 1 {
             guard let source = input.source else { continue }
-            mappers[input.topic] = OfflineMapper(source, owners: AnyOwner(), registry)
+            mappers[input.topic] = OfflineMapper(source, owners: PlaceholderOwners(), registry)
         }
     }
 
     func next() throws(FileFailure) -> (OfflineRecord, OfflineInput)? {
         if sources.count == 1 { return try sources[0].records.next().map { ($0, sources[0].input) } }
         if let last {
-            try goOn(last)
+            try advance(last)
         } else {
-            for index in sources.indices { try goOn(index) }
+            for index in sources.indices { try advance(index) }
         }
         var first: Int?
         for index in sources.indices where sources[index].next != nil {
@@ -53,7 +53,7 @@ final class MergedRecords {
         return first.flatMap { index in sources[index].next.map { ($0, sources[index].input) } }
     }
 
-    private func goOn(_ index: Int) throws(FileFailure) {
+    private func advance(_ index: Int) throws(FileFailure) {
         sources[index].next = try sources[index].records.next()
         guard let record = sources[index].next else { return }
         // A record without an event time inherits the time of the previous record.
@@ -63,10 +63,10 @@ final class MergedRecords {
 
     /// Returns the event time in milliseconds, or nil if the record is skipped or rejected.
     private func time(of record: OfflineRecord, _ input: OfflineInput) throws(FileFailure) -> Int64? {
-        let decoder = decoders[input.number]
+        let decoder = decoders[input.mappingIndex]
         guard let mapper = mappers[input.topic] else {
-            var context = RecordContext(input: input.number, key: nil, timestamp: nil, reading: now)
-            context.take(record.headers, decoder.mapping)
+            var context = RecordContext(input: input.mappingIndex, key: nil, timestamp: nil, wallTime: now)
+            context.readHeaders(record.headers, decoder.mapping)
             guard case .event = decoder.decode(record.value, headers: context.attributes) else { return nil }
             return MergedRecords.time(decoder)
         }
@@ -80,13 +80,13 @@ final class MergedRecords {
     /// long before.
     private static func time(_ decoder: RecordDecoder) -> Int64 {
         let event = decoder.event.pointee
-        return event.kind == .order ? decoder.standing.pointee.updatedAt ?? event.occurredAt : event.occurredAt
+        return event.kind == .order ? decoder.orderState.pointee.updatedAt ?? event.occurredAt : event.occurredAt
     }
 }
 
 /// Returns a dummy customer for every order. The merge reads the time of a refund before the order that identifies its
 /// customer.
-private final class AnyOwner: OrderOwners {
+private final class PlaceholderOwners: OrderOwners {
     func owner(of order: UnsafeRawBufferPointer, source: String) -> [UInt8]? { Array("somebody".utf8) }
     func remember(owner: UnsafeRawBufferPointer, of order: UnsafeRawBufferPointer, source: String) {}
 }

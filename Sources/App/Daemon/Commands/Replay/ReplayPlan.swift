@@ -3,7 +3,7 @@ import Options
 import Settings
 
 struct ReplayPlan {
-    struct Mistake: Error {
+    struct UsageError: Error {
         var message: String
     }
 
@@ -14,37 +14,40 @@ struct ReplayPlan {
     /// The command line that error messages suggest for reading a converted file.
     private let command: String
     /// The input whose mapping applies to files if no input is named.
-    private let usual: String
+    private let defaultInput: String
 
     var inputs: [OfflineInput] { files.map(\.input) + topics.map(\.input) }
 
-    init(_ invocation: Invocation, _ configuration: Configuration) throws(Mistake) {
+    init(_ invocation: Invocation, _ configuration: Configuration) throws(UsageError) {
         let names = configuration.inputTopics
-        usual = names[0]
+        defaultInput = names[0]
         command = "rfmd replay --config \(ShellText.word(invocation.value("config") ?? OptionTable.defaultConfig))"
-        func input(_ topic: String, _ option: String) throws(Mistake) -> OfflineInput {
+        func input(_ topic: String, _ option: String) throws(UsageError) -> OfflineInput {
             if let input = configuration.input(topic) { return input }
-            throw Mistake(
+            throw UsageError(
                 message:
                     "\(option): '\(topic)' is not a configured input; the inputs are \(names.sorted().joined(separator: ", "))"
             )
         }
         // Splitting at '=' is safe, because a topic name cannot contain one.
         let options = invocation.all("input").map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
-        let plain = try options.last { $0.count == 1 }.map { (parts) throws(Mistake) in try input(parts[0], "--input") }
+        let selectedInput = try options.last { $0.count == 1 }.map { (parts) throws(UsageError) in
+            try input(parts[0], "--input")
+        }
         for parts in options where parts.count == 2 { add([parts[1]], try input(parts[0], "--input")) }
-        if !invocation.operands.isEmpty, let input = plain ?? configuration.input(names[0]) {
+        if !invocation.operands.isEmpty, let input = selectedInput ?? configuration.input(names[0]) {
             add(invocation.operands, input)
         }
         for topic in invocation.all("topic") where !topics.contains(where: { $0.topic == topic }) {
-            if let plain, !names.contains(topic) {
-                topics.append((plain, topic))
+            if let selectedInput, !names.contains(topic) {
+                topics.append((selectedInput, topic))
             } else {
                 topics.append((try input(topic, "--topic"), topic))
             }
         }
         if files.isEmpty && topics.isEmpty {
-            throw Mistake(message: "expected FILE...|-, --input TOPIC=FILE or --topic TOPIC\nTry 'rfmd replay --help'.")
+            throw UsageError(
+                message: "expected FILE...|-, --input TOPIC=FILE or --topic TOPIC\nTry 'rfmd replay --help'.")
         }
     }
 
@@ -60,7 +63,7 @@ struct ReplayPlan {
     /// partition.
     func sources(_ live: LiveTopics?) throws(FileFailure) -> [MergedRecords.Source] {
         var sources = files.map { input, files in
-            let option = input.topic == usual ? "" : " --input \(ShellText.word(input.topic))"
+            let option = input.topic == defaultInput ? "" : " --input \(ShellText.word(input.topic))"
             return MergedRecords.Source(
                 input: input, records: FileRecords(files, input, command: command + option))
         }

@@ -12,7 +12,7 @@ import Worker
 enum SavedState {
     /// The file name suffix that selects this format. For any other name `--state` writes NDJSON, which lacks data that
     /// queries need.
-    static let ending = ".snapshot"
+    static let suffix = ".snapshot"
     private static let chunkBytes = 1 << 20
 
     static func write(_ engine: Engine, _ version: Version, to path: String) throws(FileFailure) {
@@ -24,29 +24,29 @@ enum SavedState {
         engine.beginSnapshot(into: header)
         defer { engine.endSnapshot() }
         var first: ByteBuffer? = header
-        var goesOn = true
+        var hasMore = true
         do throws(SnapshotFailure) {
             try SnapshotArchive.write(identity, to: path) {
                 if let header = first {
                     first = nil
                     return header
                 }
-                guard goesOn else { return nil }
+                guard hasMore else { return nil }
                 let chunk = ByteBuffer(capacity: chunkBytes + 4_096)
-                goesOn = engine.continueSnapshot(into: chunk, limit: chunkBytes)
+                hasMore = engine.continueSnapshot(into: chunk, limit: chunkBytes)
                 return chunk.count > 0 ? chunk : nil
             }
         } catch { throw FileFailure(message: error.text) }
     }
 
-    static func read(_ path: String) throws(FileFailure) -> RestingShard {
+    static func read(_ path: String) throws(FileFailure) -> StaticShard {
         if isText(path) {
             throw FileFailure(
                 message:
                     "'\(path)' is an NDJSON export and cannot be queried: give 'rfmd replay --state' a file name that ends with "
-                    + "\(ending)")
+                    + "\(suffix)")
         }
-        var made: (engine: Engine, version: Version)?
+        var restored: (engine: Engine, version: Version)?
         var hasHeader = false
         do throws(SnapshotFailure) {
             try SnapshotArchive.read(
@@ -66,10 +66,10 @@ enum SavedState {
                             file: path, reason: "it was written by a different version of rfmd: run 'rfmd replay' again"
                         )
                     }
-                    made = (Engine(rules: rules, limits: version.limits, key: 0), version)
+                    restored = (Engine(rules: rules, limits: version.limits, key: 0), version)
                 },
                 { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
-                    guard let engine = made?.engine else {
+                    guard let engine = restored?.engine else {
                         preconditionFailure("a snapshot chunk arrived before the snapshot's identity")
                     }
                     do throws(Engine.DamagedState) {
@@ -78,13 +78,13 @@ enum SavedState {
                         try engine.restoreHeader(chunk, oldRules: nil)
                     } catch { throw .damaged(file: path, reason: error.reason) }
                 })
-            guard let (engine, version) = made, hasHeader else {
+            guard let (engine, version) = restored, hasHeader else {
                 throw .damaged(file: path, reason: "it contains no state")
             }
             do throws(Engine.DamagedState) { try engine.finishRestore() } catch {
                 throw .damaged(file: path, reason: error.reason)
             }
-            return RestingShard(engine, version)
+            return StaticShard(engine, version)
         } catch { throw FileFailure(message: error.text) }
     }
 

@@ -28,7 +28,7 @@ struct ScrapedMetrics {
     /// Returns the sum over all labels, or nil if the metric is missing.
     func sum(_ name: String) -> Double? { samples["rfmd_\(name)"].map { $0.reduce(0) { $0 + $1.value } } }
 
-    func most(_ name: String) -> Double? { samples["rfmd_\(name)"]?.map(\.value).max() }
+    func maximum(_ name: String) -> Double? { samples["rfmd_\(name)"]?.map(\.value).max() }
 
     func all(_ name: String) -> [(label: String, value: Double)] { samples["rfmd_\(name)"] ?? [] }
 

@@ -27,30 +27,30 @@ struct StatusCommand {
                         "http.listen has port 0, so the port changes at each start. Set a fixed port such as 9469, and restart rfmd"
                 )
             }
-            let verb = StatusCommand(address: address)
-            if invocation.verb == "top" { return try verb.top() }
-            let view = try verb.ask()
-            printOut(invocation.flags.contains("json") ? view.json : view.text(at: verb.url, rows: .max))
-            return ExitCode.done
+            let command = StatusCommand(address: address)
+            if invocation.command == "top" { return try command.top() }
+            let view = try command.fetch()
+            printOut(invocation.flags.contains("json") ? view.json : view.text(at: command.url, rows: .max))
+            return ExitCode.success
         } catch {
-            printError("rfmd \(invocation.verb): \(error.message)\n")
-            return ExitCode.failed
+            printError("rfmd \(invocation.command): \(error.message)\n")
+            return ExitCode.failure
         }
     }
 
-    private static let mostBytes = 16 << 20
+    private static let maxResponseBytes = 16 << 20
     /// The timeout of one HTTP request, in milliseconds.
-    private static let patience = 5_000
+    private static let timeoutMilliseconds = 5_000
 
-    private func ask() throws(FileFailure) -> DaemonView {
+    private func fetch() throws(FileFailure) -> DaemonStatus {
         do throws(WebClient.Failure) {
-            let metrics = try ask("/metrics")
+            let metrics = try fetch("/metrics")
             guard metrics.contains("rfmd_build_info") else {
                 throw WebClient.Failure(text: "the server at this address is not rfmd")
             }
-            return DaemonView(
-                askedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
-                readiness: try ask("/readyz?verbose"))
+            return DaemonStatus(
+                scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
+                readiness: try fetch("/readyz?verbose"))
         } catch {
             throw FileFailure(
                 message:
@@ -59,11 +59,11 @@ struct StatusCommand {
         }
     }
 
-    private func ask(_ path: String) throws(WebClient.Failure) -> String {
-        var options = WebClient.Options(mostBytes: StatusCommand.mostBytes)
-        options.mostMilliseconds = StatusCommand.patience
-        let answer = try WebClient.answer(to: url + path, options, clock: TrustedClock.monotonic)
-        return String(decoding: answer.body, as: UTF8.self)
+    private func fetch(_ path: String) throws(WebClient.Failure) -> String {
+        var options = WebClient.Options(maxResponseBytes: StatusCommand.maxResponseBytes)
+        options.timeoutMilliseconds = StatusCommand.timeoutMilliseconds
+        let response = try WebClient.response(to: url + path, options, clock: TrustedClock.monotonic)
+        return String(decoding: response.body, as: UTF8.self)
     }
 
     // MARK: rfmd top
@@ -74,42 +74,42 @@ struct StatusCommand {
                 message:
                     "needs a terminal; use 'rfmd status' to print the status once, or 'rfmd status --json' in scripts")
         }
-        var before = try ask()
+        var previous = try fetch()
         let signals = StopSignals()
         let screen = Screen()
         defer { screen.close() }
-        screen.show(before.text(at: url, rows: screen.rows))
-        while !screen.waitsForEnd(milliseconds: 1_000, signals) {
+        screen.show(previous.text(at: url, rows: screen.rows))
+        while !screen.waitForQuit(milliseconds: 1_000, signals) {
             do throws(FileFailure) {
-                let view = try ask()
-                screen.show(view.text(at: url, since: before, rows: screen.rows))
-                before = view
+                let view = try fetch()
+                screen.show(view.text(at: url, since: previous, rows: screen.rows))
+                previous = view
             } catch { screen.show("\(error.message)\n\nRetrying every second. Press q to quit.\n") }
-            if outputIsLost { break }
+            if hasOutputFailed { break }
         }
-        return ExitCode.done
+        return ExitCode.success
     }
 }
 
 /// A full-screen view on the terminal's alternate screen. Closing it restores the previous contents.
 private final class Screen {
     private var saved = termios()
-    private let hasKeys: Bool
+    private let hasKeyboard: Bool
 
     init() {
-        hasKeys = isatty(STDIN_FILENO) == 1 && tcgetattr(STDIN_FILENO, &saved) == 0
-        if hasKeys {
+        hasKeyboard = isatty(STDIN_FILENO) == 1 && tcgetattr(STDIN_FILENO, &saved) == 0
+        if hasKeyboard {
             // Deliver key presses without waiting for Enter, and do not echo them.
-            var keys = saved
-            keys.c_lflag &= ~tcflag_t(ICANON | ECHO)
-            tcsetattr(STDIN_FILENO, TCSANOW, &keys)
+            var rawMode = saved
+            rawMode.c_lflag &= ~tcflag_t(ICANON | ECHO)
+            tcsetattr(STDIN_FILENO, TCSANOW, &rawMode)
         }
         printOut("\u{1B}[?1049h\u{1B}[?25l")
     }
 
     func close() {
         printOut("\u{1B}[?25h\u{1B}[?1049l")
-        if hasKeys { tcsetattr(STDIN_FILENO, TCSANOW, &saved) }
+        if hasKeyboard { tcsetattr(STDIN_FILENO, TCSANOW, &saved) }
     }
 
     private var size: winsize {
@@ -130,12 +130,12 @@ private final class Screen {
     }
 
     /// Waits for up to `milliseconds`. Returns true if the user pressed q or Ctrl-C, or a stop signal arrived.
-    func waitsForEnd(milliseconds: Int64, _ signals: StopSignals) -> Bool {
+    func waitForQuit(milliseconds: Int64, _ signals: StopSignals) -> Bool {
         let until = TrustedClock.monotonic() + milliseconds
         while TrustedClock.monotonic() < until {
             if signals.wait(milliseconds: 50) { return true }
             var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
-            guard hasKeys, poll(&input, 1, 0) > 0 else { continue }
+            guard hasKeyboard, poll(&input, 1, 0) > 0 else { continue }
             var key: UInt8 = 0
             if read(STDIN_FILENO, &key, 1) != 1 || key == UInt8(ascii: "q") || key == UInt8(ascii: "Q") { return true }
         }

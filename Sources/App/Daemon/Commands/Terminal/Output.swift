@@ -14,7 +14,7 @@ final class Output {
     let buffer = ByteBuffer(capacity: 1 << 17)
     private(set) var failure: String?
     /// Whether `failure` was caused by the reader closing the pipe.
-    private(set) var isUnread = false
+    private(set) var isBrokenPipe = false
 
     init(descriptor: Int32, name: String) {
         self.descriptor = descriptor
@@ -35,7 +35,7 @@ final class Output {
                 written += count
             } else if errno == EPIPE {
                 // The reader closed the pipe, as `head` does once it has enough lines.
-                (failure, isUnread) = ("\(name) was closed by its reader", true)
+                (failure, isBrokenPipe) = ("\(name) was closed by its reader", true)
             } else if errno != EINTR {
                 failure = "cannot write to \(name): \(String(cString: strerror(errno)))"
             }
@@ -62,7 +62,7 @@ func printOut(_ text: String) {
 }
 
 /// Whether a write by `printOut` has failed.
-var outputIsLost: Bool { outputFailure.withLock { $0 != nil } }
+var hasOutputFailed: Bool { outputFailure.withLock { $0 != nil } }
 
 /// Returns and clears the first error of `printOut`.
 func takeOutputFailure() -> String? {

@@ -6,14 +6,15 @@ import Model
 struct MappingAdvice {
     let text: String
 
-    init(_ accountant: RecordAccountant) {
+    init(_ inspector: RecordInspector) {
         text = [
-            MappingAdvice.ofMissing(accountant), MappingAdvice.ofStatus(accountant), MappingAdvice.ofOthers(accountant),
+            MappingAdvice.missingFieldsAdvice(inspector), MappingAdvice.statusAdvice(inspector),
+            MappingAdvice.unmappedFieldsAdvice(inspector),
         ].compactMap(\.self).joined()
     }
 
-    private static func ofMissing(_ accountant: RecordAccountant) -> String? {
-        guard let (fields, names) = accountant.missing else { return nil }
+    private static func missingFieldsAdvice(_ inspector: RecordInspector) -> String? {
+        guard let (fields, names) = inspector.missing else { return nil }
         let lines = fields.map { "\($0.name): /…" }.joined(separator: ", ")
         return advice(
             "The first rejected record has fields that the mapping does not read: \(names.joined(separator: ", ")). If they contain the missing values, map them in this input:",
@@ -21,22 +22,22 @@ struct MappingAdvice {
     }
 
     /// Suggests mapping a status field. Without one, cancelled orders would silently count as sales.
-    private static func ofStatus(_ accountant: RecordAccountant) -> String? {
-        guard let (place, values) = accountant.unreadStatus else { return nil }
+    private static func statusAdvice(_ inspector: RecordInspector) -> String? {
+        guard let (path, values) = inspector.unmappedStatus else { return nil }
         let lists = ["counts", "gone", "pending"].map { name in
-            let own = values.sorted().filter { (StatusWords.standing($0) ?? "counts") == name }.prefix(8)
-            return "\(name): [\(own.map { "'\($0.replacing("'", with: "''"))'" }.joined(separator: ", "))]"
+            let matching = values.sorted().filter { (StatusWords.mappingStatus($0) ?? "counts") == name }.prefix(8)
+            return "\(name): [\(matching.map { "'\($0.replacing("'", with: "''"))'" }.joined(separator: ", "))]"
         }
         return advice(
-            "All these orders count as sales, because the mapping reads no status. If \(place) is the status, add this line to the input's fields, and move each value to the right list:",
-            "status: { at: \(place), \(lists.joined(separator: ", ")) }")
+            "All these orders count as sales, because the mapping reads no status. If \(path) is the status, add this line to the input's fields, and move each value to the right list:",
+            "status: { at: \(path), \(lists.joined(separator: ", ")) }")
     }
 
     /// Lists unmapped fields whose names suggest that they affect whether an order counts, or for how much.
-    private static func ofOthers(_ accountant: RecordAccountant) -> String? {
-        let status = accountant.unreadStatus?.place.dropFirst()
-        let names = accountant.unread.filter { name in
-            name != status.map(String.init) && telling.contains { name.lowercased().contains($0) }
+    private static func unmappedFieldsAdvice(_ inspector: RecordInspector) -> String? {
+        let status = inspector.unmappedStatus?.path.dropFirst()
+        let names = inspector.unmappedFields.filter { name in
+            name != status.map(String.init) && relevantWords.contains { name.lowercased().contains($0) }
         }
         guard !names.isEmpty else { return nil }
         return advice(
@@ -44,7 +45,9 @@ struct MappingAdvice {
             "events: [{ type: order, when: { /\(names[0]): '…' }, fields: { status: { value: gone } } }]")
     }
 
-    private static let telling = ["cancel", "refund", "return", "status", "paid", "delet", "void", "draft", "currency"]
+    private static let relevantWords = [
+        "cancel", "refund", "return", "status", "paid", "delet", "void", "draft", "currency",
+    ]
 
     private static func advice(_ text: String, _ line: String) -> String {
         "\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    \(DeadLetterText.escaped(line))\n"

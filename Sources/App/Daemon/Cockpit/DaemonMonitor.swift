@@ -1,0 +1,91 @@
+// Polls the local daemon's metrics and readiness for the cockpit's operations view, and keeps the last hour of samples.
+import Cockpit
+import HTTPClient
+import HTTPServer
+import Synchronization
+import Worker
+
+final class DaemonMonitor: Sendable {
+    private struct State {
+        var minutes: [DaemonReport.MinuteSample] = []
+        /// The daemon's record count at the previous sample.
+        var records: Double?
+        var sampledAt: Int64 = .min / 2
+    }
+
+    /// Fetches a path, such as /metrics, from the daemon.
+    private let fetch: @Sendable (String) throws(WebClient.Failure) -> String
+    private let address: String
+    private let state = Mutex(State())
+    /// The sampling interval in milliseconds.
+    private static let minute: Int64 = 60_000
+    private static let timeoutMilliseconds = 2_000
+    private static let maxResponseBytes = 16 << 20
+
+    /// Monitors the daemon at `address`, which is nil if the configuration has no `http.listen`.
+    convenience init(_ address: ListenAddress?) {
+        let text = address.map { $0.text(port: $0.port) }
+        self.init(at: text ?? "") { (path: String) throws(WebClient.Failure) in
+            guard let text else { throw .init(text: "the daemon's configuration has no http.listen") }
+            var options = WebClient.Options(maxResponseBytes: DaemonMonitor.maxResponseBytes)
+            options.timeoutMilliseconds = DaemonMonitor.timeoutMilliseconds
+            let response = try WebClient.response(to: "http://\(text)\(path)", options, clock: TrustedClock.monotonic)
+            return String(decoding: response.body, as: UTF8.self)
+        }
+    }
+
+    init(at address: String, _ fetch: @escaping @Sendable (String) throws(WebClient.Failure) -> String) {
+        (self.address, self.fetch) = (address, fetch)
+    }
+
+    var report: DaemonReport {
+        var report = DaemonReport()
+        report.minutes = state.withLock { $0.minutes }
+        do throws(WebClient.Failure) {
+            let metrics = ScrapedMetrics(try fetch("/metrics"))
+            let problems = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
+            report.address = address
+            report.version = metrics.version
+            report.problems = problems.map { String($0.dropFirst(3)) }
+            let now = Double(TrustedClock.systemClocks().real) / 1_000
+            let snapshots = metrics.all("snapshot_last_success_timestamp_seconds")
+            report.metrics = [
+                ("up_seconds", metrics.process("start_time_seconds").map { now - $0 }),
+                ("memory_bytes", metrics.process("resident_memory_bytes")),
+                ("memory_limit_bytes", metrics["memory_limit_bytes"]), ("lag_records", metrics.sum("lag_records")),
+                ("lag_seconds", metrics.maximum("lag_seconds")), ("recoveries", metrics["recoveries_total"]),
+                ("snapshot_age_seconds", snapshots.map(\.value).min().map { now - $0 }),
+            ]
+            report.records = ["accepted", "duplicate", "skipped", "rejected"].map { ($0, metrics["records_total", $0]) }
+            for shard in metrics.all("customers") {
+                guard let index = Int32(shard.label) else { continue }
+                report.shards[index] = DaemonReport.Shard(
+                    lagRecords: metrics["lag_records", shard.label], lagSeconds: metrics["lag_seconds", shard.label],
+                    snapshotSeconds: snapshots.first { $0.label == shard.label }.map { now - $0.value })
+            }
+        } catch { report.problem = error.text }
+        return report
+    }
+
+    /// Takes a sample if a minute has passed since the previous one. Call it about once a second.
+    func sample() {
+        let now = TrustedClock.monotonic()
+        guard state.withLock({ now >= $0.sampledAt + DaemonMonitor.minute }) else { return }
+        guard let text = try? fetch("/metrics") else {
+            return state.withLock { state in (state.records, state.sampledAt) = (nil, now) }
+        }
+        let metrics = ScrapedMetrics(text)
+        let records = metrics.sum("records_total") ?? 0
+        state.withLock { state in
+            if let previous = state.records, records >= previous {
+                let seconds = Double(max(1, now - state.sampledAt)) / 1_000
+                state.minutes.append(
+                    DaemonReport.MinuteSample(
+                        at: TrustedClock.systemClocks().real, recordsPerSecond: (records - previous) / seconds,
+                        lagSeconds: metrics.maximum("lag_seconds")))
+                state.minutes = state.minutes.suffix(60)
+            }
+            (state.records, state.sampledAt) = (records, now)
+        }
+    }
+}

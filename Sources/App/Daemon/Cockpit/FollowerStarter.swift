@@ -1,0 +1,44 @@
+// Waits until the daemon's journal topic exists, and then starts the followers.
+import Cockpit
+import KafkaTransport
+import Model
+import SnapshotStore
+import Worker
+
+final class FollowerStarter {
+    private let setup: FollowerSetup
+    private let counts: TopicPartitionCounter
+    private var nextAttemptAt: Int64 = 0
+    private(set) var hasStarted = false
+    /// The partition count of each topic, or nil until the journal exists.
+    private(set) var partitions: [String: Int32]?
+    /// The time between attempts, in milliseconds.
+    private static let retryInterval: Int64 = 1_000
+
+    init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
+        var client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
+        client.onLog = log.librdkafkaHandler
+        setup = FollowerSetup(
+            configuration: configuration, client: client, reportFolder: reportFolder, observe: { log.observe($0) })
+        counts = TopicPartitionCounter(client)
+    }
+
+    /// Tries to start the followers. Call it a few times a second. It blocks for several seconds if the brokers are
+    /// unreachable.
+    func poll(_ shards: FollowedShards) {
+        guard !hasStarted, TrustedClock.monotonic() >= nextAttemptAt else { return }
+        let journal = setup.configuration.outputs.journal
+        do throws(TransportFailure) {
+            let partitionCounts = try counts.fetch()
+            do throws(SnapshotFailure) {
+                if let followers = try setup.makeFollowers(partitionCounts) {
+                    shards.start(followers)
+                    (hasStarted, partitions) = (true, partitionCounts)
+                } else {
+                    shards.wait(for: "there is no journal '\(journal)' yet: start rfmd run")
+                }
+            } catch { shards.wait(for: error.text) }
+        } catch { shards.wait(for: "no response from the brokers: \(error.text)") }
+        nextAttemptAt = TrustedClock.monotonic() + FollowerStarter.retryInterval
+    }
+}

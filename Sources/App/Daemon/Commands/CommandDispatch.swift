@@ -1,0 +1,99 @@
+// Parses the command line and runs the command that it names.
+import Engine
+import Glibc
+import Options
+import Settings
+import Telemetry
+
+/// The version of the program. `programDate` is its release date.
+package let programVersion = "0.1.0"
+private let programDate = "2026-11-26"
+
+public func rfmdMain() -> Never {
+    ProcessSetup.reserveStandardStreams()
+    ProcessSetup.installCrashHandler()
+    signal(SIGPIPE, SIG_IGN)
+    let code = runCommand(Array(CommandLine.arguments.dropFirst()))
+    #if COUNTED
+        // A `make profile` build writes its counters to a file in an exit handler, so it needs `exit`.
+        exit(code)
+    #else
+        // `exit` would destroy global objects that other threads are still using. `_exit` loses no output, because
+        // nothing is buffered at this point.
+        _exit(code)
+    #endif
+}
+
+package func runCommand(_ arguments: [String]) -> Int32 {
+    let code = dispatch(arguments)
+    guard let failure = takeOutputFailure() else { return code }
+    printError("rfmd: \(failure)\n")
+    return code == ExitCode.success ? ExitCode.failure : code
+}
+
+private func dispatch(_ arguments: [String]) -> Int32 {
+    switch CommandLineParser.parse(arguments) {
+    case .help(let text):
+        printOut(text)
+        return ExitCode.success
+    case .usage(let text):
+        printError(text)
+        return ExitCode.usage
+    case .run(let invocation):
+        return run(invocation)
+    }
+}
+
+private func run(_ invocation: Invocation) -> Int32 {
+    switch invocation.command {
+    case "validate": return ValidateCommand.run(invocation)
+    case "formats": return FormatsCommand.run(invocation)
+    case "run": return RunCommand.run(invocation)
+    case "reload": return ReloadCommand.run(invocation)
+    case "status", "top": return StatusCommand.run(invocation)
+    case "demo": return DemoCommand.run(invocation)
+    case "import": return ImportCommand.run(invocation)
+    case "replay": return ReplayCommand.run(invocation)
+    case "dlq": return DLQCommand.run(invocation)
+    case "recount": return RecountCommand.run(invocation)
+    case "cockpit": return CockpitCommand.run(invocation)
+    case "query": return QueryCommand.run(invocation)
+    case "explain": return QueryCommand.explain(invocation)
+    case "whatif": return QueryCommand.whatIf(invocation)
+    case "bench": return BenchCommand.run(invocation)
+    case "version":
+        printOut("rfmd \(programVersion), engine \(Engine.number)\n")
+        return ExitCode.success
+    case "help":
+        if let name = invocation.operands.first { return dispatch([name, "--help"]) }
+        printOut(Help.overview)
+        return ExitCode.success
+    case "man":
+        printOut(Help.manual(version: programVersion, date: programDate))
+        return ExitCode.success
+    case "completion":
+        guard let text = Completions.text(invocation.operands[0]) else {
+            printError("rfmd completion: '\(invocation.operands[0])' is not one of bash, zsh, fish\n")
+            return ExitCode.usage
+        }
+        printOut(text)
+        return ExitCode.success
+    default:
+        preconditionFailure("a command in the option table has no implementation")
+    }
+}
+
+/// Loads a configuration. If it is invalid, prints all of its problems and returns nil.
+func loadConfiguration(
+    _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all
+) -> Configuration? {
+    do throws(SettingsProblems) {
+        return try Configuration.load(path, isForKafka: isForKafka, secrets: secrets)
+    } catch {
+        // The systemd journal reads the priority of a line from its prefix, and <3> means error.
+        let level = [.journal, .priority].contains(LogFormat.ofStandardError()) ? "<3>" : ""
+        let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
+        printError(lines.map { "\(level)\($0)\n" }.joined())
+        return nil
+    }
+}

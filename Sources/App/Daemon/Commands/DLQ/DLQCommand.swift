@@ -1,0 +1,266 @@
+// `rfmd dlq list|show|replay` inspects dead letters, and resends them once the cause of their rejection is fixed.
+import Codec
+import Glibc
+import KafkaTransport
+import Model
+import Options
+import Rules
+import Settings
+import Worker
+
+struct DLQCommand {
+    private let configuration: Configuration
+    private let invocation: Invocation
+    private let ids: [DeadLetterID]
+    private let client: ClientOptions
+    private let output = Output.standard()
+
+    private struct Failure: Error {
+        var message: String
+    }
+
+    /// The options that each action accepts in addition to --config and --json.
+    private static let options: [String: Set<String>] = [
+        "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run"],
+    ]
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let action = invocation.operands[0]
+        guard let options = DLQCommand.options[action] else {
+            return usage("'\(action)' is not one of list, show, replay")
+        }
+        if let other = invocation.givenOptions.subtracting(options).subtracting(["config", "json"]).min() {
+            return usage("\(action) has no option --\(other)")
+        }
+        var ids: [DeadLetterID] = []
+        for text in invocation.operands.dropFirst() {
+            guard let id = DeadLetterID(text) else {
+                return usage(
+                    "'\(text)' is not a dead letter id: expected PARTITION:OFFSET, as printed by 'rfmd dlq list'")
+            }
+            if !ids.contains(id) { ids.append(id) }
+        }
+        let hasFilter =
+            invocation.flags.contains("all") || invocation.value("reason") != nil || invocation.value("input") != nil
+        switch action {
+        case "list":
+            if !ids.isEmpty {
+                return usage("list takes --reason and --input, but no dead letter ids; see 'rfmd dlq show'")
+            }
+        case "show":
+            if ids.isEmpty {
+                return usage("show needs dead letter ids: PARTITION:OFFSET, as printed by 'rfmd dlq list'")
+            }
+        default:
+            if ids.isEmpty && !hasFilter { return usage("replay needs dead letter ids, --reason, --input or --all") }
+            if !ids.isEmpty && hasFilter {
+                return usage("replay takes either dead letter ids or --reason, --input, --all, not both")
+            }
+        }
+        if let reason = invocation.value("reason"), !RejectionReason.allCases.contains(where: { $0.name == reason }) {
+            return usage(
+                "--reason: '\(reason)' is not one of \(RejectionReason.allCases.map(\.name).joined(separator: ", "))")
+        }
+        guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
+            return ExitCode.configuration
+        }
+        let command = DLQCommand(configuration, invocation, ids)
+        if action == "replay", let input = invocation.value("input"), !command.isInput(input) {
+            return usage("--input: '\(input)' is not a configured input")
+        }
+        do throws(Failure) {
+            switch action {
+            case "list": try command.list()
+            case "show": try command.show()
+            default: try command.replay()
+            }
+            command.output.flush()
+            if let failure = command.output.failure, !command.output.isBrokenPipe { throw Failure(message: failure) }
+        } catch {
+            command.output.flush()
+            printError("rfmd dlq: \(error.message)\n")
+            return ExitCode.failure
+        }
+        return ExitCode.success
+    }
+
+    private static func usage(_ text: String) -> Int32 {
+        printError("rfmd dlq: \(text)\nTry 'rfmd dlq --help'.\n")
+        return ExitCode.usage
+    }
+
+    private init(_ configuration: Configuration, _ invocation: Invocation, _ ids: [DeadLetterID]) {
+        self.configuration = configuration
+        self.invocation = invocation
+        self.ids = ids
+        client = ClientOptions(configuration, instance: "dlq")
+    }
+
+    private var isJSON: Bool { invocation.flags.contains("json") }
+
+    private func selects(_ deadLetter: StoredDeadLetter) -> Bool {
+        if let reason = invocation.value("reason"), deadLetter.reason != reason { return false }
+        if let input = invocation.value("input"), deadLetter.source.topic != input { return false }
+        return true
+    }
+
+    private func isInput(_ topic: String) -> Bool { configuration.topicsRead.contains(topic) }
+
+    // MARK: Kafka
+
+    /// Opens the dead-letter queue, and calls `body` with it and with the partition counts of all topics.
+    private func withQueue(_ body: (DeadLetterQueue, [String: Int32]) throws(TransportFailure) -> Void) throws(Failure)
+    {
+        let topic = configuration.outputs.deadLetters
+        do throws(TransportFailure) {
+            let admin = try KafkaAdmin(client)
+            defer { admin.close() }
+            let topics = try admin.topics()
+            guard let partitions = topics[topic] else {
+                throw .fatal("there is no topic '\(topic)': 'rfmd run' creates it (outputs.topics.dead_letters)")
+            }
+            let queue = try DeadLetterQueue(client, topic: topic, partitions: partitions) {
+                printError("rfmd dlq: \($0)\n")
+            }
+            defer { queue.close() }
+            try body(queue, topics)
+        } catch { throw failure(error) }
+    }
+
+    private func failure(_ failure: TransportFailure) -> Failure {
+        switch failure {
+        case .retriable(let text): Failure(message: "no response from the brokers at \(client.bootstrap): \(text)")
+        case .fenced: Failure(message: "another replay for the group '\(client.group)' started and fenced this one")
+        case .abort(let text), .missing(let text), .fatal(let text), .denied(let text): Failure(message: text)
+        }
+    }
+
+    /// Calls `body` with each selected dead letter, in order.
+    private func forEachSelected(_ queue: DeadLetterQueue, _ body: (StoredDeadLetter) throws(TransportFailure) -> Void)
+        throws(TransportFailure)
+    {
+        if ids.isEmpty {
+            return try queue.forEachDeadLetter { (deadLetter) throws(TransportFailure) in
+                if selects(deadLetter) { try body(deadLetter) }
+                return output.failure == nil
+            }
+        }
+        for id in ids {
+            guard let deadLetter = try queue.deadLetter(at: id) else {
+                throw .fatal(
+                    "there is no dead letter at \(id) in \(queue.topic): it never existed or has been deleted")
+            }
+            try body(deadLetter)
+        }
+    }
+
+    // MARK: Actions
+
+    private func list() throws(Failure) {
+        var counts: [String: Int] = [:]
+        var replayed = 0
+        try withQueue { (queue, _) throws(TransportFailure) in
+            try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in
+                counts[deadLetter.reason, default: 0] += 1
+                if deadLetter.isReplayed { replayed += 1 }
+                if isJSON {
+                    DeadLetterText.appendJSON(deadLetter, whole: false, to: output.buffer)
+                } else {
+                    DeadLetterText.appendLine(deadLetter, to: output.buffer)
+                }
+                output.flushIfLong()
+            }
+        }
+        if counts.isEmpty, let input = invocation.value("input"), !isInput(input) {
+            printError("rfmd dlq: '\(input)' is not a configured input, and has no dead letters\n")
+        }
+        if isJSON { return }
+        DeadLetterText.appendTotals(counts, replayed: replayed, to: output.buffer)
+    }
+
+    private func show() throws(Failure) {
+        let wantsValue = invocation.flags.contains("value")
+        try withQueue { (queue, _) throws(TransportFailure) in
+            try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in
+                if wantsValue {
+                    output.buffer.append(contentsOf: deadLetter.record.value ?? [])
+                } else if isJSON {
+                    DeadLetterText.appendJSON(deadLetter, whole: true, to: output.buffer)
+                } else {
+                    DeadLetterText.appendDetails(deadLetter, to: output.buffer)
+                }
+                output.flushIfLong()
+            }
+        }
+    }
+
+    private func replay() throws(Failure) {
+        let isDryRun = invocation.flags.contains("dry-run")
+        let known = configuration.topicsRead
+        let producer: TransactionalProducer?
+        do throws(TransportFailure) { producer = isDryRun ? nil : try makeFencingProducer() } catch {
+            throw failure(error)
+        }
+        defer { producer?.close() }
+        // The replay is created once the queue is open, which is after the producer has fenced any earlier replay.
+        // Otherwise dead letters that the earlier replay is still sending would be sent twice.
+        var startedReplay: DeadLetterReplay?
+        do throws(Failure) {
+            try withQueue { (queue, topics) throws(TransportFailure) in
+                let replay = DeadLetterReplay(producer, queue, inputs: topics.filter { known.contains($0.key) }) {
+                    // Do not list dead letters that were already replayed. There may be very many, and they need no
+                    // action.
+                    if $1 != .replayedBefore { printError("rfmd dlq: skipped \($0.id): \($1.rawValue)\n") }
+                }
+                startedReplay = replay
+                try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in try replay.add(deadLetter) }
+                try replay.flush()
+            }
+        } catch {
+            guard let startedReplay, !isDryRun else { throw error }
+            throw Failure(
+                message:
+                    "\(error.message)\n\(DeadLetterText.countText(startedReplay.replayed)) replayed before the error. Run the same command again: no dead letter is sent twice."
+            )
+        }
+        if let startedReplay { summarize(startedReplay.replayed, startedReplay.skipped, isDryRun) }
+    }
+
+    /// Creates this group's replay producer, which fences any earlier replay so that it can no longer commit.
+    private func makeFencingProducer() throws(TransportFailure) -> TransactionalProducer {
+        let producer = try TransactionalProducer(client, name: "dlq", messageBytes: DLQCommand.messageBytes)
+        var until = TrustedClock.monotonic() + DLQCommand.timeoutMilliseconds
+        do throws(TransportFailure) { try producer.initialize { TrustedClock.monotonic() > until } } catch {
+            producer.close()
+            throw error
+        }
+        // The producer keeps the closure. Disable the timeout, which applies only to initialisation.
+        until = .max
+        return producer
+    }
+
+    /// Use the highest client limit, so that the topic's own limit decides whether a record is too large.
+    private static let messageBytes = ClientOptions.maxMessageBytes
+    /// How long to wait for the brokers, in milliseconds.
+    private static let timeoutMilliseconds: Int64 = 30_000
+
+    private func summarize(_ replayed: Int, _ skipped: [DeadLetterReplay.Skipped: Int], _ isDryRun: Bool) {
+        if isJSON {
+            let reasons = DeadLetterReplay.Skipped.allCases.compactMap { reason in
+                skipped[reason].map { "\"\(reason)\":\($0)" }
+            }
+            output.buffer.append(
+                text:
+                    "{\"replayed\":\(replayed),\"dry_run\":\(isDryRun),\"skipped\":{\(reasons.joined(separator: ","))}}\n"
+            )
+            return
+        }
+        output.buffer.append(
+            text: isDryRun
+                ? "\(DeadLetterText.countText(replayed)) would be replayed\n"
+                : "\(DeadLetterText.countText(replayed)) replayed\n")
+        for reason in DeadLetterReplay.Skipped.allCases {
+            if let count = skipped[reason] { output.buffer.append(text: "\(count) skipped: \(reason.rawValue)\n") }
+        }
+    }
+}

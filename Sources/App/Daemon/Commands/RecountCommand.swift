@@ -1,0 +1,140 @@
+// `rfmd recount` deletes all state, so that the next start rebuilds it from the inputs as backfill, without emitting
+// events.
+import Codec
+import Glibc
+import KafkaTransport
+import Model
+import Options
+import Rules
+import Settings
+import SnapshotStore
+import Worker
+
+struct RecountCommand {
+    private let configuration: Configuration
+    private let acceptsLoss: Bool
+    private let client: ClientOptions
+    private let outputs: OutputTopics
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        guard let configuration = loadConfiguration(path) else { return ExitCode.configuration }
+        do throws(FileFailure) {
+            try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run()
+        } catch {
+            printError("rfmd recount: \(error.message)\n")
+            return ExitCode.failure
+        }
+        return ExitCode.success
+    }
+
+    private init(_ configuration: Configuration, acceptsLoss: Bool) {
+        (self.configuration, self.acceptsLoss) = (configuration, acceptsLoss)
+        client = ClientOptions(configuration, instance: "recount")
+        outputs = configuration.outputs
+    }
+
+    private func run() throws(FileFailure) {
+        if configuration.emitFrom != nil {
+            throw FileFailure(
+                message:
+                    "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
+            )
+        }
+        try checkInputs()
+        do throws(TransportFailure) {
+            let admin = try KafkaAdmin(client)
+            defer { admin.close() }
+            // Delete the groups first: Kafka refuses while they have members, which protects a running daemon. If a
+            // later step fails, the command can safely be run again.
+            try deleteConsumerGroups(admin)
+            try deleteTopics(admin)
+        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+        try deleteSnapshots()
+        printOut(
+            "The next start of rfmd rebuilds the state from the inputs, and emits no events for past records.\n"
+                + (configuration.sources.isEmpty
+                    ? ""
+                    : "Orders sent by 'rfmd import --send' were deleted too: send them again after that start. Refunds of those orders become dead letters; replay them after the import (rfmd dlq).\n")
+        )
+    }
+
+    // MARK: Checking the inputs
+
+    private func checkInputs() throws(FileFailure) {
+        let live = try LiveTopics(configuration)
+        defer { live.close() }
+        var lost: [String] = []
+        for topic in configuration.inputTopics {
+            let partitions = try live.records(of: topic, limit: 1)
+            var oldest: Int64?
+            for partition in partitions {
+                if let time = try partition.next()?.timestamp { oldest = min(oldest ?? time, time) }
+            }
+            let since = oldest.map { "records since \(CivilTime.text($0))" } ?? "no records"
+            if partitions.contains(where: \.isTruncated) {
+                lost.append("'\(topic)' holds \(since); earlier ones were deleted")
+            } else {
+                printOut("\(topic): no records have been deleted\(oldest == nil ? "" : "; it holds \(since)")\n")
+            }
+        }
+        if lost.isEmpty { return }
+        if !acceptsLoss {
+            throw FileFailure(
+                message: "\(lost.joined(separator: "; ")): the customer state from the deleted records would be lost. "
+                    + "Use --accept-loss to continue anyway")
+        }
+        for line in lost { printOut("\(line)\n") }
+    }
+
+    // MARK: Deleting the state
+
+    private func deleteConsumerGroups(_ admin: KafkaAdmin) throws(TransportFailure) {
+        let groups = [client.group, Service.intakeGroup(client.group)]
+        let session = configuration.settings.kafka.properties.last { $0.name == "session.timeout.ms" }
+        // A stopped static member remains in its group until its session times out.
+        let until = TrustedClock.monotonic() + (session.flatMap { Int64($0.value.value) } ?? 45_000) + 15_000
+        var hasReportedWait = false
+        for group in groups {
+            while try admin.delete(group: group) == .isInUse {
+                if TrustedClock.monotonic() > until {
+                    throw .fatal(
+                        "the group '\(client.group)' still has members: stop all rfmd instances first. If they are stopped, their sessions have not timed out yet: try again in a minute"
+                    )
+                }
+                if !hasReportedWait { printError("waiting for the members to leave the consumer group\n") }
+                hasReportedWait = true
+                usleep(500_000)
+            }
+        }
+        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
+    }
+
+    private func deleteTopics(_ admin: KafkaAdmin) throws(TransportFailure) {
+        let existing = try admin.topics()
+        let topics = [outputs.journal, outputs.events, outputs.intake].filter { name in
+            // Without an intake, topics with these names may belong to another application.
+            existing[name] != nil && (name == outputs.journal || !configuration.sources.isEmpty)
+        }
+        try admin.delete(topics)
+        // Wait until the topics are gone. Otherwise the next start would reuse a topic that is still being deleted.
+        let until = TrustedClock.monotonic() + 60_000
+        while try admin.topics().contains(where: { topics.contains($0.key) }) {
+            if TrustedClock.monotonic() > until {
+                throw .fatal("the topics \(topics.joined(separator: ", ")) still exist after they were deleted")
+            }
+            usleep(200_000)
+        }
+        for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
+    }
+
+    private func deleteSnapshots() throws(FileFailure) {
+        let folder = configuration.settings.snapshots.folder.value
+        if access(folder, F_OK) != 0 { return }
+        do throws(SnapshotFailure) {
+            let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).removeAll(
+                group: client.group)
+            printOut("deleted: \(count) \(count == 1 ? "snapshot" : "snapshots") in \(folder)\n")
+        } catch { throw FileFailure(message: error.text) }
+    }
+}

@@ -1,0 +1,64 @@
+// Writes an output file, such as that of `--state`, atomically: it is either complete or left unchanged.
+import Glibc
+import Model
+
+struct AtomicFile {
+    private let path: String
+    /// The temporary file next to `path`, which is renamed to `path` at the end. It is nil if `path` is not a regular
+    /// file, such as /dev/stdout or a pipe.
+    private let temporary: String?
+
+    /// Checks at once that the file can be written, so that a long run does not fail at its end.
+    init(_ path: String) throws(FileFailure) {
+        self.path = path
+        var status = stat()
+        // Only a regular file is replaced by renaming. For a symbolic link, renaming would replace the link instead of
+        // its target.
+        let isReplaceable = lstat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno == ENOENT
+        temporary = isReplaceable && !path.hasSuffix("/") ? "\(path).\(getpid()).tmp" : nil
+        let output = try opened()
+        close(output.descriptor)
+        if let temporary { unlink(temporary) }
+    }
+
+    /// Returns whether two paths refer to the same existing regular file.
+    static func isSame(_ one: String, _ other: String) -> Bool {
+        var first = stat()
+        var second = stat()
+        guard stat(one, &first) == 0, stat(other, &second) == 0, first.st_mode & S_IFMT == S_IFREG else { return false }
+        return first.st_dev == second.st_dev && first.st_ino == second.st_ino
+    }
+
+    private func opened() throws(FileFailure) -> (descriptor: Int32, output: Output) {
+        let flags = temporary == nil ? O_WRONLY | O_CREAT | O_CLOEXEC : O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
+        let descriptor = open(temporary ?? path, flags, 0o644)
+        guard descriptor >= 0 else { throw failure() }
+        return (descriptor, Output(descriptor: descriptor, name: "'\(path)'"))
+    }
+
+    private func failure() -> FileFailure {
+        FileFailure(message: "cannot write '\(path)': \(String(cString: strerror(errno)))")
+    }
+
+    func write(_ body: (Output) -> Void) throws(FileFailure) {
+        let (descriptor, output) = try opened()
+        var status = stat()
+        // A regular file that is written in place, such as through a symbolic link, must be truncated first. Pipes and
+        // devices cannot be truncated.
+        if temporary == nil && fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG {
+            _ = ftruncate(descriptor, 0)
+        }
+        body(output)
+        output.flush()
+        let problem = close(descriptor) == 0 ? output.failure.map { FileFailure(message: $0) } : failure()
+        if let problem {
+            if let temporary { unlink(temporary) }
+            throw problem
+        }
+        if let temporary, rename(temporary, path) != 0 {
+            let problem = failure()
+            unlink(temporary)
+            throw problem
+        }
+    }
+}

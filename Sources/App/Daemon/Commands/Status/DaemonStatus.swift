@@ -1,0 +1,230 @@
+// The status of a running daemon, built from its HTTP endpoints and rendered as text or JSON.
+import Codec
+import Model
+import Worker
+
+struct DaemonStatus {
+    /// The time of the scrape, in seconds on the monotonic clock.
+    var scrapedAt: Double
+    var scraped: ScrapedMetrics
+    /// The failed checks of /readyz, which explain why records are not being processed. It is empty if the daemon is
+    /// ready.
+    var problems: [String]
+
+    /// `readiness` is the body of /readyz?verbose, which has one line per check.
+    init(scrapedAt: Double, metrics: String, readiness: String) {
+        (self.scrapedAt, scraped) = (scrapedAt, ScrapedMetrics(metrics))
+        problems = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
+    }
+
+    // MARK: Terminal output
+
+    /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,
+    /// an earlier status.
+    func text(at address: String, since previous: DaemonStatus? = nil, rows: Int = 12) -> String {
+        let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
+        let up = scraped.process("start_time_seconds").map { ", up \(DaemonStatus.time(nowSeconds - $0))" } ?? ""
+        var lines = ["rfmd \(scraped.version) at \(address)\(up)", state]
+        if scraped["config_last_reload_successful"] == 0 {
+            lines.append("the last reload was rejected and the previous configuration is still active; see the log")
+        }
+        lines.append("")
+        lines += TextTable.lines(summary(since: previous))
+        let shards = shardRows(limit: rows)
+        if !shards.isEmpty { lines += [""] + TextTable.lines(shards) }
+        return lines.joined(separator: "\n") + "\n"
+    }
+
+    private var nowSeconds: Double { Double(TrustedClock.systemClocks().real) / 1_000 }
+
+    private func summary(since previous: DaemonStatus?) -> [[String]] {
+        let number = { (name: String) in DaemonStatus.number(scraped.sum(name)) }
+        // The intake writes its own dead letters, which `dead_letters_total` does not count.
+        let workerDeadLetters = scraped.sum("dead_letters_total")
+        let deadLetters = DaemonStatus.number(
+            workerDeadLetters.map { $0 + (scraped.sum("intake_records_rejected_total") ?? 0) })
+        var rows = [
+            [
+                "customers",
+                "\(number("customers")) in \(number("shards")) shards, \(DaemonStatus.bytes(scraped.sum("state_bytes")))",
+            ],
+            ["lag", scraped["shards"] == 0 ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
+            [
+                "records",
+                "\(number("records_total"))\(rate("records_total", since: previous)): "
+                    + results("records_total", ["accepted", "duplicate", "skipped", "rejected"]),
+            ],
+        ]
+        let rejected =
+            scraped.all("records_rejected_total")
+            + scraped.all("intake_records_rejected_total").map { (label: "\($0.label) (intake)", value: $0.value) }
+        let reasons = rejected.filter { $0.value > 0 }
+        if !reasons.isEmpty {
+            rows.append([
+                "rejected", reasons.map { "\($0.label) \(DaemonStatus.number($0.value))" }.joined(separator: ", "),
+            ])
+        }
+        rows += [
+            [
+                "sent",
+                "\(number("events_total")) events\(rate("events_total", since: previous)), \(deadLetters) dead letters; "
+                    + "\(number("deadlines_fired_total")) timers fired",
+            ],
+            ["commits", "\(number("batches_total")) batches, \(meanCommit(since: previous))"],
+            ["snapshots", snapshots],
+            [
+                "recoveries",
+                "\(number("recoveries_total"))\(scraped["recovery_duration_seconds"].map { ", the last took \(DaemonStatus.time($0))" } ?? "")",
+            ],
+            [
+                "memory",
+                "\(DaemonStatus.bytes(scraped.process("resident_memory_bytes"))) of \(DaemonStatus.bytes(scraped["memory_limit_bytes"]))",
+            ],
+        ]
+        if let runsHere = scraped["intake_here"] {
+            let intakeSummary =
+                "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(number("intake_records_total")) records: "
+                + results("intake_records_total", ["used", "skipped", "rejected"])
+            rows.append([
+                "intake",
+                runsHere == 1
+                    ? intakeSummary
+                    : problems.isEmpty ? "in another process of the group" : "not running in this process",
+            ])
+        }
+        return rows
+    }
+
+    /// Formats a counter by its result labels, such as `17 accepted, 3 skipped`.
+    private func results(_ name: String, _ results: [String]) -> String {
+        results.map { "\(DaemonStatus.number(scraped[name, $0])) \($0)" }.joined(separator: ", ")
+    }
+
+    private func lag(_ records: String, _ seconds: String) -> String {
+        guard let lag = scraped.sum(records) else {
+            return "unknown: no broker has reported the end offsets of the inputs"
+        }
+        let age = scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.time($0)) old" : nil } ?? ""
+        return "\(DaemonStatus.number(lag)) records\(age)"
+    }
+
+    private func rate(_ name: String, since previous: DaemonStatus?) -> String {
+        guard let previous, let now = scraped.sum(name), let then = previous.scraped.sum(name), now >= then,
+            scrapedAt > previous.scrapedAt
+        else { return "" }
+        return " (\(DaemonStatus.number((now - then) / (scrapedAt - previous.scrapedAt))) per second)"
+    }
+
+    private func meanCommit(since previous: DaemonStatus?) -> String {
+        let (sum, count) = ("commit_duration_seconds_sum", "commit_duration_seconds_count")
+        let earlier = previous.map { ($0.scraped[sum] ?? 0, $0.scraped[count] ?? 0) } ?? (0, 0)
+        let seconds = (scraped[sum] ?? 0) - earlier.0
+        let commits = (scraped[count] ?? 0) - earlier.1
+        return commits > 0 ? "\(DaemonStatus.time(seconds / commits)) each" : "none recently"
+    }
+
+    private var snapshots: String {
+        guard let oldest = scraped.all("snapshot_last_success_timestamp_seconds").map(\.value).min() else {
+            return "none yet for the assigned shards"
+        }
+        let failures = scraped["snapshot_failures_total"] ?? 0
+        return
+            "\(DaemonStatus.time(nowSeconds - oldest)) old at most, \(DaemonStatus.bytes(scraped.sum("snapshot_size_bytes"))), "
+            + "written in \(DaemonStatus.time(scraped.maximum("snapshot_duration_seconds") ?? 0))"
+            + (failures > 0 ? "; \(DaemonStatus.number(failures)) could not be written" : "")
+    }
+
+    /// Returns the table of shards. If they do not all fit, it lists those with the highest lag.
+    private func shardRows(limit: Int) -> [[String]] {
+        var shards = scraped.all("customers").map(\.label)
+        let omitted = shards.count - limit
+        if omitted > 0 {
+            let lag = { (shard: String) in scraped["lag_records", shard] ?? .infinity }
+            shards = shards.sorted { lag($0) > lag($1) }.prefix(limit).sorted { (Int($0) ?? 0) < (Int($1) ?? 0) }
+        }
+        if shards.isEmpty { return [] }
+        var rows = [["shard", "customers", "state", "lag", "behind", "not in a snapshot"]]
+        rows += shards.map { shard in
+            [
+                shard, DaemonStatus.number(scraped["customers", shard]),
+                DaemonStatus.bytes(scraped["state_bytes", shard]),
+                DaemonStatus.number(scraped["lag_records", shard]),
+                scraped["lag_seconds", shard].map(DaemonStatus.time) ?? "-",
+                scraped["snapshot_unsaved_seconds", shard].map(DaemonStatus.time) ?? "-",
+            ]
+        }
+        return omitted > 0 ? rows + [["and \(omitted) more with less lag"]] : rows
+    }
+
+    // MARK: Number formatting
+
+    /// Formats a number as 1,234,567, or as a dash if it is unknown.
+    private static func number(_ value: Double?) -> String {
+        guard let value, let whole = Int64(exactly: value.rounded()) else { return "-" }
+        var digits = ""
+        for (index, digit) in String(abs(whole)).reversed().enumerated() {
+            if index > 0 && index % 3 == 0 { digits = ",\(digits)" }
+            digits = "\(digit)\(digits)"
+        }
+        return whole < 0 ? "-\(digits)" : digits
+    }
+
+    private static func bytes(_ value: Double?) -> String {
+        guard var value else { return "-" }
+        for unit in ["B", "KiB", "MiB", "GiB"] {
+            if value < 1_000 { return "\(short(value)) \(unit)" }
+            value /= 1_024
+        }
+        return "\(short(value)) TiB"
+    }
+
+    /// Formats a duration in at most two units, such as `3 h 20 min`.
+    private static func time(_ seconds: Double) -> String {
+        if seconds < 1 { return "\(Int64((max(0, seconds) * 1_000).rounded())) ms" }
+        if seconds < 60 { return "\(short(seconds)) s" }
+        let whole = Int64(seconds)
+        if whole < 3_600 { return "\(whole / 60) min \(whole % 60) s" }
+        if whole < 86_400 { return "\(whole / 3_600) h \(whole % 3_600 / 60) min" }
+        return "\(whole / 86_400) d \(whole % 86_400 / 3_600) h"
+    }
+
+    /// Rounds a value to one decimal place if it is below 10, and otherwise to an integer.
+    private static func short(_ value: Double) -> String {
+        value < 10 && value != value.rounded() ? "\((value * 10).rounded() / 10)" : "\(Int64(value.rounded()))"
+    }
+
+    // MARK: JSON output
+
+    /// The status as one JSON object. Metrics are keyed by name without the `rfmd_` prefix, and then by label if they
+    /// have one.
+    var json: String {
+        let buffer = ByteBuffer()
+        buffer.append(contentsOf: "{\"ready\":")
+        buffer.append(text: problems.isEmpty ? "true" : "false")
+        buffer.append(contentsOf: ",\"problems\":[")
+        for (index, problem) in problems.enumerated() {
+            if index > 0 { buffer.append(UInt8(ascii: ",")) }
+            buffer.appendJSON(problem)
+        }
+        buffer.append(contentsOf: "],\"version\":")
+        buffer.appendJSON(scraped.version)
+        for (name, samples) in scraped.named {
+            buffer.append(UInt8(ascii: ","))
+            buffer.appendJSON(name)
+            buffer.append(UInt8(ascii: ":"))
+            if samples.count == 1, samples[0].label.isEmpty {
+                buffer.append(text: ScrapedMetrics.text(samples[0].value))
+                continue
+            }
+            for (index, sample) in samples.enumerated() {
+                buffer.append(UInt8(ascii: index == 0 ? "{" : ","))
+                buffer.appendJSON(sample.label)
+                buffer.append(UInt8(ascii: ":"))
+                buffer.append(text: ScrapedMetrics.text(sample.value))
+            }
+            buffer.append(UInt8(ascii: "}"))
+        }
+        buffer.append(contentsOf: "}\n")
+        return String(decoding: buffer.bytes, as: UTF8.self)
+    }
+}

@@ -1,0 +1,290 @@
+// Reports how one record was decoded, field by field, with the JSON path of each value.
+import Codec
+import Intake
+import Model
+import Worker
+
+struct RecordReport {
+    struct Line {
+        var name: String
+        var value: String
+        /// The JSON path of the value in the record.
+        var path: String
+    }
+
+    enum Outcome {
+        case event(String)
+        case skipped(String)
+        /// `at` describes the offending value or its path, unless the rejection already does.
+        case rejected(Rejection, at: String = "")
+    }
+
+    var outcome: Outcome
+    var lines: [Line] = []
+
+    /// The category under which the summary counts this record.
+    var category: String {
+        switch outcome {
+        case .event(let kind): kind
+        case .skipped(let explanation): "skipped: \(explanation)"
+        // Many refunds may each name a different unknown order. Count them as one category.
+        case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true:
+            "rejected: \(rejection.reason.name): it refers to an order that is not in the records read"
+        case .rejected: "rejected: \(explanation)"
+        }
+    }
+
+    /// The reason why the record was skipped or rejected.
+    var explanation: String {
+        switch outcome {
+        case .event: ""
+        case .skipped(let explanation): explanation
+        case .rejected(let rejection, let observed):
+            "\(rejection.reason.name): \(rejection.message)\(observed.isEmpty ? "" : " (\(observed))")"
+        }
+    }
+}
+
+/// Decodes records as the daemon would, and reports the result. It is not thread-safe.
+final class RecordInspector {
+    private let input: OfflineInput
+    private let money: MoneyRules
+    private let maxFuture: Int64
+    /// Decodes the input's records if they are read directly, and otherwise the native events that the mapper produces.
+    private let decoder: RecordDecoder
+    private let mapper: OfflineMapper?
+    private let finder = PointerFinder()
+    private let now = TrustedClock().now()
+
+    /// The number of records whose key is known and is not the customer id.
+    private(set) var keyMismatches = 0
+    /// The first record whose key is not the customer id.
+    private(set) var firstKeyMismatch: (key: String, customer: String)?
+    /// The number of records whose key is unknown.
+    private(set) var unknownKeys = 0
+    /// The number of records that need the intake, by reason.
+    private(set) var intakeNeeds: [IntakeNeed: Int] = [:]
+    /// The path and values of a field that looks like a status, in orders that count only because no status is mapped.
+    private(set) var unmappedStatus: (path: String, values: Set<String>)?
+    /// The names of fields in orders that the mapping does not read, in order of appearance.
+    private(set) var unmappedFields: [String] = []
+    /// For the first record that lacks a required field, all missing fields and the names of its unmapped fields.
+    private(set) var missing: (fields: [Field], names: [String])?
+
+    init(_ configuration: Configuration, _ input: OfflineInput) {
+        self.input = input
+        money = configuration.version.money
+        maxFuture = configuration.version.maxFuture
+        decoder = RecordDecoder(configuration.version.mappings[input.mappingIndex], money: money)
+        mapper = input.source.map { OfflineMapper($0, owners: InMemoryOrderOwners(), configuration.registry) }
+        mapper?.mapper.recordsExplanations = true
+    }
+
+    /// Returns one report for each event in the record.
+    func reports(of record: OfflineRecord) throws(FileFailure) -> [RecordReport] {
+        guard let mapper else { return [direct(record)] }
+        switch try mapper.read(record, now: now) {
+        case .rejected(let rejection):
+            // If the mapper set `expected`, its message already contains the path.
+            let field = rejection.expected == nil ? Field.allCases.first { $0.name == rejection.field } : nil
+            let finding = mapper.mapper.explanations.first
+            // A refund may refer to an order that precedes the sample. That is not a fault of the mapping.
+            let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true
+            if rejection.reason == .missingField, !lacksOrder, missing == nil, let finding {
+                missing = missingFields(finding)
+            }
+            let path = field.flatMap { finding?.paths[$0] }
+            return [RecordReport(outcome: .rejected(rejection, at: path.map { "at \($0)" } ?? ""))]
+        case .skipped(let reason): return [skipped(reason, mapper.mapper.explanations)]
+        case .waiting(let reason): throw FileFailure(message: "cannot read \(record.location) yet: \(reason)")
+        case .events:
+            let findings = mapper.mapper.explanations
+            return mapper.mapper.events.map { mapped($0, findings[$0.index], record) }
+        }
+    }
+
+    // MARK: Inputs that go through the intake
+
+    private func mapped(
+        _ event: RecordMapper.Event, _ finding: RecordMapper.Explanation, _ record: OfflineRecord
+    ) -> RecordReport {
+        // Decode the native event that the mapper produced.
+        switch decoder.decode(event.json) {
+        case .event: break
+        case .skipped:
+            let evidence = finding.status.map { ": \(RecordInspector.text($0))" } ?? ""
+            return RecordReport(outcome: .skipped("an order that is not paid yet\(evidence)"))
+        case .rejected(let rejection): return RecordReport(outcome: .rejected(rejection))
+        }
+        if let rejection = futureTimeRejection(record) { return RecordReport(outcome: .rejected(rejection)) }
+        if let status = finding.ignoredStatus, let value = status.value,
+            status.path == unmappedStatus?.path ?? status.path
+        {
+            unmappedStatus = (status.path, (unmappedStatus?.values ?? []).union([String(value.prefix(64))]))
+        }
+        for name in finding.unusedMembers where !unmappedFields.contains(name) { unmappedFields.append(name) }
+        var report = fields { finding.paths[$0] ?? "" }
+        let evidence = finding.deciding.map(RecordInspector.text).joined(separator: ", ")
+        report.lines.insert(.init(name: "event", value: decoder.event.pointee.kind.name, path: evidence), at: 0)
+        return report
+    }
+
+    private func missingFields(_ finding: RecordMapper.Explanation) -> ([Field], [String])? {
+        let needed: [Field] =
+            switch finding.kind {
+            case .purchase, .order: [.orderID, .customerID, .amount, .occurredAt]
+            case .refund: [.orderID, .customerID, .occurredAt]
+            case .click: [.customerID, .occurredAt]
+            default: []
+            }
+        let fields = needed.filter { finding.paths[$0] == nil }
+        return fields.isEmpty || finding.unusedMembers.isEmpty ? nil : (fields, finding.unusedMembers)
+    }
+
+    private func skipped(_ reason: RecordMapper.SkipReason, _ findings: [RecordMapper.Explanation]) -> RecordReport {
+        let evidence = (findings.first?.deciding ?? []).prefix(3).map(RecordInspector.text).joined(separator: ", ")
+        let explanation =
+            switch reason {
+            case .tombstone: "it has no value"
+            case .unnamed: findings.isEmpty ? "it contains no event" : "it matches no event in the mapping: \(evidence)"
+            case .asked: "the mapping skips it: \(evidence)"
+            case .test: "a test order"
+            case .pending: "an order that is not paid yet"
+            case .nobody: "the customer is anonymous"
+            }
+        return RecordReport(outcome: .skipped(explanation))
+    }
+
+    private static func text(_ observed: RecordMapper.PathValue) -> String {
+        let what = observed.value.map { "'\($0.prefix(64))'" } ?? (observed.isPresent ? "present" : "missing")
+        return "\(observed.path) is \(what)"
+    }
+
+    // MARK: Inputs that are read directly
+
+    private func direct(_ record: OfflineRecord) -> RecordReport {
+        var context = RecordContext(input: 0, key: record.key, timestamp: record.timestamp, wallTime: now)
+        context.readHeaders(record.headers, decoder.mapping)
+        switch decoder.decode(record.value, headers: context.attributes) {
+        case .skipped: return RecordReport(outcome: .skipped(skipExplanation(record)))
+        case .rejected(let rejection):
+            if let need = IntakeNeed(namedBy: rejection) { intakeNeeds[need, default: 0] += 1 }
+            return RecordReport(outcome: .rejected(rejection, at: observed(rejection, record)))
+        case .event: break
+        }
+        if let rejection = futureTimeRejection(record) { return RecordReport(outcome: .rejected(rejection)) }
+        let event = decoder.event.pointee
+        let customer = String(decoding: event.customer, as: UTF8.self)
+        let key = compareKey(record, customer)
+        var report = fields { path($0, record) }
+        let kind = decoder.event.pointee.kind.name
+        report.lines.insert(.init(name: "event", value: kind, path: path(decoder.mapping.kindSource, record)), at: 0)
+        if let key { report.lines.append(.init(name: "key", value: key.text, path: key.remark)) }
+        return report
+    }
+
+    /// Describes the value at the path of the field that caused the rejection.
+    private func observed(_ rejection: Rejection, _ record: OfflineRecord) -> String {
+        let field = Field.allCases.first { $0.name == rejection.field }
+        let source =
+            rejection.field == "type" ? decoder.mapping.kindSource : field.flatMap { decoder.mapping.fields[$0] }
+        guard case .pointers(let pointers)? = source else { return "" }
+        let observed = record.value.flatMap { finder.first(pointers, in: $0) }
+        return observed.map(RecordInspector.text) ?? "at \(pointers.joined(separator: " or "))"
+    }
+
+    private func skipExplanation(_ record: OfflineRecord) -> String {
+        guard let value = record.value else { return "it has no value" }
+        let mapping = decoder.mapping
+        if let observed = finder.first(mapping.skipPointers, in: value),
+            mapping.skippedValues.contains(observed.value ?? "")
+        {
+            return RecordInspector.text(observed)
+        }
+        guard case .pointers(let pointers) = mapping.kindSource, let observed = finder.first(pointers, in: value) else {
+            return "its event type is not in the mapping"
+        }
+        let isKnown = mapping.kinds[mapping.normalisedKind(observed.value ?? "")] != nil
+        return isKnown
+            ? "a pending order" : "\(RecordInspector.text(observed)), which is not an event type in the mapping"
+    }
+
+    private func compareKey(_ record: OfflineRecord, _ customer: String) -> (text: String, remark: String)? {
+        guard record.hasKnownKey else {
+            unknownKeys += 1
+            return nil
+        }
+        let key = record.key.map { String(decoding: $0, as: UTF8.self) }
+        if key == customer { return (customer, "matches the customer id") }
+        keyMismatches += 1
+        firstKeyMismatch = firstKeyMismatch ?? (key ?? "", customer)
+        return (key ?? "none", "does not match the customer id")
+    }
+
+    private func path(_ field: Field, _ record: OfflineRecord) -> String {
+        decoder.mapping.fields[field].map { path($0, record, isCustomer: field == .customerID) } ?? ""
+    }
+
+    private func path(_ source: Mapping.Source, _ record: OfflineRecord, isCustomer: Bool = false) -> String {
+        guard case .pointers(let pointers) = source else { return "the mapping" }
+        return record.value.flatMap { finder.first(pointers, in: $0, isCustomer: isCustomer) }?.path ?? ""
+    }
+
+    // MARK: Shared by both kinds of input
+
+    /// Rejects an event whose time is too far in the future. It applies the daemon's rule, and allows for the daemon's
+    /// clock to advance.
+    private func futureTimeRejection(_ record: OfflineRecord) -> Rejection? {
+        let latest = min(record.timestamp ?? now, now + 86_400_000) + maxFuture
+        return decoder.event.pointee.occurredAt > latest
+            ? Rejection(.tooFarInFuture, field: Field.occurredAt.name) : nil
+    }
+
+    /// Builds the report for the event that `decoder` decoded last.
+    private func fields(_ path: (Field) -> String) -> RecordReport {
+        let event = decoder.event.pointee
+        var report = RecordReport(outcome: .event(event.kind.name))
+        func add(_ name: String, _ value: String, _ fields: Field...) {
+            var paths: [String] = []
+            for path in fields.map(path) where !path.isEmpty && !paths.contains(path) { paths.append(path) }
+            report.lines.append(.init(name: name, value: value, path: paths.joined(separator: ", ")))
+        }
+        add("customer", String(decoding: event.customer, as: UTF8.self), .customerID)
+        if event.kind != .click { add("order", String(decoding: event.order, as: UTF8.self), .orderID) }
+        if event.kind != .click { add("amount", amount(event), .amount, .currency) }
+        if event.kind == .order {
+            let orderState = decoder.orderState.pointee
+            add("status", orderState.isGone ? "gone" : "counts", .status)
+            if let returned = orderState.returned { add("returned", paid(returned), .returned) }
+            if let updatedAt = orderState.updatedAt { add("updated", CivilTime.text(updatedAt), .updatedAt) }
+        }
+        add("time", CivilTime.text(event.occurredAt), .occurredAt)
+        return report
+    }
+
+    private func amount(_ event: DecodedEvent) -> String {
+        guard let amount = event.amount else { return "the remaining amount of the order" }
+        let base = money(amount)
+        return isForeign ? "\(base) for \(paid(decoder.paid.pointee.units))" : base
+    }
+
+    private var isForeign: Bool { decoder.event.pointee.isForeign && !decoder.paid.pointee.rate.isOrderCurrency }
+
+    /// Formats an amount in the record's own currency.
+    private func paid(_ units: Int64) -> String {
+        guard isForeign else { return money(units) }
+        let rate = decoder.paid.pointee.rate
+        let code = (0..<4).reversed().map { UInt8(truncatingIfNeeded: rate.currency >> (8 * $0)) }.filter { $0 != 0 }
+        return "\(RecordInspector.decimal(units, Int(rate.exponent))) \(String(decoding: code, as: UTF8.self))"
+    }
+
+    private func money(_ units: Int64) -> String {
+        "\(RecordInspector.decimal(units, money.exponent)) \(money.currency)"
+    }
+
+    private static func decimal(_ units: Int64, _ decimals: Int) -> String {
+        let buffer = ByteBuffer()
+        buffer.appendDecimal(units, places: decimals)
+        return String(decoding: buffer.bytes, as: UTF8.self)
+    }
+}

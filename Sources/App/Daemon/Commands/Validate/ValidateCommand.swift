@@ -1,0 +1,175 @@
+// `rfmd validate` checks a configuration, lists what it needs in Kafka, and shows how it maps the first records of an
+// input.
+import Codec
+import Model
+import Options
+import Settings
+
+struct ValidateCommand {
+    private let path: String
+    private let configuration: Configuration
+    private let input: OfflineInput
+    /// The maximum number of records to inspect.
+    private static let records = 1_000
+    /// The number of leading records that are shown even if they resemble earlier ones.
+    private static let alwaysShown = 3
+    /// The maximum number of record categories that are shown and counted separately.
+    private static let maxCategories = 12
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
+        if sample != nil && topic != nil { return usage("either --sample FILE or --topic TOPIC, not both") }
+        if invocation.value("input") != nil && sample == nil && topic == nil {
+            return usage("--input needs --sample or --topic: it selects the mapping for their records")
+        }
+        // Only --topic connects to the brokers, so only then must all secrets be readable.
+        guard let configuration = loadConfiguration(path, secrets: topic == nil ? .available : .all) else {
+            return ExitCode.configuration
+        }
+        for (location, key, message) in configuration.validationWarnings {
+            printError("\(path):\(location.line):\(location.column): warning: \(key): \(message)\n")
+        }
+        if sample == nil && topic == nil {
+            printOut("\(path): ok\n\(KafkaRequirements(configuration).text)")
+            return ExitCode.success
+        }
+        let topics = configuration.inputTopics
+        let name = invocation.value("input") ?? topic ?? topics[0]
+        guard let input = configuration.input(name) else {
+            let option = invocation.value("input") == nil ? "--topic" : "--input"
+            let advice =
+                option == "--topic" ? ". Name one of them with --input to read the topic with that input's mapping" : ""
+            return usage(
+                "\(option): '\(name)' is not a configured input; the inputs are \(topics.sorted().joined(separator: ", "))\(advice)"
+            )
+        }
+        do throws(FileFailure) {
+            let validate = ValidateCommand(path: path, configuration: configuration, input: input)
+            if let sample { return try validate.inspect(file: sample) }
+            return try validate.inspect(topic: topic ?? name)
+        } catch {
+            printError("rfmd validate: \(error.message)\n")
+            return ExitCode.failure
+        }
+    }
+
+    private static func usage(_ text: String) -> Int32 {
+        printError("rfmd validate: \(text)\nTry 'rfmd validate --help'.\n")
+        return ExitCode.usage
+    }
+
+    private func inspect(file: String) throws(FileFailure) -> Int32 {
+        let option = input.topic == configuration.inputTopics[0] ? "" : "--input \(ShellText.word(input.topic)) "
+        let records = FileRecords(
+            [file], input, command: "rfmd validate \(ShellText.word(path)) \(option)--sample")
+        return try inspectRecords([records], "'\(file)'")
+    }
+
+    private func inspect(topic: String) throws(FileFailure) -> Int32 {
+        let live = try LiveTopics(configuration)
+        defer { live.close() }
+        return try inspectRecords(try live.records(of: topic, limit: ValidateCommand.records), "the topic '\(topic)'")
+    }
+
+    // MARK: Inspecting records
+
+    private func inspectRecords(_ sources: [any OfflineRecords], _ name: String) throws(FileFailure) -> Int32 {
+        let inspector = RecordInspector(configuration, input)
+        var (read, used) = (0, 0)
+        var categories: [(category: String, count: Int)] = []
+        var others = 0
+        printOut("\(name), read as the input '\(input.topic)'\n")
+        // Merge the partitions by timestamp, so that a refund follows its order even if they are in different
+        // partitions.
+        var next: [OfflineRecord?] = []
+        for source in sources { next.append(try source.next()) }
+        while read < ValidateCommand.records {
+            let first = next.indices.filter { next[$0] != nil }.min {
+                next[$0]?.timestamp ?? 0 < next[$1]?.timestamp ?? 0
+            }
+            guard let first, let record = next[first] else { break }
+            read += 1
+            let reports = try inspector.reports(of: record)
+            var isNew = read <= ValidateCommand.alwaysShown
+            for report in reports {
+                if case .event = report.outcome { used += 1 }
+                if let index = categories.firstIndex(where: { $0.category == report.category }) {
+                    categories[index].count += 1
+                } else if categories.count < ValidateCommand.maxCategories {
+                    categories.append((report.category, 1))
+                    isNew = true
+                } else {
+                    others += 1
+                }
+            }
+            if isNew { show(record, reports) }
+            next[first] = try sources[first].next()
+        }
+        if read == 0 { throw FileFailure(message: "\(name) holds no records") }
+        printOut("\n\(read) \(read == 1 ? "record" : "records"):\n")
+        for (category, count) in categories + (others > 0 ? [("others", others)] : []) {
+            let number = String(count)
+            let padding = String(repeating: " ", count: max(0, 6 - number.count))
+            printOut("\(padding)\(number)  \(TextTable.wrapped(DeadLetterText.escaped(category), indent: 8))\n")
+        }
+        advise(inspector)
+        if used == 0 { throw FileFailure(message: "none of these records can be used") }
+        return ExitCode.success
+    }
+
+    private func show(_ record: OfflineRecord, _ reports: [RecordReport]) {
+        var text = "\n\(record.origin.file == nil ? record.location : "line \(record.line)")\n"
+        for report in reports {
+            switch report.outcome {
+            case .skipped: text += ValidateCommand.line("skipped", report.explanation)
+            case .rejected: text += ValidateCommand.line("rejected", report.explanation)
+            case .event:
+                for line in report.lines {
+                    let name = TextTable.padded(line.name, 8)
+                    let (value, jsonPath) = (DeadLetterText.escaped(line.value), DeadLetterText.escaped(line.path))
+                    let whole = "  \(name)  \(TextTable.padded(value, 32))  \(jsonPath)"
+                    if jsonPath.isEmpty {
+                        text += "  \(name)  \(value)\n"
+                    } else if whole.count <= TextTable.width {
+                        text += "\(whole)\n"
+                    } else {
+                        text += "  \(name)  \(value)\n" + ValidateCommand.line("", jsonPath)
+                    }
+                }
+            }
+        }
+        printOut(text)
+    }
+
+    private static func line(_ name: String, _ text: String) -> String {
+        "  \(TextTable.padded(name, 8))  \(TextTable.wrapped(DeadLetterText.escaped(text), indent: 12))\n"
+    }
+
+    // MARK: Advice
+
+    /// Prints suggested changes to the configuration. If shards cannot read the records directly, it shows where to
+    /// enable the intake.
+    private func advise(_ inspector: RecordInspector) {
+        guard input.source == nil else { return printOut(MappingAdvice(inspector).text) }
+        var reason: String?
+        if let other = inspector.firstKeyMismatch {
+            reason =
+                "\(inspector.keyMismatches) have a key that is not the customer id. For example, the key is '\(other.key)' and the customer is '\(other.customer)'."
+        } else if let need = IntakeNeed.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
+            let count = inspector.intakeNeeds[need] ?? 0
+            reason =
+                "\(count) \(count == 1 ? "record" : "records") cannot be read directly: \(need.rawValue)."
+        }
+        if let reason {
+            let location = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.location
+            let text =
+                "\(reason) Such records need the intake. Add this line to the input (\(path):\(location?.line ?? 1)):"
+            printOut("\n\(TextTable.wrapped(DeadLetterText.escaped(text), indent: 0))\n\n    intake: true\n")
+        } else if inspector.unknownKeys > 0 {
+            let text =
+                "The file has no keys. In Kafka, each record's key must be its customer id; use --topic to check. If it is not, add this line to the input: intake: true"
+            printOut("\n\(TextTable.wrapped(text, indent: 0))\n")
+        }
+    }
+}

@@ -1,0 +1,106 @@
+// Describes what a configuration requires in Kafka, using its actual names: the topics that rfmd creates, and the ACLs
+// that its user needs.
+import Codec
+import KafkaTransport
+import Model
+import Rules
+import Settings
+import Worker
+
+struct KafkaRequirements {
+    private let configuration: Configuration
+    private let topics: OwnTopics
+
+    init(_ configuration: Configuration) {
+        self.configuration = configuration
+        topics = OwnTopics(
+            outputs: configuration.outputs, ladders: configuration.version.ladders.map(\.name),
+            hasIntake: !configuration.sources.isEmpty)
+    }
+
+    var text: String {
+        """
+
+        Topics that rfmd creates at startup if they are missing:
+
+        \(topicLines.map { "  \($0)\n" }.joined())
+        ACLs that its user needs if the brokers use ACLs (docs/operating.md lists those for rfmd dlq):
+
+        \(commands.map { "  \($0)\n" }.joined())
+        """
+    }
+
+    // MARK: Topics
+
+    private var topicLines: [String] {
+        // Settings that depend on the broker are not shown.
+        let specifications = topics.specifications(partitions: 0, largestInput: 0, [:])
+        let defaultPartitions = configuration.eventPartitions ?? TopicPreparation.defaultPartitions
+        let partitionsText = configuration.directInputs.first.map { "as \($0)" } ?? String(defaultPartitions)
+        let rows = specifications.map { topic in
+            let settings = topic.configuration.filter { ["cleanup.policy", "retention.ms"].contains($0.0) }
+            return [
+                topic.name, topic.partitions == 0 ? partitionsText : String(topic.partitions),
+                settings.map { "\($0.0)=\($0.1)" }.joined(separator: " "),
+            ]
+        }
+        return TextTable.lines([["topic", "partitions", "settings"]] + rows)
+    }
+
+    // MARK: ACLs
+
+    private var commands: [String] {
+        let kafka = configuration.settings.kafka
+        let user = kafka.properties.first { $0.name == "sasl.username" }?.value.value ?? "rfmd"
+        let server = ShellText.word(kafka.bootstrap)
+        let principal = ShellText.word("User:\(user)")
+        let outputs = topics.outputs
+        let ownTopics = topics.specifications(partitions: 0, largestInput: 0, [:]).map(\.name)
+        let intakeTopics = topics.hasIntake ? [outputs.events, outputs.intake] : []
+        // This defines a shell function and not a variable, because the shell does not interpret quotes in a variable's
+        // value.
+        let program = "kafka-acls.sh --bootstrap-server \(server) --add --allow-principal \(principal)"
+        var commands = KafkaRequirements.wrapped(["acls() {", program, "\"$@\"; }"])
+        func add(_ operations: [String], _ resource: String, _ names: [String], _ extraArguments: String = "") {
+            let words = operations.map { "--operation \($0)" } + names.map { "--\(resource) \(ShellText.word($0))" }
+            commands += KafkaRequirements.wrapped(["acls"] + words + (extraArguments.isEmpty ? [] : [extraArguments]))
+        }
+        add(["Read", "DescribeConfigs"], "topic", configuration.inputTopics)
+        add(["Create", "Write", "DescribeConfigs"], "topic", ownTopics)
+        add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics)
+        add(["Delete"], "topic", [outputs.journal])
+        add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [Service.intakeGroup(kafka.group)] : []))
+        add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")
+        commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
+        return commands
+    }
+
+    /// Wraps a shell command over several lines if it does not fit on one.
+    private static func wrapped(_ words: [String]) -> [String] {
+        var lines: [String] = []
+        var line = ""
+        for word in words {
+            if line.count + 1 + word.count > TextTable.width - 4 {
+                lines.append("\(line) \\")
+                line = "    \(word)"
+            } else {
+                line += line.isEmpty ? word : " \(word)"
+            }
+        }
+        return lines + [line]
+    }
+}
+
+/// Quotes a configuration string so that a shell reads it as a single word.
+enum ShellText {
+    static func word(_ text: String) -> String {
+        let isPlain = text.unicodeScalars.allSatisfy { scalar in
+            switch scalar {
+            case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-", "/", ":", ",", "@", "=", "+": true
+            default: false
+            }
+        }
+        if isPlain && !text.isEmpty { return text }
+        return "'\(DeadLetterText.escaped(text).replacing("'", with: "'\\''"))'"
+    }
+}

@@ -1,0 +1,77 @@
+// The daemon's HTTP endpoints: metrics, liveness and readiness.
+import HTTPServer
+import Synchronization
+import Telemetry
+import Worker
+
+/// Responds on the HTTP server's thread from the status that the workers publish, so that a request never blocks a
+/// worker.
+final class HealthEndpoints: Sendable {
+    /// The running service, or nil until the brokers have responded for the first time.
+    private let service = Mutex<Service?>(nil)
+    private let settings: Mutex<DaemonMetrics.Settings>
+    /// A loop that has not completed an iteration for this many milliseconds fails the liveness check.
+    private let stallLimit: Int64
+
+    init(stallLimit: Int64, _ configuration: Configuration) {
+        self.stallLimit = stallLimit
+        settings = Mutex(DaemonMetrics.Settings(configuration))
+    }
+
+    func recordReload(_ configuration: Configuration) {
+        settings.withLock { $0 = DaemonMetrics.Settings(configuration) }
+    }
+
+    func recordFailedReload() { settings.withLock { $0.lastReloadFailed = true } }
+
+    func attach(_ service: Service) { self.service.withLock { $0 = service } }
+
+    func respond(_ request: HTTPRequest) -> HTTPResponse {
+        let service = service.withLock { $0 }
+        switch request.path {
+        case "/metrics":
+            let isReady = (livenessChecks(service) + readinessChecks(service, maxLag: .max)).allSatisfy {
+                $0.problem == nil
+            }
+            let metrics = DaemonMetrics(
+                workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status, isReady: isReady,
+                settings: settings.withLock { $0 })
+            return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
+        case "/livez", "/-/healthy":
+            return HealthCheck.response(livenessChecks(service), request)
+        case "/readyz", "/-/ready":
+            guard let limit = HealthCheck.threshold("lag", request) else {
+                return HTTPResponse(400, "lag must be a number of records: /readyz?lag=10000\n")
+            }
+            return HealthCheck.response(livenessChecks(service) + readinessChecks(service, maxLag: limit), request)
+        case "/version": return HTTPResponse(200, "\(programVersion)\n")
+        case "/": return HTTPResponse(200, "rfmd \(programVersion)\n/metrics\n/livez\n/readyz?verbose\n/version\n")
+        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /livez, /readyz and /version\n")
+        }
+    }
+
+    private func livenessChecks(_ service: Service?) -> [HealthCheck] {
+        let stall = service?.longestStall ?? 0
+        return [.init("loops", stall < stallLimit ? nil : "a loop has been stalled for \(stall / 1_000) s")]
+    }
+
+    private func readinessChecks(_ service: Service?, maxLag: Int64) -> [HealthCheck] {
+        guard let service else { return [.init("brokers", "no broker has responded yet")] }
+        let workers = service.workers.map(\.status)
+        let otherPhases = Set(workers.map(\.phase)).subtracting([.running]).map(\.rawValue).sorted()
+        var checks: [HealthCheck] = [
+            .init("brokers", workers.compactMap(\.connectionProblem).first),
+            .init("recovered", otherPhases.isEmpty ? nil : otherPhases.joined(separator: ", ")),
+        ]
+        if let intake = service.intake?.status {
+            let isRunning = intake.phase == .running
+            checks.append(.init("intake", isRunning ? intake.intake?.problem : intake.phase.rawValue))
+        }
+        if maxLag < .max {
+            let lags = workers.flatMap(\.shards).map(\.lag)
+            let lag = lags.contains(nil) ? nil : lags.compactMap { $0 }.reduce(0, +)
+            checks.append(.init("lag", lag.map { $0 <= maxLag ? nil : "\($0) records" } ?? "not known yet"))
+        }
+        return checks
+    }
+}

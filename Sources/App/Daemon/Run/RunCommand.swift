@@ -1,0 +1,263 @@
+// `rfmd run`: starts and supervises the workers, and reports to the service manager and the log.
+import Codec
+import Engine
+import Glibc
+import HTTPServer
+import Intake
+import KafkaTransport
+import Model
+import Options
+import Rules
+import Settings
+import SnapshotStore
+import Telemetry
+import Worker
+
+struct RunCommand {
+    private let configuration: Configuration
+    private let rebuilds: Bool
+    private let logger: Logger
+    private let notifier: ServiceNotifier
+    private let startup: StartupNotifier
+    private let signals: StopSignals
+    private let reload: Reload
+
+    /// A loop that has not completed an iteration for this many milliseconds counts as stalled.
+    static let stallLimit: Int64 = 20_000
+    static let extensionSeconds: UInt64 = 60
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        guard let configuration = loadConfiguration(path) else { return ExitCode.configuration }
+        return RunCommand(configuration, from: path, rebuilds: invocation.flags.contains("rebuild")).run()
+    }
+
+    private init(_ configuration: Configuration, from path: String, rebuilds: Bool) {
+        self.configuration = configuration
+        self.rebuilds = rebuilds
+        let logger = Logger()
+        self.logger = logger
+        notifier = ServiceNotifier()
+        startup = StartupNotifier(notifier)
+        let reload = Reload(configuration, from: path, logger, notifier, startup)
+        self.reload = reload
+        // This must happen before any thread starts, so that only the main thread receives the signals.
+        signals = StopSignals(onHangup: { reload.request(by: $0) })
+    }
+
+    private func run() -> Int32 {
+        let settings = configuration.settings
+        var client = ClientOptions(
+            bootstrap: settings.kafka.bootstrap, group: settings.kafka.group, instance: configuration.instance,
+            properties: settings.kafka.properties.map { ($0.name, $0.value.value) }, onLog: librdkafkaHandler)
+        logger.notice(
+            .starting, "rfmd is starting",
+            [
+                ("version", programVersion), ("engine", String(Engine.number)), ("instance", client.instance),
+                ("group", client.group),
+                ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
+            ])
+        configuration.logWarnings(to: logger)
+        do throws(Stop) {
+            if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
+            let health = HealthEndpoints(stallLimit: RunCommand.stallLimit, configuration)
+            let server = try listen(health)
+            defer { withExtendedLifetime(server) {} }
+            ProcessSetup.keepFreedMemory()
+            let storage = try makeSnapshotStorage(client.instance)
+            let (topics, cluster) = try prepareTopics(client)
+            for warning in topics.warnings { logger.warning(warning.code, warning.message) }
+            client.largestRecord = topics.largestInput
+            client.largestBatch = topics.largestBatch
+            MemoryLimit.logBudget(configuration.version.limits, partitions: Int(topics.partitions), logger)
+            let environment = Service.Environment(
+                client: client, outputs: configuration.outputs, cluster: cluster, partitions: topics.partitions,
+                sourcePartitions: topics.sourcePartitions,
+                messageBytes: min(max(topics.largestInput, 1 << 20), Limits.unconfirmedKilobytes << 10)
+                    + Limits.deadLetterMarginBytes,
+                rebuilds: rebuilds)
+            let service = Service(configuration, environment, storage: storage, logger: logger)
+            service.start()
+            health.attach(service)
+            reload.attach(service, health)
+            return supervise(service)
+        } catch {
+            switch error {
+            case .requested:
+                notifier.stopping()
+                logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
+                logger.notice(.stopped, "stopped")
+                return ExitCode.success
+            case .failed(let text): return fail(text)
+            }
+        }
+    }
+
+    /// The reason why start-up ended before the workers started.
+    private enum Stop: Error {
+        case requested
+        case failed(String)
+    }
+
+    private func fail(_ text: String) -> Int32 {
+        logger.log(.error, .fatalError, "rfmd cannot continue", [("reason", text)], id: text)
+        notifier.status(text)
+        return ExitCode.failure
+    }
+
+    private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
+        // librdkafka's verbose output is hidden unless the operator has set its `debug` property.
+        let verboseLevel: LogLevel =
+            configuration.settings.kafka.properties.contains { $0.name == "debug" } ? .info : .debug
+        return { [logger] level, facility, text in
+            logger.log(
+                level <= 4 ? .warning : verboseLevel, .librdkafka, "librdkafka",
+                [("facility", facility), ("text", text)],
+                id: "librdkafka \(facility)")
+        }
+    }
+
+    // MARK: Start-up
+
+    private func listen(_ health: HealthEndpoints) throws(Stop) -> HTTPServer? {
+        guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
+        ProcessMetrics.recordStart()
+        do throws(HTTPFailure) {
+            let server = try HTTPServer(at: address) { health.respond($0) }
+            logger.notice(
+                .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])
+            return server
+        } catch { throw .failed("http.listen: cannot listen at \(listen.value): \(error.text)") }
+    }
+
+    /// Opens the snapshot folder. This runs before anything is created in Kafka, so that an unwritable folder fails
+    /// early.
+    private func makeSnapshotStorage(_ instance: String) throws(Stop) -> FileSnapshotStorage {
+        do throws(SnapshotFailure) {
+            return try FileSnapshotStorage(folder: configuration.settings.snapshots.folder.value, instance: instance)
+        } catch { throw .failed(error.text) }
+    }
+
+    /// Creates or checks the topics, and waits indefinitely for the brokers. The requests run on a separate thread, so
+    /// that signals are still handled.
+    private func prepareTopics(_ client: ClientOptions) throws(Stop) -> (TopicPreparation.Result, String) {
+        let waitReporter = BrokerWaitReporter(client.bootstrap, logger, notifier)
+        let admin: KafkaAdmin
+        do throws(TransportFailure) {
+            admin = try KafkaAdmin(client) { waitReporter.report($0) }
+        } catch { throw .failed(error.text) }
+        let lookup = TopicLookup(TopicPreparation(configuration, admin))
+        notifier.status("waiting for the brokers at \(client.bootstrap)")
+        var nextNotifyAt: Int64 = 0
+        while true {
+            // A stop does not wait for the request thread. That thread and its client end with the process.
+            if signals.wait(milliseconds: 100) { throw .requested }
+            reload.poll()
+            admin.poll()
+            startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: waitReporter.isWaiting)
+            if TrustedClock.monotonic() >= nextNotifyAt {
+                nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
+                notifier.watchdog()
+            }
+            switch lookup.poll() {
+            case nil: continue
+            case .noBroker(let text)?: waitReporter.reportAgain(text)
+            case .retrying(let text)?: notifier.status("retrying: \(text)")
+            case .refused(let text)?: throw .failed(text)
+            case .prepared(let result, let cluster)?:
+                lookup.stop()
+                admin.close()
+                waitReporter.finish()
+                return (result, cluster)
+            }
+        }
+    }
+
+    // MARK: Supervision
+
+    private func supervise(_ service: Service) -> Int32 {
+        var isReady = false
+        var isStopping = false
+        var stopRequested = false
+        var nextExtensionAt: Int64 = 0
+        var nextNotifyAt: Int64 = 0
+        while true {
+            if signals.wait(milliseconds: 200) {
+                if stopRequested {
+                    logger.warning(
+                        .stopForced,
+                        "second stop signal: exiting immediately; uncommitted records are processed again at the next start"
+                    )
+                    return ExitCode.failure
+                }
+                stopRequested = true
+                logger.notice(.stopping, "stopping: committing pending records and writing final snapshots")
+            }
+            if !isStopping { reload.poll() }
+            if !isStopping && (stopRequested || service.hasFailed) {
+                isStopping = true
+                notifier.stopping()
+                // The reason is logged now and again at exit, because the other workers may take a minute to stop.
+                if let reason = service.failure, service.endings == nil {
+                    logger.error(.workerFailed, "a worker failed: stopping the other workers", [("reason", reason)])
+                }
+                service.requestStop()
+            }
+            let isAlive = service.longestStall < RunCommand.stallLimit
+            if TrustedClock.monotonic() >= nextNotifyAt {
+                nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
+                if isAlive { notifier.watchdog() }
+                notifier.status(StatusLine.text(service.workers.map(\.status), intake: service.intake?.status))
+            }
+            if !isReady && service.isReady {
+                isReady = true
+                startup.complete()
+                logger.notice(.ready, "ready: records flow")
+            }
+            if !isReady && !isStopping && isAlive {
+                let brokersUnreachable = service.workers.contains { $0.status.connectionProblem != nil }
+                startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: brokersUnreachable)
+            }
+            if isStopping && isAlive && TrustedClock.monotonic() >= nextExtensionAt {
+                nextExtensionAt = TrustedClock.monotonic() + 5_000
+                notifier.extendTimeout(microseconds: RunCommand.extensionSeconds * 1_000_000)
+            }
+            if let endings = service.endings {
+                service.close()
+                logger.flush()
+                return reportOutcome(endings, StatusLine.totals(service.workers.map(\.status)))
+            }
+        }
+    }
+
+    /// The interval between notifications to the service manager, in milliseconds. It is well below the watchdog
+    /// timeout.
+    private var notifyIntervalMilliseconds: Int64 {
+        min(1_000, notifier.watchdogMicroseconds.map { Int64($0 / 3_000) } ?? 1_000)
+    }
+
+    private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)]) -> Int32 {
+        var code = ExitCode.success
+        for ending in Set(endings.map { "\($0)" }).compactMap({ text in endings.first { "\($0)" == text } }) {
+            switch ending {
+            case .stopped: break
+            case .stoppedUncommitted(let text):
+                logger.warning(
+                    .stoppedUncommitted,
+                    "stopped without a final commit; nothing is lost, uncommitted records are processed again at the next start",
+                    [("reason", text)])
+            case .fenced(let text):
+                code = fail(
+                    "fenced by another process with the instance name '\(configuration.instance)'. If there is one, give each process its own "
+                        + "name (instance). If there is none, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
+                )
+            case .refused(let text), .defect(let text): code = fail(text)
+            case .misconfigured(let text):
+                _ = fail(text)
+                code = ExitCode.configuration
+            }
+        }
+        if code == ExitCode.success { logger.notice(.stopped, "stopped", totals) }
+        return code
+    }
+}

@@ -1,0 +1,128 @@
+// Orders in a foreign currency. Refunds are deducted in that currency, and the remainder is converted.
+import Model
+import Rules
+
+/// The amount of a pending refund, packed into 64 bits. In the base currency, the packed value is simply the number of
+/// minor units.
+struct PendingAmount {
+    private static let unitBits: Int64 = 47
+    private static let digitBits: Int64 = 3
+
+    /// The currency that `units` is in.
+    enum Currency: Equatable {
+        case base
+        /// The currency of the order, with this many decimal places (`Paid.digits`).
+        case order(digits: Int32)
+        /// A foreign currency, given as an index into `Engine.paidRates`.
+        case rate(Int)
+    }
+
+    var units: Int64
+    var currency: Currency
+
+    init(_ units: Int64, _ currency: Currency) { (self.units, self.currency) = (units, currency) }
+
+    /// Unpacks an amount. Returns nil if `value` is not a valid encoding.
+    init?(value: Int64, rates: Int) {
+        units = value & (1 << PendingAmount.unitBits - 1)
+        let digits = Int32((value >> PendingAmount.unitBits) & (1 << PendingAmount.digitBits - 1))
+        let index = Int(value >> (PendingAmount.unitBits + PendingAmount.digitBits))
+        guard units <= Limits.amountMinorUnits, index >= 0, index < rates + 2 else { return nil }
+        switch index {
+        case 0: currency = .base
+        case 1: currency = .order(digits: digits)
+        default: currency = .rate(index - 2)
+        }
+        if self.value != value { return nil }
+    }
+
+    var value: Int64 {
+        let (index, digits): (Int64, Int64) =
+            switch currency {
+            case .base: (0, 0)
+            case .order(let digits): (1, Int64(digits))
+            case .rate(let index): (Int64(index) + 2, 0)
+            }
+        return units | digits << PendingAmount.unitBits | index << (PendingAmount.unitBits + PendingAmount.digitBits)
+    }
+}
+
+extension Entry {
+    /// Creates the entry that holds an order's amount in its foreign currency.
+    init(paid units: Int64, rateIndex: Int, order: UInt64) {
+        self.init(.paid, key: order, time: Int64(rateIndex), value: units)
+    }
+
+    /// For a `paid` entry, the index of its rate in `Engine.paidRates`.
+    var rateIndex: Int { Int(time) }
+}
+
+extension Engine {
+    private var baseExponent: Int { rules.currencyExponent }
+
+    /// Returns the index of the amount's rate, and adds the rate if it is new. Returns nil if the amount is in the base
+    /// currency, or has to be stored in it because the rate table is full.
+    func rateIndex(_ paid: UnsafePointer<Paid>?) -> Int? {
+        guard let rate = paid?.pointee.rate, !rate.isOrderCurrency else { return nil }
+        if let known = paidRates.lastIndex(of: rate) { return known }
+        if paidRates.count >= Limits.paidRates { return nil }
+        paidRates.append(rate)
+        return paidRates.count - 1
+    }
+
+    /// Returns the amount of a refund in the form in which it can be stored. The refund must have an amount.
+    func pendingAmount(_ input: EngineInput) -> PendingAmount {
+        if let paid = input.paid?.pointee {
+            if paid.rate.isOrderCurrency { return PendingAmount(paid.units, .order(digits: paid.digits)) }
+            if let index = rateIndex(input.paid) { return PendingAmount(paid.units, .rate(index)) }
+        }
+        return PendingAmount(input.amount ?? 0, .base)
+    }
+
+    /// Returns the amount that this line adds to an order that was paid at `rate`, in minor units of that currency.
+    func units(_ input: EngineInput, at rate: PaidRate) -> Int64 {
+        if let paid = input.paid?.pointee, paid.rate.currency == rate.currency { return paid.units }
+        return rate.units(worth: input.amount ?? 0, places: baseExponent)
+    }
+
+    /// Deducts a refund from an order. `units` is in minor units of the order's currency, and nil means the whole
+    /// remainder. `paid` is the order's foreign-currency entry, if it has one.
+    func deduct(_ units: Int64?, from order: inout Entry, _ paid: inout Entry?) {
+        order.flags.insert(.refunded)
+        guard let units else {
+            order.flags.insert(.voided)
+            return
+        }
+        guard var remaining = paid else {
+            order.sum -= units
+            return
+        }
+        remaining.value = (remaining.value - units).clampedToOrderLimit
+        paid = remaining
+        convert(&order, remaining)
+    }
+
+    /// Converts the remainder of a refunded order to the base currency as a whole.
+    func convert(_ order: inout Entry, _ paid: Entry) {
+        order.sum = paidRates[paid.rateIndex].worth(max(0, paid.value), places: baseExponent)
+    }
+
+    private func baseUnits(_ refund: PendingAmount) -> Int64 {
+        switch refund.currency {
+        case .base: refund.units
+        case .order(let digits): Paid(units: refund.units, digits: digits).minorUnits(places: baseExponent)
+        case .rate(let index): paidRates[index].worth(refund.units, places: baseExponent)
+        }
+    }
+
+    /// Returns the refund in minor units of the currency of an order that was paid at `rate`. A nil `rate` means the
+    /// base currency.
+    func units(_ refund: PendingAmount, at rate: PaidRate?) -> Int64 {
+        guard let rate else { return baseUnits(refund) }
+        return switch refund.currency {
+        case .order(let digits): Paid(units: refund.units, digits: digits).minorUnits(places: Int(rate.exponent))
+        case .rate(let index) where paidRates[index].currency == rate.currency: refund.units
+        default: rate.units(worth: baseUnits(refund), places: baseExponent)
+        }
+    }
+}

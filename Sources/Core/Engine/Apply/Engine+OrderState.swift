@@ -1,0 +1,174 @@
+// Applies order updates, which carry the current state of an order. The newest update wins, and refunds that it does
+// not already include are deducted from it.
+import Model
+import Rules
+
+extension Engine {
+    func applyOrderState(
+        _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon
+    ) -> Outcome {
+        guard let state = input.orderState?.pointee else { preconditionFailure("an order update has no order state") }
+        let key = orderKey(input)
+        let latest = find(.latest, of: key, row)?.pointee.time
+        // An update without a timestamp is as new as its record, which is the most recent one read.
+        let updatedAt = state.updatedAt ?? max(horizon.now, latest ?? .min)
+        var order = entry(.order, key: key, time: input.occurredAt, value: 0)
+        let existing = find(.order, key, row)
+        if let existing {
+            existing.pointee.markRead(at: horizon.now)
+            if let latest, updatedAt < latest { return .duplicate }
+            order = existing.pointee
+            order.move(to: input.occurredAt, zone: rules.constants.zone)
+        } else {
+            if isLikelyRolledUp(input, ordinal, row) { return .duplicate }
+            order.markRead(at: horizon.now)
+        }
+
+        let rate = rateIndex(input.paid).map { (index: $0, rate: paidRates[$0]) }
+        let before = find(.paid, key, row)?.pointee
+        let conversion = CurrencyConversion(
+            from: existing == nil ? rate?.rate : before.map { paidRates[$0.rateIndex] }, to: rate?.rate,
+            places: rules.currencyExponent)
+        let returned = state.returned.map { returned in
+            // The order is stored in the base currency, possibly because the rate table is full.
+            rate == nil ? input.paid?.pointee.rate.worth(returned, places: conversion.places) ?? returned : returned
+        }
+        var refunds = RefundTotal(returned.map { (updatedAt, $0) } ?? previouslyReturned(key, row, conversion))
+        if existing == nil {
+            // The times of these refunds are no longer known, so any `returned` amount is assumed to include them.
+            let legacyRefunds = recordDeductions(takePendingRefunds(for: key, at: rate?.rate, row), key, row)
+            for refund in legacyRefunds {
+                refunds.add(refund.deducted, at: refunds.until == .min ? .max : refunds.until)
+            }
+        }
+        forEachRefund(of: key, row) { refund in
+            if refund.pointee.flags.contains(.inactive) { return }
+            guard refund.pointee.flags.contains(.hasAmount) else {
+                // If the order is new, this was a pending refund and has been counted above.
+                if existing != nil { refunds.addUnknownAmount(at: refund.pointee.time) }
+                return
+            }
+            refund.pointee.deducted = refund.pointee.deducted.map(conversion.units)
+            refunds.add(refund.pointee.deducted, at: refund.pointee.time)
+        }
+
+        var remaining = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - refunds.units
+        if refunds.isAmountUnknown {
+            // An older rfmd did not store the amount of each refund. Cap the remainder at its previous value.
+            let net = latest == nil && order.flags.contains(.voided) ? 0 : max(0, before?.value ?? order.sum)
+            remaining = min(remaining, conversion.units(net))
+        }
+        let paid = rate.map { Entry(paid: remaining.clampedToOrderLimit, rateIndex: $0.index, order: key) }
+        order.flags.subtract(Entry.orderFlags)
+        if refunds.hasRefund || state.isGone { order.flags.insert(.refunded) }
+        if refunds.isFull || state.isGone { order.flags.insert(.voided) }
+        order.sum = paid == nil ? remaining : input.amount ?? 0
+        if let paid, refunds.hasRefund { convert(&order, paid) }
+
+        if let existing {
+            store.summary(of: row)?.clear()
+            existing.pointee = order
+        } else {
+            append(order, row)
+        }
+        upsert(paid, of: key, row)
+        upsert(updatedAt, returned, of: key, row)
+        // When the state is low on space, an order that no window needs is not kept.
+        if horizon.isExpired(order) { prune(ordinal, row, horizon) }
+        return .accepted
+    }
+
+    /// The total refunded amount of an order, in minor units of the order's currency.
+    private struct RefundTotal {
+        /// The `returned` amount of an order update includes all refunds up to this time. It is .min if no update had
+        /// such an amount.
+        let until: Int64
+        var units: Int64
+        /// True if there was any refund, whether from a refund event or from an order update.
+        var hasRefund: Bool
+        /// True if a refund took the whole remainder.
+        var isFull = false
+        /// True if the amount of at least one refund is unknown.
+        var isAmountUnknown = false
+
+        init(_ reported: (until: Int64, units: Int64)?) {
+            (until, units) = reported ?? (.min, 0)
+            hasRefund = units > 0
+        }
+
+        mutating func add(_ deducted: Int64?, at time: Int64) {
+            hasRefund = true
+            if time <= until { return }
+            if let deducted { units += deducted } else { isFull = true }
+        }
+
+        mutating func addUnknownAmount(at time: Int64) {
+            hasRefund = true
+            if time > until { isAmountUnknown = true }
+        }
+    }
+
+    /// Converts from an order's previous currency to its current one. A nil rate means the base currency.
+    private struct CurrencyConversion {
+        var from: PaidRate?
+        var to: PaidRate?
+        /// The number of decimal places of the base currency.
+        var places: Int
+
+        func units(_ units: Int64) -> Int64 {
+            if from?.currency == to?.currency { return units }
+            let worth = from?.worth(units, places: places) ?? units
+            return to?.units(worth: worth, places: places) ?? worth
+        }
+    }
+
+    /// Returns the `returned` amount of an earlier order update, and that update's time. Also converts the stored
+    /// amount to the order's new currency.
+    private func previouslyReturned(
+        _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ conversion: CurrencyConversion
+    ) -> (until: Int64, units: Int64)? {
+        guard let returnedState = find(.hasReturned, of: order, row) else { return nil }
+        returnedState.pointee.value = conversion.units(returnedState.pointee.value)
+        return (returnedState.pointee.time, returnedState.pointee.value)
+    }
+
+    /// Finds the newest update of an order (`.latest`), or the newest one with a `returned` amount (`.hasReturned`).
+    func find(
+        _ flag: Entry.Flags, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
+    ) -> UnsafeMutablePointer<Entry>? {
+        if !row.pointee.contents.contains(.seen) { return nil }
+        let (first, count) = (store.first(of: row), Int(row.pointee.entryCount))
+        func matches(_ index: Int) -> Bool {
+            first[index].key == order && first[index].kind == .orderState && first[index].flags.contains(flag)
+        }
+        let index =
+            store.summary(of: row).map { $0.index(of: order, count: count, where: matches) }
+            ?? (0..<count).first(where: matches)
+        return index.map { first + $0 }
+    }
+
+    private func upsert(_ paid: Entry?, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
+        switch (find(.paid, order, row), paid) {
+        case (let before?, let paid?): before.pointee = paid
+        case (let before?, nil): remove(before - store.first(of: row), row)
+        case (nil, let paid?): append(paid, row)
+        case (nil, nil): break
+        }
+    }
+
+    /// Stores the newest order update. If it has no `returned` amount, the newest update that had one is kept as well.
+    private func upsert(
+        _ updatedAt: Int64, _ returned: Int64?, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
+    ) {
+        let flags: Entry.Flags = returned == nil ? .latest : [.latest, .hasReturned]
+        let stateEntry = Entry(.orderState, key: order, time: updatedAt, value: returned ?? 0, flags: flags)
+        if let returnedState = find(.hasReturned, of: order, row) {
+            if returned == nil {
+                returnedState.pointee.flags = .hasReturned
+            } else if !returnedState.pointee.flags.contains(.latest) {
+                remove(returnedState - store.first(of: row), row)
+            }
+        }
+        if let latest = find(.latest, of: order, row) { latest.pointee = stateEntry } else { append(stateEntry, row) }
+    }
+}

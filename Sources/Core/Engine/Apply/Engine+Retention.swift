@@ -1,0 +1,147 @@
+// Order retention: how long orders are kept individually, and how they are rolled up afterwards.
+import Model
+import Rules
+
+extension Engine {
+    /// The retention boundary that decides which of a customer's entries are kept at a given time.
+    struct Horizon {
+        var now: Int64
+        /// Orders and pending refunds expire if their `Entry.retentionStart` is less than this.
+        var cutoff: Int64
+        /// Entries from later days in the configured time zone are kept regardless of `cutoff`.
+        var lastDayOutside: Int64
+
+        /// Returns true for an order, a pending refund or a click that is due for removal.
+        @inline(__always)
+        func isExpired(_ entry: Entry) -> Bool {
+            switch entry.kind {
+            case .order, .pendingRefund: entry.retentionStart < cutoff && entry.day <= lastDayOutside
+            case .click: now - entry.time >= entry.value
+            case .seen, .paid, .orderState, .warning: false
+            }
+        }
+
+        /// Returns whether a refund from `time` may wait for its order. It may not if only the entries that the windows
+        /// need are kept and the refund is older than the windows.
+        func allowsPendingRefund(_ time: Int64, _ zone: ZoneCalendar) -> Bool {
+            !isWindowsOnly || zone.day(of: time) > lastDayOutside
+        }
+
+        @inline(__always) var isWindowsOnly: Bool { cutoff == .max }
+    }
+
+    /// Returns the horizon to apply now, which depends on how much of the memory budget is left.
+    @inline(__always)
+    func horizon(at now: Int64) -> Horizon { isLowOnSpace ? windowsHorizon(at: now) : fullHorizon(at: now) }
+
+    /// Returns the normal horizon, which retains orders for 400 days, or longer if a window needs them.
+    @inline(__always)
+    func fullHorizon(at now: Int64) -> Horizon {
+        let today = CivilTime.floorDivide(now, CivilTime.millisecondsPerDay)
+        // The margin covers two cases. A local date differs from the UTC date by at most one day, and an order can
+        // re-enter a window when clocks are set back across midnight.
+        let days = max(Limits.orderRetentionDays, rules.longestWindow + 3)
+        return Horizon(now: now, cutoff: Entry.lowerBound(utcDay: today - Int64(days) + 1), lastDayOutside: .max)
+    }
+
+    /// Returns the horizon that keeps only the orders that a window needs, regardless of the retention period.
+    func windowsHorizon(at now: Int64) -> Horizon {
+        let today = day(at: now)
+        let lastDayOutside = today.day - Int64(rules.longestWindow) - (today.goesBack ? 1 : 0)
+        return Horizon(now: now, cutoff: .max, lastDayOutside: lastDayOutside)
+    }
+
+    /// Adds an order to the customer's rolled-up orders, which keep only a count, a net sum, and the first and last
+    /// time.
+    func rollUp(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, time: Int64, net: Int64) {
+        let rolledUp = table.rolledUpOrders(ordinal)
+        if !row.pointee.contents.contains(.rolledUp) {
+            row.pointee.contents.insert(.rolledUp)
+            rolledUp.pointee = RolledUpOrders(net: 0, first: time, last: time, count: 0)
+        }
+        rolledUp.pointee.first = min(rolledUp.pointee.first, time)
+        rolledUp.pointee.last = max(rolledUp.pointee.last, time)
+        rolledUp.pointee.count += 1
+        rolledUp.pointee.net += net
+    }
+
+    /// Removes the entries that have expired under `horizon`, and the entries attached to them.
+    func prune(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: Horizon) {
+        if row.pointee.entryCount == 0 { return }
+        let summary = store.summary(of: row)
+        if let summary, summary.earliest >= horizon.cutoff { return }
+        let hasSummary = summary != nil
+        var index = 0
+        var didRemovePrimary = false
+        var earliest = Int64.max
+        var entries = store.first(of: row)
+        while index < Int(row.pointee.entryCount) {
+            let entry = entries[index]
+            // Most orders were placed recently, and those are retained no matter when they were last read. The full
+            // check is only needed for them when a summary's `earliest` must be computed.
+            if !hasSummary && entry.timeAndFlags >= horizon.cutoff && entry.kind != .click {
+                index += 1
+                continue
+            }
+            if horizon.isExpired(entry) {
+                if entry.kind == .order && !entry.isFullyRefunded {
+                    rollUp(ordinal, row, time: entry.time, net: entry.net)
+                }
+                if entry.isPrimary { didRemovePrimary = true }
+                remove(index, row)
+                entries = store.first(of: row)
+            } else {
+                if entry.kind == .click { earliest = .min }
+                if entry.isPrimary { earliest = min(earliest, entry.retentionStart) }
+                index += 1
+            }
+        }
+        if didRemovePrimary && row.pointee.contents.contains(.seen) { pruneOrphans(row) }
+        if row.pointee.entryCount > 0 { store.summary(of: row)?.earliest = earliest }
+    }
+
+    /// Removes the entries that are attached to an order that no longer exists.
+    private func pruneOrphans(_ row: UnsafeMutablePointer<CustomerRow>) {
+        let orders = orderTags(row) { _ in true }
+        var index = 0
+        while index < Int(row.pointee.entryCount) {
+            let entry = store.first(of: row)[index]
+            if entry.isAttachedToOrder && !orders.contains(entry.orderTag) {
+                remove(index, row)
+            } else {
+                index += 1
+            }
+        }
+    }
+
+    /// Rolls up the oldest orders that no window needs. It frees an eighth of the entry limit at a time, so that it
+    /// does not have to run for every event.
+    func makeRoom(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) {
+        var horizon = windowsHorizon(at: now)
+        let evictable = store.entries(of: row).filter { $0.isPrimary && horizon.isExpired($0) }.map(\.retentionStart)
+            .sorted()
+        guard let last = evictable.last else { return }
+        let eighth = Limits.entriesPerCustomer / 8
+        horizon.cutoff = (evictable.count > eighth ? evictable[eighth] : last) + 1
+        prune(ordinal, row, horizon)
+    }
+
+    /// Prunes the next few customers in turn. It is called when the state is low on space, to drop the orders that no
+    /// window needs.
+    func pruneOtherCustomers(_ horizon: Horizon) {
+        for _ in 0..<min(Engine.pruneBatchSize, table.count) {
+            if pruneCursor >= table.count { pruneCursor = 0 }
+            let row = table.row(pruneCursor)
+            if !row.pointee.contents.isDisjoint(with: [.orders, .pendingRefunds]) {
+                preserve(pruneCursor)
+                let savedBlock = store.open(row)
+                prune(pruneCursor, row, horizon)
+                store.close(row, savedBlock)
+            }
+            pruneCursor += 1
+        }
+    }
+
+    /// Large enough that every customer is pruned before the rest of the budget is used up.
+    private static let pruneBatchSize = 16
+}

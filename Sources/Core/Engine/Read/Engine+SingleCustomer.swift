@@ -1,0 +1,30 @@
+// Copies one customer into a separate engine, to predict what happens to them if no further event arrives.
+import Model
+import Rules
+
+extension Engine {
+    /// Returns an engine that holds only this customer, as of the current clock. The copy mutes no effects, and this
+    /// engine is not changed.
+    package func isolatedCopy(_ ordinal: Int) -> Engine {
+        let single = Engine(rules: rules, limits: limits, key: key)
+        let (header, customer) = (ByteBuffer(capacity: 256), ByteBuffer(capacity: 4_096))
+        appendHeader(to: header, customers: 1)
+        encode(ordinal, as: 0, into: customer)
+        do throws(DamagedState) {
+            try single.restoreHeader(header.bytes, oldRules: sweep?.oldRules)
+            try single.restoreCustomers(customer.bytes)
+            try single.finishRestore()
+        } catch { preconditionFailure("cannot restore a customer that this engine encoded: \(error.reason)") }
+        return single
+    }
+
+    /// Advances the clock to the customer's next deadline and fires it. Returns false if there is no deadline before
+    /// `end`. The engine must hold exactly one customer.
+    package func advanceToNextChange(before end: Int64) -> Bool {
+        precondition(table.count == 1, "the engine must hold exactly one customer")
+        let due = table.row(0).pointee.due
+        guard due < end else { return false }
+        finishSlice(advancingTo: due)
+        return true
+    }
+}

@@ -1,0 +1,49 @@
+// Prefaults the memory that the state will grow into, so that the engine does not stall on page faults.
+import CMemory
+
+/// A set of unused pages to prefault. Touching them does not change the state, so any thread may do it, late or not at
+/// all.
+///
+/// It is safe to send to another thread because it neither reads nor writes the engine. It holds the engine only to
+/// keep the pages mapped.
+package struct PrefaultRequest: @unchecked Sendable {
+    private let engine: Engine
+    private let pages: [UnsafeRawBufferPointer]
+
+    /// How far ahead of its use memory is prefaulted. The lead is limited so that little memory sits idle.
+    struct Lead {
+        /// The lead is the memory in use divided by this, so that a small shard stays small.
+        var divisor: Int
+        /// The largest lead for each large array, in bytes.
+        var maxBytes: Int
+
+        /// Returns how many bytes to prefault beyond `used`, or 0 if that would be less than a huge page.
+        func bytes(beyond used: Int) -> Int {
+            let lead = min(used / divisor, maxBytes)
+            return lead < Pages.bytes ? 0 : lead
+        }
+
+        static let normal = Lead(divisor: 16, maxBytes: 16 << 20)
+        /// The lead during a snapshot restore, when the state grows by gigabytes within seconds.
+        static let restoring = Lead(divisor: 4, maxBytes: 64 << 20)
+    }
+
+    fileprivate init(_ engine: Engine, _ pages: [UnsafeRawBufferPointer]) {
+        self.engine = engine
+        self.pages = pages
+    }
+
+    /// Touches the pages. This blocks for 0.2 ms or more per huge page.
+    package func touch() { for part in pages { rfmd_pages_touch(part.baseAddress, part.count) } }
+}
+
+extension Engine {
+    /// Returns the pages to prefault next. Usually returns nil.
+    package func takePrefaultRequest() -> PrefaultRequest? {
+        let lead = restoring == nil ? PrefaultRequest.Lead.normal : .restoring
+        var pages: [UnsafeRawBufferPointer] = []
+        table.takePages(lead, into: &pages)
+        store.takePages(lead, into: &pages)
+        return pages.isEmpty ? nil : PrefaultRequest(self, pages)
+    }
+}

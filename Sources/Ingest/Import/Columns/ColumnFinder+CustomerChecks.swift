@@ -1,0 +1,172 @@
+// Checks the customer column, which was chosen by name, against other columns that identify people.
+
+extension ColumnFinder {
+    func checkCustomer(_ columns: Columns) throws(Refusal) {
+        guard chosen(.buyer) == nil else { return }
+        let selected = columns.customers[0]
+        if let (rival, reason) = rival(beside: columns) {
+            throw Refusal(
+                "\(table.name): who bought? \(reason). Say which counts: --buyer \(buyerArgument(selected)) or --buyer \(buyerArgument(rival))"
+            )
+        }
+        if let reason = reasonToDoubt(of: selected, columns) {
+            throw Refusal(
+                "\(table.name): who bought? '\(names[selected].text)', such as '\(profiles[selected].example)', \(reason). If it names the customer: "
+                    + "--buyer \(quoted(selected))")
+        }
+    }
+
+    /// Returns the `--buyer` argument for a column. A first or last name is joined with the other half of the name.
+    private func buyerArgument(_ column: Int) -> String {
+        fullName(column).map { "\(names[$0.given].text)+\(names[$0.family].text)".shellQuoted } ?? quoted(column)
+    }
+
+    /// Returns another column that is more likely to be the customer, with the reason.
+    private func rival(beside columns: Columns) -> (column: Int, reason: String)? {
+        let (selected, used) = (columns.customers[0], Set(columns.used))
+        let (selectedName, rivals) = (names[selected].text, personColumns.filter { !used.contains($0) })
+        // Names do not compete with ids or email addresses, because a row that has only a name is a guest.
+        let comparable = rivals.filter { profiles[$0].isEmail || profiles[selected].isWord }
+        if !choices.isNamedOnce, let (rival, count, all) = bestFallback(of: comparable, beside: columns) {
+            return (
+                rival,
+                "'\(selectedName)' has no customer for \(count) of \(all) orders, but '\(names[rival].text)' has one"
+            )
+        }
+        if let key = columns.key, let other = columns.customers.dropFirst().first, spreads(key, over: selected),
+            isDetermined(other, by: key), profiles[other].filled == profiles[other].rows
+        {
+            return (other, "the rows of an order have the same '\(names[other].text)' but differ in '\(selectedName)'")
+        }
+        if let rival = equallyLikely(to: selected, beside: columns) {
+            return (
+                rival, "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer"
+            )
+        }
+        for rival in rivals where !names[rival].has(.otherParty) && names[rival].hasAny([.customer, .company]) {
+            let isCustomer = names[rival].has(.customer)
+            // A column such as `Fee paid by the customer` is numeric too, but has few distinct values.
+            let isWeak =
+                !names[selected].hasAny([.customer, .email, .phone, .login])
+                || isVague(selected) && !names[selected].has(.number) && profiles[selected].isAmount
+            if isCustomer, isWeak,
+                profiles[rival].filled >= profiles[selected].filled,
+                profiles[rival].values.count > profiles[selected].values.count
+            {
+                return (rival, "'\(names[rival].text)' tells more customers apart than '\(selectedName)'")
+            }
+            // An account may have several contacts who place orders.
+            if isVague(selected), names[selected].has(.customer),
+                !isCustomer || !isGenericParty(rival) || profiles[selected].values.count == 1,
+                spreads(selected, over: rival)
+                    || isCustomer && !names[selected].has(.number) && spreads(rival, over: selected)
+            {
+                return (
+                    rival,
+                    "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer"
+                )
+            }
+        }
+        return nil
+    }
+
+    /// Returns a column whose name indicates the customer at least as clearly, but that groups the rows differently.
+    private func equallyLikely(to selected: Int, beside columns: Columns) -> Int? {
+        let isQualified = names[selected].hasUnknownWord && !names[selected].has(.name) && isGenericParty(selected)
+        return names.indices.first { other in
+            guard other != selected, profiles[other].isFull, !names[other].hasAny([.otherParty, .shipping]) else {
+                return false
+            }
+            if names[other].normalised == names[selected].normalised {
+                return spreads(other, over: selected) || spreads(selected, over: other)
+            }
+            return isQualified && profiles[other].isEmail && !names[other].hasUnknownWord
+                && (spreads(other, over: selected) || spreads(selected, over: other))
+        }
+    }
+
+    /// Returns a reason to suspect that the column does not identify customers at all, or nil if there is none.
+    private func reasonToDoubt(of selected: Int, _ columns: Columns) -> String? {
+        if isVague(selected), profiles[selected].values.count == 1, profiles[selected].filled >= 5 {
+            return "is the same in every row"
+        }
+        guard ColumnFinder.personNameHeaders.contains(names[selected].normalised), !profiles[selected].isName,
+            columns.product == nil,
+            columns.fullName == nil, case .product(let price, _) = columns.amount, profiles[price].values.count > 1,
+            isDetermined(price, by: selected)
+        else { return nil }
+        return "may be the product, because each value has its own price"
+    }
+
+    /// Returns the rival that identifies most orders for which the chosen columns are empty, with the number of such
+    /// orders and of all orders. Returns nil unless that covers more than half of all orders.
+    private func bestFallback(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, all: Int)? {
+        let days = table.parsed.days(columns.times[0])
+        let rows = table.sample.indices.filter { days[$0] != nil }
+        let orders = Dictionary(grouping: rows) { row in columns.key.map { table.sample[row][$0] } ?? "\(row)" }.values
+        func isNamed(_ order: [Int], by column: Int) -> Bool {
+            order.contains { CustomerText.identifier(table.sample[$0][column]) != nil }
+        }
+        let unidentified = orders.filter { order in !columns.customers.contains { isNamed(order, by: $0) } }
+        if unidentified.count * 2 <= orders.count { return nil }
+        let counts = rivals.map { rival in (rival, unidentified.count { isNamed($0, by: rival) }) }
+        guard let (rival, count) = counts.max(by: { $0.1 < $1.1 }), count >= 3, count * 2 > orders.count else {
+            return nil
+        }
+        return (rival, count, orders.count)
+    }
+
+    /// Returns true if most of the repeated values of `column` occur with several different values of `other`.
+    private func spreads(_ column: Int, over other: Int) -> Bool {
+        let rows = table.sample.filter { row in [column, other].allSatisfy { CustomerText.identifier(row[$0]) != nil } }
+        let groups = Dictionary(grouping: rows) { $0[column] }.values.filter { $0.count > 1 }
+        let extraValues = groups.map { Set($0.map { $0[other].lowercased() }).count - 1 }
+        return extraValues.reduce(0, +) >= 3 && extraValues.count { $0 > 0 } * 2 >= groups.count
+    }
+
+    /// Returns true if rows that have the same value in `other` also have the same value in `column`.
+    func isDetermined(_ column: Int, by other: Int) -> Bool {
+        Dictionary(grouping: table.sample) { $0[other] }.values.allSatisfy { rows in
+            rows.allSatisfy { $0[column] == rows[0][column] }
+        }
+    }
+
+    /// The columns that identify a person who may be the buyer, including the recipient of the shipment.
+    private var personColumns: [Int] {
+        names.indices.filter { column in
+            let (name, profile) = (names[column], profiles[column])
+            let isRecipient = ColumnFinder.recipientWords.contains(where: name.normalised.contains)
+            guard profile.filled > 0, !profile.isMasked, !name.hasAny([.item, .incidental, .status]),
+                !name.has(.otherParty) || isRecipient
+            else { return false }
+            if profile.isEmail { return true }
+            return (profile.isWord || profile.isPhrase) && !profile.isYesOrNo
+                && (name.has(.name) && (name.hasAny([.customer, .company]) || isRecipient)
+                    || ColumnFinder.personNameHeaders.contains(name.normalised)
+                    || name.hasAny([.customer, .login]) && (!name.hasUnknownWord || profile.isName || profile.isPhrase))
+        }
+    }
+
+    private static let recipientWords = ["shipping", "ship to", "recipient", "receiver", "empfanger", "收货人", "收件人"]
+
+    /// A hint for the error message when no customer column was found.
+    var customerHint: String {
+        if let masked = names.indices.first(where: {
+            profiles[$0].isMasked && names[$0].hasAny([.customer, .email, .phone])
+        }) {
+            return "; '\(names[masked].text)' is masked, as in '\(profiles[masked].example)'"
+        }
+        let (known, full) = (
+            personColumns, names.indices.filter { profiles[$0].filled * 2 > profiles[$0].rows && !profiles[$0].isTime }
+        )
+        let namedAsCustomer = full.filter { names[$0].has(.customer) && !known.contains($0) }
+        let unknown = full.filter {
+            names[$0].concepts.subtracting(.name).isEmpty && profiles[$0].isName && !known.contains($0)
+        }
+        // A customer id repeats, because some customers order again.
+        let numbers = full.filter {
+            names[$0].concepts == .number && !profiles[$0].isMostlyDistinct && profiles[$0].values.count > 1
+        }
+        return suggestions(known + namedAsCustomer + unknown + numbers)
+    }
+}

@@ -1,0 +1,137 @@
+// Parses the amounts in rows into minor units, and determines their currencies.
+import Intake
+import Model
+
+/// Parses the amounts of one table. It is not thread-safe.
+final class MoneyParser {
+    private let ledger: OrderLedger
+    private let table: Table
+    private let column: Int?
+    /// The currency for rows that specify none, or -1 if there is no default.
+    private let fallback: Int16
+    private let preferred: [String]
+    /// The columns whose amounts are already in minor units.
+    private let minorUnitColumns: Set<Int>
+    /// The number of zeros to append in each column, such as 3 for amounts in thousands.
+    private let impliedZeros: [Int: Int]
+    private var lastCode: [UInt8] = []
+    private var lastCurrency: Int16 = -1
+    private var currencyBySymbol: [[String]: Int16] = [:]
+
+    /// `preferred` lists the currencies to choose when a symbol could mean several.
+    init(_ ledger: OrderLedger, _ table: Table, column: Int?, fallback: String?, preferred: [String]) {
+        (self.ledger, self.table, self.column, self.preferred) = (ledger, table, column, preferred)
+        let cents = ["cents", "cent", "minor", "pence", "centimes", "分"]
+        minorUnitColumns = Set(
+            table.columns.indices.filter { column in
+                table.columns[column].normalised.split(separator: " ").contains { cents.contains(String($0)) }
+            })
+        var impliedZeros: [Int: Int] = [:]
+        for (column, name) in table.columns.enumerated() { impliedZeros[column] = MoneyParser.impliedZeros(of: name) }
+        self.impliedZeros = impliedZeros
+        self.fallback = fallback.map(ledger.currency) ?? -1
+    }
+
+    /// Returns the number of zeros that a column name implies, as in `Umsatz (TEUR)` or `金额(万元)`.
+    private static func impliedZeros(of name: ColumnName) -> Int? {
+        if name.normalised.split(separator: " ").contains(where: { thousands.contains(String($0)) }) { return 3 }
+        if name.text.contains("千円") || name.text.contains("千元") { return 3 }
+        // Match `Umsatz (in Tsd.)`, but not `Price (per thousand)`.
+        let inside = name.text.split(separator: "(").dropFirst().first?.prefix { $0 != ")" }
+        let words = ColumnName.normalised(String(inside ?? "")).split(separator: " ").filter { $0 != "in" }
+        if let first = words.first, inThousands.contains(String(first)), !words.contains(where: { $0.hasPrefix("sep") })
+        {
+            return 3
+        }
+        return name.text.contains("万元") || name.text.contains("万円") || name.text.contains("萬元") ? 4 : nil
+    }
+
+    private static let thousands: Set<String> = [
+        "teur", "tchf", "tusd", "keur", "kusd", "kgbp", "kchf",
+    ]
+    private static let inThousands: Set<String> = [
+        "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
+    ]
+
+    /// Returns the currency in the row's currency column, or -1 if there is none. The table's default is applied later,
+    /// with the amount.
+    func currency(_ row: Row) -> Int16 {
+        guard let column, !row[column].isEmpty else { return -1 }
+        let bytes = row[column]
+        if bytes.elementsEqual(lastCode) { return lastCurrency }
+        let codes = CurrencySymbols.currencies(row.text(column)) ?? []
+        lastCode = Array(bytes)
+        lastCurrency = pick(codes).map(ledger.currency) ?? -1
+        return lastCurrency
+    }
+
+    /// Throws if a sale has an unknown currency, because another currency would otherwise be used in its place.
+    func checkCurrency(_ row: Row) throws(Refusal) {
+        guard let column, lastCurrency < 0, !row[column].isEmpty else { return }
+        let text = row.text(column)
+        if CurrencySymbols.currencies(text) != nil || StatusWords.isPlaceholder(text) { return }
+        throw Refusal(
+            "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known currency: "
+                + "write its code there, such as EUR")
+    }
+
+    private func pick(_ codes: [String]) -> String? {
+        // An ambiguous dollar sign means US dollars, unless the user or the configuration prefers another dollar.
+        codes.first(where: preferred.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
+    }
+
+    private func number(_ row: Row, _ column: Int, _ decimalSign: UInt8?, _ currency: inout Int16) -> Decimal? {
+        let bytes = row[column]
+        if bytes.isEmpty || row.isMergedCopy(column) { return nil }
+        guard var number = number(bytes, row.isNumber(column) ? 0x2E : decimalSign, &currency) else { return nil }
+        number.scale -= impliedZeros[column] ?? 0
+        return number
+    }
+
+    private func number(_ bytes: UnsafeRawBufferPointer, _ decimalSign: UInt8?, _ currency: inout Int16) -> Decimal? {
+        guard let amount = try? AmountText(bytes, decimalSeparator: decimalSign ?? 0x2E) else { return nil }
+        if !amount.currencies.isEmpty && currency < 0 {
+            if let known = currencyBySymbol[amount.currencies] {
+                currency = known
+            } else {
+                currency = pick(amount.currencies).map(ledger.currency) ?? -1
+                currencyBySymbol[amount.currencies] = currency
+            }
+        }
+        return amount.number
+    }
+
+    private func rounded(_ number: Decimal, _ currency: Int16, _ column: Int?) -> Int64? {
+        let isMinor = column.map(minorUnitColumns.contains) ?? false
+        let exponent = isMinor ? 0 : currency >= 0 ? ledger.currencies[Int(currency)].exponent : 2
+        let units = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: exponent)
+        return units.flatMap { $0.magnitude <= Limits.amountMinorUnits ? $0 : nil }
+    }
+
+    func units(_ row: Row, _ column: Int, _ decimalSign: UInt8?, _ currency: inout Int16) throws(Refusal) -> Int64? {
+        guard let number = number(row, column, decimalSign, &currency) else { return nil }
+        if currency < 0 { currency = fallback }
+        return rounded(number, currency, column)
+    }
+
+    func units(_ text: String, _ decimalSign: UInt8?, _ currency: inout Int16) -> Int64? {
+        var copy = text
+        var found = currency
+        let number: Decimal? = copy.withUTF8 { self.number(UnsafeRawBufferPointer($0), decimalSign, &found) }
+        currency = found
+        if currency < 0 { currency = fallback }
+        return number.flatMap { rounded($0, currency, nil) }
+    }
+
+    /// Returns price times quantity in minor units. Each line is rounded separately, half to even.
+    func product(
+        _ row: Row, _ price: Int, _ decimalSign: UInt8?, _ quantity: Int, _ currency: inout Int16
+    ) throws(Refusal) -> Int64? {
+        guard let unitPrice = number(row, price, decimalSign, &currency) else { return nil }
+        if currency < 0 { currency = fallback }
+        guard let itemCount = try? AmountText(row[quantity], decimalSeparator: decimalSign ?? 0x2E).number else {
+            return nil
+        }
+        return unitPrice.multiplied(by: itemCount).flatMap { rounded($0, currency, price) }
+    }
+}

@@ -1,0 +1,116 @@
+// Converts the times in rows to timestamps, using the time zone given by the value, by its column or by the user.
+import Intake
+import Model
+
+/// A parsed time, and the latest moment that it could mean. For a date without a time, `timestamp` is noon and `latest`
+/// is the end of the day.
+struct ParsedTime {
+    var timestamp: Int64
+    var latest: Int64
+    /// The UTC offset in which the time was written, in ms.
+    var utcOffset: Int64
+}
+
+/// Parses the times of one table. It is not thread-safe.
+final class TimeParser {
+    private let table: Table
+    private let dateOrder: DateOrder?
+    private let zones: (String) -> ZoneTable?
+    /// The zone for times that specify none, or nil if there is no default.
+    private let zone: ZoneTable?
+    private let now: Int64
+    private var zoneCache: [String: ZoneTable?] = [:]
+    /// For each column, whether its name says that its times are in UTC.
+    private let isUTC: [Bool]
+
+    init(_ table: Table, _ dateOrder: DateOrder?, zone: ZoneTable?, now: Int64, zones: @escaping (String) -> ZoneTable?)
+    {
+        (self.table, self.dateOrder, self.zone, self.now, self.zones) = (table, dateOrder, zone, now, zones)
+        isUTC = table.columns.map { column in
+            column.normalised.split(separator: " ").contains { $0 == "utc" || $0 == "gmt" }
+        }
+    }
+
+    /// Parses a cell, and returns nil if it is not a time. Pass `columns` if the time of day and the zone may be in
+    /// separate columns.
+    func parse(_ row: Row, _ column: Int, _ columns: Columns?) throws(Refusal) -> ParsedTime? {
+        try parse(row[column], row, column, columns)
+    }
+
+    func parse(_ text: String, _ row: Row, _ column: Int) throws(Refusal) -> ParsedTime? {
+        let bytes = Array(text.utf8)
+        var result: Result<ParsedTime?, Refusal> = .success(nil)
+        bytes.withUnsafeBytes { bytes in
+            do throws(Refusal) { result = .success(try parse(bytes, row, column, nil)) } catch {
+                result = .failure(error)
+            }
+        }
+        return try result.get()
+    }
+
+    private func parse(
+        _ bytes: UnsafeRawBufferPointer, _ row: Row, _ column: Int, _ columns: Columns?
+    ) throws(Refusal) -> ParsedTime? {
+        if bytes.isEmpty { return nil }
+        guard let time = WrittenTime(bytes) ?? WrittenTime(number: bytes), let day = time.day(dateOrder) else {
+            return nil
+        }
+        var timeOfDay = time.timeOfDay
+        if timeOfDay == nil, let own = columns?.timeOfDay { timeOfDay = WrittenTime.timeOfDay(row[own]) }
+        let local = day * CivilTime.millisecondsPerDay
+        // Systems write 1970-01-01 or 1900-01-01 for a missing date.
+        if local == 0 || day == -25_567 { return nil }
+        if let utcOffset = time.offset ?? (isUTC[column] ? 0 : nil) {
+            return exactTime(local + (timeOfDay ?? 0), utcOffset)
+        }
+        let own = try columns?.zone.flatMap { column throws(Refusal) in try rowZone(row, column) }
+        guard let zone = own ?? zone else {
+            guard timeOfDay == nil else {
+                throw Refusal(
+                    "\(table.name): the times in '\(table.columns[column].text)', such as '\(String(decoding: bytes, as: UTF8.self))' in row \(row.number), do not say "
+                        + "in which time zone they are: add --zone, such as --zone Europe/Berlin")
+            }
+            return dateOnly(of: local, .utc)
+        }
+        if let timeOfDay {
+            return exactTime(local + timeOfDay, local + timeOfDay - zone.timestamp(ofLocal: local + timeOfDay))
+        }
+        return dateOnly(of: local, zone)
+    }
+
+    /// Converts a date without a time to noon, which falls on the same date in nearly every time zone.
+    private func dateOnly(of day: Int64, _ zone: ZoneTable) -> ParsedTime {
+        let noon = day + CivilTime.millisecondsPerDay / 2
+        // Allow one extra day, because it may already be tomorrow in another time zone.
+        if zone.timestamp(ofLocal: day) > now + CivilTime.millisecondsPerDay {
+            return future(zone.timestamp(ofLocal: noon))
+        }
+        let latest = min(now, zone.timestamp(ofLocal: day + CivilTime.millisecondsPerDay) - 1)
+        let noonTimestamp = zone.timestamp(ofLocal: noon)
+        return ParsedTime(timestamp: min(latest, noonTimestamp), latest: latest, utcOffset: noon - noonTimestamp)
+    }
+
+    /// Returns a time in the future. It is probably a typing error, so it must not affect the export time.
+    private func future(_ timestamp: Int64) -> ParsedTime {
+        ParsedTime(timestamp: timestamp, latest: .min, utcOffset: 0)
+    }
+
+    private func exactTime(_ local: Int64, _ utcOffset: Int64) -> ParsedTime {
+        if local - utcOffset > now + CivilTime.millisecondsPerDay { return future(local - utcOffset) }
+        return ParsedTime(timestamp: local - utcOffset, latest: min(local - utcOffset, now), utcOffset: utcOffset)
+    }
+
+    private func rowZone(_ row: Row, _ column: Int) throws(Refusal) -> ZoneTable? {
+        let text = row.text(column)
+        if text.isEmpty { return nil }
+        if let zone = zoneCache[text] { return zone }
+        let zone = zones(ZoneNames.canonical(text))
+        if zone == nil && self.zone == nil {
+            throw Refusal(
+                "\(table.name): '\(text)' in '\(table.columns[column].text)', row \(row.number), is not a known time zone: say which "
+                    + "one it is with --zone, such as --zone Europe/Berlin")
+        }
+        zoneCache[text] = zone
+        return zone
+    }
+}

@@ -1,0 +1,173 @@
+// Explains which parts of a record produced its events, for users who are testing a mapping.
+import Codec
+
+extension RecordMapper {
+    /// A path from the mapping and the value found there.
+    package struct PathValue: Equatable {
+        package var path: String
+        /// Nil for an object, an array or a missing value.
+        package var value: String?
+        package var isPresent = true
+    }
+
+    /// Explains how one event in a record was interpreted.
+    package struct Explanation {
+        /// Nil if no event of the mapping matched.
+        package var kind: SourceMapping.Kind?
+        /// The values that determined the kind. If no event matched, these are all the values that were tested.
+        package var deciding: [PathValue]
+        /// The path from which each field was read.
+        package var paths: [Field: String]
+        /// The value that determined the order's status.
+        package var status: PathValue?
+        /// A value that looks like a status but that the mapping does not read. It is set only if `status` is nil.
+        package var ignoredStatus: PathValue?
+        /// The names of the top-level scalars that the mapping does not use.
+        package var unusedMembers: [String] = []
+    }
+
+    private static let fromOrderLabel = "an earlier record of the order"
+
+    /// The explanations for the most recently read record, whose bytes must still be valid. Empty if the record was not
+    /// a JSON document.
+    package var explanations: [Explanation] {
+        guard let root = view.root else { return [] }
+        return items(of: root).enumerated().map { index, item in
+            fields.item = item
+            var explanation = explanation()
+            explanation.unusedMembers = unusedMembers(of: item)
+            if overriddenCustomers.contains(index) { explanation.paths[.customerID] = RecordMapper.fromOrderLabel }
+            return explanation
+        }
+    }
+
+    private func explanation() -> Explanation {
+        for rule in rules {
+            let matched = rule.when.first { $0.allSatisfy(fields.isMet) }
+            if matched == nil && !rule.when.isEmpty { continue }
+            var explanation = Explanation(
+                kind: rule.kind, deciding: (matched ?? []).map(pathValue), paths: paths(rule), status: status(rule))
+            if rule.kind == .order && explanation.status == nil { explanation.ignoredStatus = ignoredStatus(rule) }
+            return explanation
+        }
+        var deciding: [PathValue] = []
+        for pathValue in rules.flatMap(\.when).joined().map(pathValue) where !deciding.contains(pathValue) {
+            deciding.append(pathValue)
+        }
+        return Explanation(kind: nil, deciding: deciding, paths: [:])
+    }
+
+    /// Returns a possible status value that the mapping ignores, for an order that counts only by default.
+    private func ignoredStatus(_ rule: MappingRule) -> PathValue? {
+        guard (try? fields.status(rule)) == "counts" else { return nil }
+        // Paths with `else: next` are not treated as read, because they ignore every value that they do not list.
+        let statusPaths = rule.sources(.status).flatMap { source -> [RecordPath] in
+            if case .at(let paths, let options) = source, !options.statuses.fallsThrough { paths } else { [] }
+        }
+        let known = statusPaths.compactMap { $0.parent?.name }
+        for part in ["status", "state"] {
+            guard let member = view.value(named: part, of: fields.item),
+                !known.contains(where: { $0.matchesLoosely(MemberName(member.name.utf8)) })
+            else { continue }
+            return PathValue(path: "/\(member.name)", value: member.value)
+        }
+        return nil
+    }
+
+    /// Returns the names of the item's scalars that the mapping does not use. Names are compared loosely, like column
+    /// names in databases.
+    private func unusedMembers(of item: TypedNode) -> [String] {
+        let conditions = (mapping.tests + mapping.backfills + rules.flatMap(\.when)).joined()
+        let sources = rules.flatMap { Field.allCases.flatMap($0.sources) }
+        let known = conditions.flatMap(\.allPaths) + sources.flatMap(\.paths)
+        let names = known.filter { $0.root == .item }.compactMap(\.firstName)
+        return view.names(in: item).filter { name in !names.contains { $0.matchesLoosely(MemberName(name.utf8)) } }
+    }
+
+    /// Returns the first of the condition's paths that has a value, or else its first path.
+    private func pathValue(_ condition: SourceMapping.Condition) -> PathValue {
+        condition.paths.lazy.compactMap(pathValue).first
+            ?? PathValue(path: condition.paths.first?.text ?? "", isPresent: false)
+    }
+
+    /// Returns nil if the path has no value.
+    private func pathValue(_ path: RecordPath) -> PathValue? {
+        guard let found = view.first(path, in: fields.item), view.hasContent(found) else { return nil }
+        return view.pathValue(found, at: path.text)
+    }
+
+    private func status(_ rule: MappingRule) -> PathValue? {
+        (try? fields.statusAndPath(rule))?.path.flatMap(pathValue)
+    }
+
+    private func paths(_ rule: MappingRule) -> [Field: String] {
+        var paths: [Field: String] = [:]
+        for field in Field.allCases {
+            paths[field] =
+                field == .status
+                ? status(rule)?.path : rule.sources(field).lazy.compactMap { self.describeSource($0, field) }.first
+        }
+        return paths
+    }
+
+    /// Describes where a source found its value, or returns nil if it has none for this event.
+    private func describeSource(_ source: SourceMapping.Source, _ field: Field) -> String? {
+        switch source {
+        case .at(let paths, _): paths.first { hasValue($0, field) }?.text
+        case .constant: "the mapping"
+        case .sum(let paths, let times, _): sum(paths, times)
+        case .join(let paths):
+            paths.allSatisfy { hasValue($0, field) } ? paths.map(\.text).joined(separator: " and ") : nil
+        case .owner, .anonymous: nil
+        }
+    }
+
+    private func sum(_ paths: [RecordPath], _ times: MemberName?) -> String? {
+        let parts = paths.filter { $0.isSingle ? hasValue($0, .amount) : view.hasElements($0, in: fields.item) }
+            .map { path in "\(path.text)\(times.map { quantityNote(of: path, $0) } ?? "")" }
+        return parts.isEmpty ? nil : "sum of \(parts.joined(separator: " and "))"
+    }
+
+    private func quantityNote(of path: RecordPath, _ times: MemberName) -> String {
+        let parents = path.parent.map { view.all($0.path, in: fields.item) } ?? []
+        let isPresent = parents.contains { view.member(times, of: $0) != nil }
+        return isPresent
+            ? ", each times its quantity" : ", each counted once: no element has the member named in 'times'"
+    }
+
+    private func hasValue(_ path: RecordPath, _ field: Field) -> Bool {
+        guard let scalar = fields.scalar(path), scalar.kind != .boolean else { return false }
+        switch field {
+        case .eventID, .customerID, .orderID: return !scalar.bytes.trimmed.withoutZeroFraction.isPlaceholderID
+        default: return true
+        }
+    }
+}
+
+/// Finds which of several JSON pointers has a value, in a record that is read without the intake.
+package final class PointerFinder {
+    private let view = RecordView(isLoose: false)
+
+    package init() {}
+
+    /// Returns the first value that is present and not null. With `isCustomer`, placeholder ids are skipped too.
+    package func first(
+        _ pointers: [String], in value: UnsafeRawBufferPointer, isCustomer: Bool = false
+    ) -> RecordMapper.PathValue? {
+        let record = SourceRecord(topic: "", partition: 0, offset: 0, timestamp: 0, key: nil, value: value)
+        guard view.open(record, value, hasSchema: false), let root = view.root else { return nil }
+        defer { view.close() }
+        let found = pointers.lazy.compactMap { pointer -> RecordMapper.PathValue? in
+            guard let path = try? RecordPath(pointer), let found = self.view.first(path, in: root) else { return nil }
+            if isCustomer, self.view.scalar(found)?.bytes.isPlaceholderID == true { return nil }
+            return self.view.pathValue(found, at: pointer)
+        }
+        return found.first
+    }
+}
+
+extension RecordView {
+    fileprivate func pathValue(_ found: TypedNode, at path: String) -> RecordMapper.PathValue {
+        RecordMapper.PathValue(path: path, value: scalar(found).map { String(decoding: $0.bytes, as: UTF8.self) })
+    }
+}

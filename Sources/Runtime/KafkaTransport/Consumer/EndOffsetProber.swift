@@ -1,0 +1,153 @@
+// Queries the end offset of every assigned partition a few times a second. This lets a shard's clock advance while its
+// inputs are idle.
+import CRDKafka
+import Glibc
+import Synchronization
+import Worker
+
+/// The topic that the intake writes events to, and the reader that tracks the intake's progress.
+package struct IntakeInput: Sendable {
+    var topic: String
+    var progressReader: IntakeProgressReader
+
+    package init(topic: String, progressReader: IntakeProgressReader) {
+        (self.topic, self.progressReader) = (topic, progressReader)
+    }
+}
+
+/// Runs two background threads per consumer. One queries all responsive partitions together. The other retries the
+/// partitions whose last query failed, so that an unreachable broker does not delay the rest. Only results for the
+/// current assignment are kept.
+final class EndOffsetProber: Sendable {
+    private struct State {
+        var partitions: [TopicPartition] = []
+        /// The partitions whose last query failed.
+        var unresponsive: Set<TopicPartition> = []
+        var assignmentEpoch = 0
+        var endOffsets: [TopicPartition: EndOffsetSample] = [:]
+        var successCount = 0
+        var isStopping = false
+    }
+
+    private let state = Mutex(State())
+    /// Only passed to librdkafka, whose functions are thread-safe.
+    nonisolated(unsafe) private let client: OpaquePointer
+    private let threads = Mutex<[SystemThread]>([])
+    /// The pause between queries, in µs.
+    private static let interval: UInt32 = 150_000
+    /// The timeout of a query, in ms.
+    private static let timeoutMilliseconds: Int32 = 1_000
+
+    private let now: @Sendable () -> Int64
+    private let intake: IntakeInput?
+
+    /// `now` returns the trusted wall-clock time, in ms.
+    init(_ client: OpaquePointer, intake: IntakeInput?, now: @escaping @Sendable () -> Int64) {
+        self.client = client
+        self.intake = intake
+        self.now = now
+        threads.withLock {
+            $0 = [
+                SystemThread("prober") { [self] in run(forUnresponsive: false) },
+                SystemThread("prober-silent") { [self] in run(forUnresponsive: true) },
+            ]
+        }
+    }
+
+    func watch(_ partitions: [TopicPartition]) {
+        state.withLock {
+            $0.partitions = partitions
+            $0.unresponsive = []
+            $0.assignmentEpoch += 1
+            $0.endOffsets = [:]
+        }
+    }
+
+    func endOffset(_ partition: TopicPartition) -> EndOffsetSample? { state.withLock { $0.endOffsets[partition] } }
+
+    func isBeingWritten(_ partition: TopicPartition) -> Bool {
+        isIntakeOutput(partition) && intake?.progressReader.isActive == true
+    }
+
+    /// The number of successful queries so far, across all assignments.
+    var successCount: Int { state.withLock { $0.successCount } }
+
+    /// Stops and joins the threads. This waits for any query that is in progress.
+    func stop() {
+        state.withLock { $0.isStopping = true }
+        let running = threads.withLock { threads in
+            defer { threads = [] }
+            return threads
+        }
+        for thread in running { thread.join() }
+    }
+
+    private func run(forUnresponsive: Bool) {
+        while true {
+            let (partitions, assignmentEpoch, isStopping) = state.withLock { state in
+                (
+                    state.partitions.filter { state.unresponsive.contains($0) == forUnresponsive },
+                    state.assignmentEpoch, state.isStopping
+                )
+            }
+            if isStopping { return }
+            // The intake's events topic is queried through a different client than the other topics.
+            for subset in [partitions.filter(isIntakeOutput), partitions.filter({ !isIntakeOutput($0) })] {
+                if forUnresponsive {
+                    queryByLeader(subset, assignmentEpoch)
+                } else {
+                    _ = query(subset, assignmentEpoch)
+                }
+            }
+            usleep(EndOffsetProber.interval)
+        }
+    }
+
+    private func isIntakeOutput(_ partition: TopicPartition) -> Bool { partition.topic == intake?.topic }
+
+    /// Sends one query to each leader. If a broker returns an error, for example because one topic was deleted, its
+    /// partitions are queried one by one so that the healthy ones still get an end offset.
+    private func queryByLeader(_ partitions: [TopicPartition], _ assignmentEpoch: Int) {
+        if partitions.isEmpty { return }
+        for group in PartitionWatermarks.byLeader(client, partitions, timeout: EndOffsetProber.timeoutMilliseconds) {
+            guard let error = query(group, assignmentEpoch), error.isFromBroker else { continue }
+            for partition in group { _ = query([partition], assignmentEpoch) }
+        }
+    }
+
+    /// Queries the partitions together, and returns the error if that fails. The query succeeds or fails as a whole.
+    /// Either all of the partitions belong to the intake's events topic, or none does.
+    private func query(_ partitions: [TopicPartition], _ assignmentEpoch: Int) -> KafkaError? {
+        if partitions.isEmpty || state.withLock({ $0.isStopping || $0.assignmentEpoch != assignmentEpoch }) {
+            return nil
+        }
+        let requestedAt = now()
+        let progressReader = isIntakeOutput(partitions[0]) ? intake?.progressReader : nil
+        // Read this before the query, so that all events that the intake had committed by then lie below the returned
+        // end offset.
+        let readUntil = progressReader?.readUntil
+        let result =
+            progressReader?.highWatermarks(of: partitions, timeout: EndOffsetProber.timeoutMilliseconds)
+            ?? PartitionWatermarks.end.query(client, partitions, timeout: EndOffsetProber.timeoutMilliseconds)
+        return state.withLock { state in
+            switch result {
+            case .success(let ends):
+                state.successCount += 1
+                guard state.assignmentEpoch == assignmentEpoch else { return nil }
+                state.unresponsive.subtract(partitions)
+                for (partition, end) in ends {
+                    if progressReader == nil {
+                        state.endOffsets[partition] = EndOffsetSample(offset: end, requestedAt: requestedAt)
+                    } else if let readUntil {
+                        state.endOffsets[partition] = EndOffsetSample(
+                            offset: end, requestedAt: requestedAt, sourceWatermark: readUntil)
+                    }
+                }
+                return nil
+            case .failure(let error):
+                if state.assignmentEpoch == assignmentEpoch { state.unresponsive.formUnion(partitions) }
+                return error
+            }
+        }
+    }
+}

@@ -1,0 +1,129 @@
+// Tracks the intake's progress: tails its state topic for the read-until time, and queries the high watermarks of its
+// events topic.
+import CRDKafka
+import Glibc
+import Model
+import Synchronization
+import Worker
+
+/// Each process has one, with its own thread. The read-until time expires while the brokers are unreachable or no
+/// process runs the intake.
+package final class IntakeProgressReader: Sendable {
+    /// A client that any thread may use, as librdkafka allows. It is destroyed when the last user releases it.
+    private final class SharedClient: @unchecked Sendable {
+        let client: Client
+        init(_ client: Client) { self.client = client }
+    }
+
+    private struct State {
+        var watermarkClient: SharedClient?
+        var latest: (readUntil: Int64, receivedAt: Int64)?
+        /// When the last state record of any kind was received, in monotonic ms.
+        var receivedAt: Int64?
+        var isStopping = false
+    }
+
+    private let state = Mutex(State())
+    private let thread = Mutex<SystemThread?>(nil)
+    /// How long a read-until time stays valid after it was received, in ms.
+    private static let maxAgeMilliseconds: Int64 = 2_000
+    private static let retryMilliseconds: UInt32 = 1_000
+    /// The longest expected gap between two state records while the intake is busy, in ms.
+    private static let activityTimeoutMilliseconds: Int64 = 10_000
+
+    /// `topic` is the intake's state topic, `OutputTopics.intake`.
+    package init(_ options: ClientOptions, topic: String) {
+        thread.withLock {
+            $0 = SystemThread("intake-time") { [self] in
+                while !state.withLock(\.isStopping) {
+                    tail(options, TopicPartition(topic: topic, partition: 0))
+                    if !state.withLock(\.isStopping) { usleep(IntakeProgressReader.retryMilliseconds * 1_000) }
+                }
+            }
+        }
+    }
+
+    /// Every record that the sources held at this time has been mapped to the events topic. It is nil if no such time
+    /// was received recently.
+    var readUntil: Int64? {
+        let now = TrustedClock.monotonic()
+        return state.withLock { state in
+            state.latest.flatMap { now - $0.receivedAt <= IntakeProgressReader.maxAgeMilliseconds ? $0.readUntil : nil }
+        }
+    }
+
+    /// Whether the intake wrote a state record recently. This is also true while it works through a backlog.
+    var isActive: Bool {
+        let now = TrustedClock.monotonic()
+        return state.withLock {
+            $0.receivedAt.map { now - $0 <= IntakeProgressReader.activityTimeoutMilliseconds } ?? false
+        }
+    }
+
+    /// Returns the high watermarks of partitions of the events topic. A consumer that has reached them has seen every
+    /// event written so far.
+    ///
+    /// The last stable offset would not do. Any open transaction holds it back, including one that is not the intake's,
+    /// such as that of a dead-letter replay that was killed.
+    func highWatermarks(
+        of partitions: [TopicPartition], timeout: Int32
+    ) -> Result<[TopicPartition: Int64], KafkaError> {
+        guard let watermarkClient = state.withLock(\.watermarkClient) else {
+            return .failure(KafkaError(RD_KAFKA_RESP_ERR__TRANSPORT))
+        }
+        let result = PartitionWatermarks.end.query(watermarkClient.client.pointer, partitions, timeout: timeout)
+        if case .failure = result {
+            for topic in Set(partitions.map(\.topic)) { watermarkClient.client.refreshMetadata(topic) }
+        }
+        return result
+    }
+
+    package func stop() {
+        state.withLock { $0.isStopping = true }
+        let thread = thread.withLock { thread in
+            defer { thread = nil }
+            return thread
+        }
+        thread?.join()
+    }
+
+    /// Tails the state topic from its end, until the client fails or the reader is stopped.
+    private func tail(_ options: ClientOptions, _ partition: TopicPartition) {
+        guard let client = try? Client(options, .reader, clientID: "rfmd-\(options.instance)-intake-time") else {
+            return
+        }
+        defer { client.destroy() }
+        // A follower may start before the daemon has its first source, in which case the topic does not exist yet.
+        while !client.hasTopic(partition.topic) {
+            if state.withLock(\.isStopping) { return }
+            client.drainErrors()
+            usleep(IntakeProgressReader.retryMilliseconds * 1_000)
+        }
+        guard
+            let watermarkClient = try? SharedClient(
+                Client.forHighWatermarks(options, clientID: "rfmd-\(options.instance)-intake-end"))
+        else { return }
+        state.withLock { $0.watermarkClient = watermarkClient }
+        // Keep the client alive until the lock is released, because destroying it is slow.
+        defer { withExtendedLifetime(watermarkClient) { state.withLock { $0.watermarkClient = nil } } }
+        let list = PartitionList([(partition, Int64(RD_KAFKA_OFFSET_END))])
+        guard rd_kafka_assign(client.pointer, list.pointer) == RD_KAFKA_RESP_ERR_NO_ERROR else { return }
+        while !state.withLock(\.isStopping) {
+            watermarkClient.client.drainErrors()
+            guard let message = rd_kafka_consumer_poll(client.pointer, 200) else { continue }
+            defer { rd_kafka_message_destroy(message) }
+            if message.pointee.err == RD_KAFKA_RESP_ERR__PARTITION_EOF { continue }
+            guard message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR else {
+                if GroupConsumer.failure(message, partition, client) != nil { return }
+                continue
+            }
+            let (readUntil, now) = (
+                IntakeProgressDecoder.readUntil(GroupConsumer.record(message)), TrustedClock.monotonic()
+            )
+            state.withLock { state in
+                state.receivedAt = now
+                if let readUntil { state.latest = (readUntil, now) }
+            }
+        }
+    }
+}

@@ -1,0 +1,38 @@
+// How much a worker's consumer prefetches, and how soon it resumes fetching after its queue was full.
+import CRDKafka
+import Model
+
+/// The limits on librdkafka's fetch queue for each partition.
+package struct PrefetchLimits: Sendable {
+    let records: Int
+    let kilobytes: Int
+
+    /// With lower limits, a worker that has one busy partition among many runs out of records between fetches.
+    private static let minRecords = 20_000
+    private static let minKilobytes = 8_192
+
+    /// Divides the totals in `Limits` among `partitions`, the most that a worker can be assigned (at least 1).
+    package init(partitions: Int) {
+        records = max(Limits.waitingRecords / partitions, PrefetchLimits.minRecords)
+        kilobytes = min(
+            max(Limits.waitingKilobytes / partitions, PrefetchLimits.minKilobytes), Limits.waitingKilobytes / 2)
+    }
+
+    /// The limits for a follower. It has lower priority than the daemon, so it gets a quarter of a worker's memory
+    /// budget.
+    package init(followedPartitions partitions: Int) {
+        records = PrefetchLimits.minRecords
+        kilobytes = max(Limits.waitingKilobytes / 4 / max(1, partitions), 1_024)
+    }
+
+    /// Sets `fetch.queue.backoff.ms`, so that a consumer checks again 5 ms after its queue was full. From version 2.2
+    /// on, librdkafka waits a second by default. Older versions lack the property, and check whenever the broker thread
+    /// wakes up.
+    package static let queueBackoffProperties: [(String, String)] = {
+        let name = "fetch.queue.backoff.ms"
+        let defaults = rd_kafka_conf_new()
+        defer { rd_kafka_conf_destroy(defaults) }
+        var length = 0
+        return rd_kafka_conf_get(defaults, name, nil, &length) == RD_KAFKA_CONF_OK ? [(name, "5")] : []
+    }()
+}

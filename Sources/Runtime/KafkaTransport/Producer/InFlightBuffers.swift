@@ -1,0 +1,63 @@
+// The memory that holds produced messages until their delivery reports arrive.
+import Model
+
+/// Each run of messages is copied once into a block, and librdkafka reads the messages from there. This avoids a malloc
+/// and a free for every payload. A block is reused once all its messages have delivery reports. While one partition is
+/// unavailable, every block with a message for it therefore stays in use, up to the size of one transaction.
+///
+/// Only the producing thread uses this object, and that thread also serves the delivery reports. It must outlive its
+/// client.
+final class InFlightBuffers {
+    /// A run ends with the message that takes it past 128 KiB, so a block is somewhat larger than that.
+    private static let defaultBlockBytes = 160 << 10
+
+    private struct Block {
+        var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
+        /// The number of messages that have no delivery report yet.
+        var messages = 0
+    }
+
+    private var blocks: [Block] = []
+    /// The indexes of the unused blocks. The most recently used one is reused first, because it may still be in the CPU
+    /// cache.
+    private var freeBlocks: [Int] = []
+    /// The total size of the unused blocks. It is at most `Limits.unconfirmedKilobytes`, about the size of the
+    /// producer's queue.
+    private(set) var freeBytes = 0
+
+    deinit { for block in blocks { block.memory.deallocate() } }
+
+    /// Copies a run of `messages` messages (at least one) into a block. The caller must call `release` once for each
+    /// message.
+    func store(_ run: UnsafeRawBufferPointer, messages: Int) -> (block: Int, bytes: UnsafeRawBufferPointer) {
+        precondition(messages > 0, "a run has messages")
+        let index = freeBlocks.popLast() ?? blocks.count
+        if index == blocks.count { blocks.append(Block()) }
+        freeBytes -= blocks[index].memory.count
+        // Allocate even for a run of empty messages, because librdkafka treats a value with a null pointer as a null
+        // value.
+        if blocks[index].memory.count < max(1, run.count) {
+            blocks[index].memory.deallocate()
+            blocks[index].memory = .allocate(
+                byteCount: max(run.count, InFlightBuffers.defaultBlockBytes), alignment: 64)
+        }
+        blocks[index].memory.copyMemory(from: run)
+        blocks[index].messages = messages
+        return (index, UnsafeRawBufferPointer(rebasing: blocks[index].memory[..<run.count]))
+    }
+
+    /// Releases one message of a block, after its delivery report has arrived or librdkafka has rejected it.
+    func release(_ index: Int) {
+        precondition(blocks[index].messages > 0, "each message is reported once")
+        blocks[index].messages -= 1
+        if blocks[index].messages > 0 { return }
+        if freeBytes + blocks[index].memory.count <= Limits.unconfirmedKilobytes << 10 {
+            freeBytes += blocks[index].memory.count
+            freeBlocks.append(index)
+        } else {
+            blocks[index].memory.deallocate()
+            blocks[index].memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
+            freeBlocks.insert(index, at: 0)
+        }
+    }
+}

@@ -1,0 +1,43 @@
+// A producer's message and batch size limits. They start from the topic configuration, and adapt when a broker or
+// librdkafka rejects a message as too large.
+
+struct ProducerSizeLimits {
+    /// librdkafka's `message.max.bytes`.
+    private(set) var messageBytes: Int
+    /// librdkafka's `batch.size`. Brokers apply their size limit to whole batches. A batch with a single message may
+    /// exceed this value.
+    private(set) var batchBytes: Int
+
+    /// A message that was rejected as too large.
+    struct RejectedMessage {
+        /// The message's index in its transaction.
+        var index: Int
+        var bytes: Int
+        /// True if librdkafka rejected the message locally, and false if a broker rejected its batch.
+        var byClient = false
+    }
+
+    /// Allows for the per-message overhead that librdkafka adds, in bytes.
+    private static let margin = 1_024
+
+    init(messageBytes: Int, batchBytes: Int) {
+        self.messageBytes = min(messageBytes, ClientOptions.maxMessageBytes)
+        self.batchBytes = max(1, min(batchBytes, self.messageBytes))
+    }
+
+    /// Returns the indexes of the messages that are too large by themselves. If the broker might accept all of them
+    /// under other limits, it raises `messageBytes` or lowers `batchBytes` and returns none, and the caller resends
+    /// everything.
+    mutating func adjust(after rejected: [RejectedMessage]) -> [Int] {
+        let largest = rejected.filter(\.byClient).map { $0.bytes + ProducerSizeLimits.margin }.max() ?? 0
+        if largest > messageBytes && largest <= ClientOptions.maxMessageBytes {
+            messageBytes = largest
+            return []
+        }
+        // These messages were alone in their batch, or would be too large even then.
+        let oversized =
+            rejected.count == 1 ? rejected : rejected.filter { $0.byClient || max(1, $0.bytes) >= batchBytes }
+        if oversized.isEmpty { batchBytes = max(1, min(batchBytes, rejected.map(\.bytes).reduce(0, +)) / 4) }
+        return oversized.map(\.index)
+    }
+}

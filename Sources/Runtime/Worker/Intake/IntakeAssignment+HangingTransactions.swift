@@ -1,0 +1,54 @@
+// Aborts the intake's hanging transactions before it resumes (docs/development/decisions/0010).
+import Model
+
+extension IntakeAssignment {
+    /// The same limits as in the recovery of shards (see `AssignmentRecovery`).
+    private static let hangingAfterMilliseconds: Int64 = 5_000
+    private static let maxAborts = 3
+
+    /// Aborts transactions that the coordinator completed without writing their markers. They would block
+    /// `read_committed` consumers of the events topic and of the intake's state topic.
+    ///
+    /// The producer is already initialised, so its predecessors cannot leave any more of them. A partition that is once
+    /// seen without an open transaction is therefore not checked again. This includes the dead-letter partitions, which
+    /// workers also write to. Aborting a new transaction in the remaining partitions ends what this `transactional.id`
+    /// left open there, and does not affect other producers.
+    static func abortHangingTransactions(
+        _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ reader: any LogReader,
+        _ committer: Committer<IntakeWriter>
+    ) throws(TransportFailure) {
+        var open = [TopicPartition(topic: options.topics.intake, partition: 0)]
+        for index in 0..<options.partitions {
+            open.append(TopicPartition(topic: options.topics.events, partition: index))
+            open.append(TopicPartition(topic: options.topics.deadLetters, partition: index))
+        }
+        var since = ports.clock.elapsed()
+        var (checks, aborts) = (0, 0)
+        while true {
+            var isKnown = true
+            do throws(TransportFailure) { open = try reader.openTransactions(in: open) } catch {
+                switch error {
+                case .retriable, .missing: isKnown = false
+                case .abort, .fatal, .fenced, .denied: throw error
+                }
+            }
+            if open.isEmpty { return }
+            checks += 1
+            if checks > 1 && ports.clock.elapsed() - since >= hangingAfterMilliseconds {
+                if !isKnown || aborts == maxAborts { return }
+                ports.observer.observe(.hangingTransactions(open), worker: workerNumber)
+                committer.abort(in: open, .none)
+                let deadline = ports.clock.elapsed() + Limits.drainMilliseconds
+                while try committer.takeReport() == nil {
+                    if ports.clock.elapsed() > deadline {
+                        throw .abort("could not abort a hanging transaction in \(Limits.drainMilliseconds / 1_000) s")
+                    }
+                    try member.pauseWhileBusy()
+                }
+                aborts += 1
+                (since, checks) = (ports.clock.elapsed(), 0)
+            }
+            try member.pauseWhileBusy()
+        }
+    }
+}

@@ -1,0 +1,66 @@
+// Starts the shards of an assignment, and ends them after a revocation, a graceful shutdown or a failure.
+import Model
+
+extension AssignedShards {
+    /// Commits any new geneses and starts fetching at the recovered offsets.
+    func start(_ recovered: [RecoveredShard]) throws(WorkerFailure) {
+        try commitGeneses(zip(recovered, shards).filter { $0.0.point == .newGenesis }.map(\.1))
+        var offsets: [TopicPartition: Int64] = [:]
+        for active in shards {
+            let shardOffsets = active.shard.fetchOffsets(Set(session.topics), session.versions)
+            active.shard.fetchedTopics = Set(shardOffsets.keys.map(\.topic))
+            offsets.merge(shardOffsets) { $1 }
+        }
+        do throws(TransportFailure) { try source.assign(offsets) } catch { throw .transport(error) }
+        // Reject an incompatible rules version now, before the worker reports that it is running.
+        for active in shards where active.shard.lastVersion != session.configuredVersion.digest {
+            try active.shard.checkCompatible(session.configuredVersion, session.versions)
+        }
+    }
+
+    /// Handles a revocation. Commits all applied work and returns the shards that can resume from memory if they are
+    /// assigned to this worker again.
+    func revoke() throws(WorkerFailure) -> [Int32: Shard] {
+        try drain()
+        releaseResources()
+        return Dictionary(
+            uniqueKeysWithValues: shards.map(\.shard).filter { !$0.isReplaying }.map { ($0.index, $0) })
+    }
+
+    /// Shuts down gracefully. Commits all applied work and writes a final snapshot of every shard that has changed
+    /// since its last one.
+    func shutDown() throws(WorkerFailure) {
+        // Commit offsets past any trailing transaction markers, because retention may delete those while rfmd is
+        // stopped. Skip this if the brokers are unreachable: a batch that cannot be committed would prevent the final
+        // snapshots.
+        let hasBrokers = session.control.board.status.connectionProblem == nil
+        for active in shards where hasBrokers && !active.shard.isReplaying && active.shard.hasTrailingMarkers {
+            let slice = active.shard.emptySlice(wallTime: ports.clock.now())
+            active.shard.apply(slice, headers: source.headers, release: source.release)
+        }
+        try drain()
+        let until = ports.clock.elapsed() + Limits.lastSnapshotMilliseconds
+        for active in shards
+        where !active.shard.isReplaying && active.shard.lastSnapshotBatch != active.shard.sealed.batch {
+            if let snapshot = active.snapshot, snapshot.batch != active.shard.sealed.batch {
+                snapshot.drop(active.shard.engine)
+                active.snapshot = nil
+            }
+            if active.snapshot == nil { beginSnapshot(active) }
+        }
+        while isWritingSnapshots && ports.clock.elapsed() < until {
+            session.control.board.tick()
+            for active in shards { continueSnapshot(active) }
+            source.wait(timeout: 5)
+        }
+    }
+
+    /// Abandons the snapshots in progress and releases the records that were fetched but not applied.
+    func releaseResources() {
+        for active in shards {
+            active.snapshot?.drop(active.shard.engine)
+            active.snapshot = nil
+            active.shard.discardRecords(release: source.release)
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// Queues journal batches for replay, after checking that this build of rfmd can reproduce them.
+import Codec
+import Engine
+import Model
+
+extension RecoveryContext {
+    /// Queues `records` for replay on the shard. If their rules versions add inputs, sets the start offsets of those
+    /// inputs on the shard. Returns the known start offsets of those versions' inputs. `last` is the latest known
+    /// record of the journal.
+    func planReplay(
+        _ shard: Shard, _ records: ArraySlice<JournalRecord>, upTo last: JournalRecord
+    ) throws(RecoveryError) -> [String: Int64] {
+        try checkEngine(of: records, upTo: last)
+        // The offsets from which replay reads the inputs that are added by rules versions along the way.
+        var added: [String: Int64] = [:]
+        for record in records {
+            for (sliceIndex, slice) in record.slices.enumerated() where slice.installsVersion {
+                let version = try version(slice.version).version
+                for topic in version.mappings.map(\.topic) {
+                    shard.startOffsets[topic] =
+                        shard.startOffsets[topic] ?? record.startOffset(of: topic, after: sliceIndex, version)
+                    added[topic] = shard.startOffsets[topic]
+                }
+            }
+        }
+        shard.replayQueue = records
+        return added
+    }
+
+    /// Throws unless this build makes the same decisions as the build that wrote these batches. `last` is the latest
+    /// known record of their journal.
+    func checkEngine(of records: ArraySlice<JournalRecord>, upTo last: JournalRecord) throws(RecoveryError) {
+        for record in records {
+            for slice in record.slices {
+                let version = try version(slice.version).version
+                if !version.hasCompatibleEngine { throw try engineMismatch(record, version, upTo: last) }
+            }
+        }
+    }
+
+    /// Returns the error for a batch that was written by an incompatible engine.
+    ///
+    /// Normally the operator can run the other build again, which replays its batches and writes a snapshot. That is
+    /// impossible if this build has committed batches since. The state then depended on the snapshot that this build
+    /// started from, and is lost with it.
+    private func engineMismatch(_ record: JournalRecord, _ version: Version, upTo last: JournalRecord)
+        throws(RecoveryError)
+        -> RecoveryError
+    {
+        let reason =
+            "batch \(record.batch) was written by an rfmd with \(version.engineDescription), but this one has engine \(Engine.number)"
+        if try self.version(last.version).version.hasCompatibleEngine {
+            return .lost("there is no usable snapshot since the upgrade: \(reason)")
+        }
+        return .otherEngine(
+            "shard \(record.shard): \(reason)",
+            remedy: "start that rfmd again and stop it gracefully, so that it writes a snapshot")
+    }
+}
+
+extension Version {
+    /// True if this build makes the same decisions as the build that created this rules version, and can therefore
+    /// replay its batches.
+    var hasCompatibleEngine: Bool { engineNumber == Engine.number && programLimits == Version.builtInLimits }
+
+    /// Describes the engine of the build that created this rules version, for error messages.
+    var engineDescription: String {
+        "engine \(engineNumber)\(programLimits == Version.builtInLimits ? "" : " and different limits")"
+    }
+}
+
+extension JournalRecord {
+    /// Returns the start offset of an input that was added by the slice at `sliceIndex`. That is the start of its range
+    /// in the next slice, or else its offset at the end of the batch.
+    fileprivate func startOffset(of topic: String, after sliceIndex: Int, _ version: Version) -> Int64? {
+        guard let input = version.mappings.firstIndex(where: { $0.topic == topic }) else { return nil }
+        let next = slices[(sliceIndex + 1)...].first
+        if let next, !next.installsVersion, input < next.ranges.count { return next.ranges[input].lowerBound }
+        return offsets[topic]
+    }
+}

@@ -1,0 +1,60 @@
+// Replays committed batches. The shard applies the journal's slices again without producing anything, and checks that
+// each batch has the same result as before.
+import Codec
+import Model
+
+extension Shard {
+    enum ReplayResult {
+        /// The records of the next slice have not all been fetched yet.
+        case needsRecords
+        case applied
+        /// The last batch has been replayed, so the shard is back in its last committed state.
+        case done
+        /// The replayed batch differs from the committed one. It stays in `pending` for diagnosis.
+        case mismatch(committed: JournalRecord, replayed: JournalRecord)
+    }
+
+    /// Applies the next slice of the journal, and verifies the batch if that was its last slice.
+    func replayNextSlice(
+        _ versions: VersionCache, headers: (RawRecord) -> [RecordHeader], release: (ArraySlice<RawRecord>) -> Void
+    ) -> ReplayResult {
+        guard let record = replayQueue.first else { return .done }
+        let slice = record.slices[pending.slices.count]
+        if slice.installsVersion {
+            guard let version = versions[slice.version] else {
+                preconditionFailure("the journal refers to a rules version that recovery did not load")
+            }
+            install(version, slice: slice)
+        } else {
+            guard hasFetched(slice) else { return .needsRecords }
+            apply(slice, headers: headers, release: release)
+        }
+        if pending.slices.count < record.slices.count { return .applied }
+        if let replayed = sealReplayed() { return .mismatch(committed: record, replayed: replayed) }
+        return isReplaying ? .applied : .done
+    }
+
+    /// Returns true if every offset range of the slice has been fetched.
+    private func hasFetched(_ slice: Slice) -> Bool {
+        zip(inputs, slice.ranges).allSatisfy { input, range in
+            range.isEmpty || input.readUpTo >= range.upperBound
+        }
+    }
+
+    /// Returns the offsets at which fetching starts. They cover the configured inputs, and any removed input that still
+    /// has records to replay. Other removed inputs are not fetched, because their records may no longer exist.
+    func fetchOffsets(_ configuredTopics: Set<String>, _ versions: VersionCache) -> [TopicPartition: Int64] {
+        var (named, needed) = (configuredTopics, configuredTopics)
+        for slice in replayQueue.flatMap(\.slices) {
+            let mappings = versions[slice.version]?.version.mappings ?? []
+            if slice.installsVersion { named.formUnion(mappings.map(\.topic)) }
+            for (range, mapping) in zip(slice.ranges, mappings) where !range.isEmpty { needed.insert(mapping.topic) }
+        }
+        var offsets = startOffsets.filter { named.contains($0.key) }
+        for (topic, input) in removedInputs where named.contains(topic) { offsets[topic] = input.readUpTo }
+        for input in inputs { offsets[input.partition.topic] = input.readUpTo }
+        return Dictionary(
+            uniqueKeysWithValues: offsets.filter { needed.contains($0.key) }
+                .map { (TopicPartition(topic: $0.key, partition: index), $0.value) })
+    }
+}

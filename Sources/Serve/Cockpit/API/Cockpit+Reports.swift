@@ -1,0 +1,272 @@
+// Handlers for the page's reporting views, which show aggregates over all customers or data from the history store.
+import Codec
+import HTTPServer
+import History
+import Model
+import Rules
+import Synchronization
+import Worker
+
+extension Cockpit {
+    static let noHistory = Problem(
+        503, "no history is available", "only a running cockpit keeps a history, in cockpit.folder")
+
+    private func readHistory<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(Problem) -> Result {
+        do throws(DatabaseFailure) { return try body() } catch { throw .history(error) }
+    }
+
+    func session(_ principal: Principal, hasUsers: Bool) -> HTTPResponse {
+        json { json in
+            json.string("name", principal.name)
+            json.array("may") {
+                for permission in principal.canEdit ? ["look", "tick", "export"] : ["look"] {
+                    json.string(nil, permission)
+                }
+            }
+            json.bool("people", hasUsers)
+            json.bool("ticks", followUpStore != nil)
+            json.bool("history", history != nil)
+        }
+    }
+
+    func overview(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let period = try Period(request.parameters)
+        let overview = Overview(aggregates: try aggregatesCache.current(), period: period, history: history)
+        return try readHistory { () throws(DatabaseFailure) in
+            try json { json throws(DatabaseFailure) in
+                overview.aggregates.metadata.write(to: json)
+                try overview.write(to: json)
+            }
+        }
+    }
+
+    /// Returns the index of the ladder called `name`. Without a name, it returns the index of the first ladder.
+    private func ladder(_ name: String?, _ aggregates: CustomerAggregates) throws(Problem) -> Int {
+        let names = aggregates.rules.ladders.map(\.source.name)
+        guard let name, !name.isEmpty else {
+            if names.isEmpty { throw Problem(404, "no ladder is configured") }
+            return 0
+        }
+        guard let index = names.firstIndex(of: name) else {
+            throw .invalidParameter("ladder", name, "expected one of \(names.joined(separator: ", "))")
+        }
+        return index
+    }
+
+    func tiers(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let aggregates = try aggregatesCache.current()
+        let tiers = TiersReport(
+            aggregates: aggregates, period: try Period(request.parameters),
+            ladder: try ladder(request.parameters["ladder"], aggregates), history: history)
+        return try readHistory { () throws(DatabaseFailure) in
+            try json { json throws(DatabaseFailure) in
+                aggregates.metadata.write(to: json)
+                try tiers.write(to: json)
+            }
+        }
+    }
+
+    // MARK: Trends and changes
+
+    private static let maxTrendDays: Int64 = 1_100
+
+    /// Responds with the number of customers on each rung, at intervals of one week.
+    func trend(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let aggregates = try aggregatesCache.current()
+        let index = try ladder(request.parameters["ladder"], aggregates)
+        var length: Int64 = 182
+        if let text = request.parameters["days"], !text.isEmpty {
+            guard let days = Int64(text), days > 0, days <= Cockpit.maxTrendDays else {
+                throw .invalidParameter("days", text, "expected a number from 1 to \(Cockpit.maxTrendDays)")
+            }
+            length = days
+        }
+        let ladder = aggregates.rules.ladders[index].source
+        let days = stride(from: aggregates.today - length / 7 * 7, through: aggregates.today, by: 7).map { $0 }
+        let history = history
+        let (countsByDay, since, versions) = try readHistory { () throws(DatabaseFailure) in
+            var countsByDay = try history?.store.rungCounts(on: ladder.name, days) ?? [:]
+            countsByDay[aggregates.today] = aggregates.counts(index)
+            return (
+                countsByDay, try history?.store.firstDayWithRungCounts(on: ladder.name),
+                try history?.store.versions() ?? []
+            )
+        }
+        return json { json in
+            aggregates.metadata.write(to: json)
+            json.string("ladder", ladder.name)
+            json.string("since", since.map(dayText))
+            json.array("points") {
+                for day in days {
+                    json.object {
+                        json.string("day", dayText(day))
+                        json.object("customers") {
+                            for rung in ladder.rungs {
+                                json.number(rung.name, countsByDay[day].map { $0[rung.name] ?? 0 })
+                            }
+                        }
+                    }
+                }
+            }
+            json.array("versions") {
+                for version in versions where aggregates.rules.zone.day(of: version.at) >= days.first ?? .max {
+                    json.object {
+                        json.string("version", version.name)
+                        json.string("day", dayText(aggregates.rules.zone.day(of: version.at)))
+                    }
+                }
+            }
+        }
+    }
+
+    func changes(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        guard let history else { throw Cockpit.noHistory }
+        func parameter(_ name: String) -> String? { request.parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
+        var limit = 12
+        if let text = parameter("limit") {
+            guard let number = Int(text), number > 0 else {
+                throw .invalidParameter("limit", text, "expected a positive integer")
+            }
+            limit = min(number, 1_000)
+        }
+        var filter = HistoryStore.Filter()
+        filter.customer = parameter("customer").map { Array($0.utf8) }
+        (filter.ladder, filter.warning) = (parameter("ladder"), parameter("warning"))
+        (filter.from, filter.to) = (parameter("from"), parameter("to"))
+        let aggregates = try aggregatesCache.current()
+        let (changes, since) = try readHistory { () throws(DatabaseFailure) in
+            (try history.store.changes(filter, limit: limit), try history.store.firstChange())
+        }
+        let severities = Dictionary(
+            aggregates.rules.warnings.map { ($0.source.name, $0.source.severity.rawValue) }, uniquingKeysWith: { $1 })
+        return json { json in
+            aggregates.metadata.write(to: json)
+            json.timestamp("since", since)
+            json.array("rows") {
+                for change in changes {
+                    json.object {
+                        json.timestamp("at", change.at)
+                        json.string("customer_id", String(decoding: change.customer, as: UTF8.self))
+                        switch change.kind {
+                        case .rung:
+                            json.string("ladder", change.subject)
+                            json.string("from", change.from)
+                            json.string("to", change.to)
+                        case .raised, .resolved:
+                            json.string("warning", change.subject)
+                            json.string("severity", severities[change.subject])
+                            json.bool("resolved", change.kind == .resolved)
+                        }
+                        json.object("cause") { json.string("kind", change.cause.name) }
+                    }
+                }
+            }
+        }
+    }
+
+    // MARK: Rules
+
+    private final class VersionBox: Sendable {
+        let version = Mutex<Version?>(nil)
+    }
+
+    private func version() throws(Problem) -> Version {
+        let box = VersionBox()
+        shards.query { shard in box.version.withLock { $0 = $0 ?? shard.version } }
+        guard let version = box.version.withLock({ $0 }) else { throw .noShardsAvailable(shards) }
+        return version
+    }
+
+    func rules() throws(Problem) -> HTTPResponse {
+        let aggregates = try aggregatesCache.current()
+        let report = RulesReport(aggregates: aggregates, version: try version())
+        let history = history
+        let versions = try readHistory { () throws(DatabaseFailure) in try history?.store.versions() ?? [] }
+        return json { json in
+            aggregates.metadata.write(to: json)
+            report.write(versions, to: json)
+        }
+    }
+
+    func preview(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let draft = try RuleDraft(request.body, of: try version())
+        let search = WhatIfSearch(try draft.rules(), isDisconnected: request.isDisconnected)
+        let metadata = try search.run(shards)
+        return json { json in
+            metadata.write(to: json)
+            search.write(to: json, includesConditions: true)
+            json.string("configuration", draft.configuration)
+        }
+    }
+
+    func whatIf(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let rulebook: VersionSuccession.CompiledVersion
+        do throws(Options.Failure) { rulebook = try options.rules(request.body).get() } catch {
+            throw Problem(422, "invalid configuration", error.text)
+        }
+        let search = WhatIfSearch(
+            rulebook.rules, currency: rulebook.version.money.currency, isDisconnected: request.isDisconnected)
+        let metadata = try search.run(shards)
+        if request.parameters["as"] == "text" { return HTTPResponse(200, search.text()) }
+        return json { json in
+            metadata.write(to: json)
+            search.write(to: json)
+        }
+    }
+
+    // MARK: Operations
+
+    func operations() throws(Problem) -> HTTPResponse {
+        let followers = shards.status
+        var report = DaemonReport()
+        if let daemon = options.daemon {
+            report = daemon()
+        } else {
+            report.problem = "the daemon's status is not available"
+        }
+        let history = history
+        let since = options.now() - CivilTime.millisecondsPerDay
+        let (reasons, topics) = try readHistory { () throws(DatabaseFailure) in
+            (
+                try history?.store.traffic(areReasons: true, since: since) ?? [],
+                try history?.store.traffic(areReasons: false, since: since) ?? []
+            )
+        }
+        return json { json in
+            json.string("version", options.version)
+            json.timestamp("started", options.startedAt)
+            json.measurement(
+                "behind_seconds",
+                followers.flatMap(\.shards).compactMap(\.lagMilliseconds).max().map { Double($0) / 1_000 })
+            json.string("problem", shards.problem)
+            report.write(to: json)
+            for (name, nameKey, traffic) in [("rejected", "reason", reasons), ("outputs", "topic", topics)] {
+                json.array(name) {
+                    for entry in traffic {
+                        json.object {
+                            json.string(nameKey, entry.name)
+                            json.number("last_24h", entry.count)
+                            json.timestamp("last", entry.last)
+                        }
+                    }
+                }
+            }
+            json.array("shards") {
+                for shard in followers.flatMap(\.shards).sorted(by: { $0.index < $1.index }) {
+                    let daemon = report.shards[shard.index]
+                    json.object {
+                        json.number("shard", Int64(shard.index))
+                        json.string("state", shard.problem == nil ? "following" : "away")
+                        json.string("reason", shard.problem)
+                        json.number("customers", Int64(shard.customers))
+                        json.timestamp("as_of", shard.asOf)
+                        json.measurement("behind_seconds", shard.lagMilliseconds.map { Double($0) / 1_000 })
+                        json.measurement("lag_records", daemon?.lagRecords)
+                        json.measurement("lag_seconds", daemon?.lagSeconds)
+                        json.measurement("snapshot_seconds", daemon?.snapshotSeconds)
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+// Parses the daemon's own output events, in structured or binary mode (docs/events.md).
+import History
+import Intake
+import Model
+import Worker
+
+final class OutputEventParser {
+    private let document = Document()
+    private let zone: ZoneTable
+
+    init(_ zone: ZoneTable) { self.zone = zone }
+
+    /// Returns the change that an event describes and the batch that produced it, or nil if the record is not one of
+    /// the daemon's events.
+    func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> (change: Change, batch: UInt64)? {
+        guard let value = record.value, let root = document.read(value) else { return nil }
+        guard let data = root.member("data") else {
+            let headerValues = Dictionary(headers().map { ($0.name, $0.value ?? []) }) { $1 }
+            guard let type = headerValues["ce_type"], let id = headerValues["ce_id"] else { return nil }
+            return parse(root, type: String(decoding: type, as: UTF8.self), id: String(decoding: id, as: UTF8.self))
+        }
+        guard let type = root.text("type"), let id = root.text("id") else { return nil }
+        return parse(data, type: type, id: id)
+    }
+
+    private func parse(_ data: Intake.Node, type: String, id: String) -> (change: Change, batch: UInt64)? {
+        // An event id has the form GENESIS-SHARD-BATCH-POSITION.
+        let parts = id.split(separator: "-")
+        guard type.hasPrefix("rfm."), parts.count == 4, let batch = UInt64(parts[2]),
+            let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }),
+            let at = data.member("decided_at").flatMap({ CivilTime.parse($0.bytes) }), let rule = data.member("rule"),
+            let kind = data.member("cause")?.text("kind")
+        else { return nil }
+        let cause = Change.Cause.allCases.first { $0.name == kind } ?? .event
+        var change = Change(
+            at: at, day: zone.day(of: at), customer: customer, kind: .rung, subject: "", from: nil, to: nil,
+            cause: cause, version: data.text("rules_version") ?? "")
+        if let warning = data.text("warning") {
+            (change.kind, change.subject) = (type.hasSuffix(".resolved.v1") ? .resolved : .raised, warning)
+        } else {
+            guard let ladder = rule.text("ladder"), let to = data.text("to") else { return nil }
+            (change.subject, change.from, change.to) = (ladder, data.text("from"), to)
+        }
+        return (change, batch)
+    }
+}
+
+extension Intake.Node {
+    /// Returns the string member called `name`, or nil if it is missing or not a string.
+    func text(_ name: StaticString) -> String? {
+        guard let member = member(name), member.isString else { return nil }
+        return String(decoding: member.bytes, as: UTF8.self)
+    }
+}

@@ -1,0 +1,205 @@
+// The details of one customer: their rungs, which conditions hold and by what margin, and what happens if they stay
+// inactive.
+import Codec
+import Engine
+import Model
+import Rules
+import Synchronization
+import Worker
+
+/// Values that are reported for a customer in addition to their row. The rule language computes them.
+struct CustomerMetrics {
+    /// The expressions that the query must have as its first values, in this order.
+    static let values = ["typical_gap", "activity_trend"]
+
+    /// The typical gap is in milliseconds, and the activity trend in millionths.
+    let typicalGap: Int64?
+    let activityTrend: Int64?
+    /// In minor units.
+    let valueAtRisk: Int64?
+
+    init(_ features: Features, _ query: Query) {
+        let values = query.values.prefix(2).map { $0.measure(features, query.constants) }
+        (typicalGap, activityTrend) = (values[0], values[1])
+        valueAtRisk = CustomerMetrics.valueAtRisk(features)
+    }
+
+    private static let quarter: Int64 = 90 * CivilTime.millisecondsPerDay
+
+    /// Estimates what the customer would spend in 90 days at their usual rate: the average order times 90 days, divided
+    /// by the usual number of days between orders. For a customer with a single order, it is that order's amount if the
+    /// order is from the last 90 days.
+    static func valueAtRisk(_ features: Features) -> Int64? {
+        let orders = features.ordersTotal
+        if orders == 0 { return nil }
+        if orders == 1 { return features.recency < 90 ? features.spendTotal : 0 }
+        // Two orders within a week say little about a quarter, so the estimate is capped at the customer's total spend.
+        let span = max(features.lastOrder - features.firstOrder, quarter * (orders - 1) / orders)
+        let value = Int128(features.spendTotal) * Int128(quarter) * Int128(orders - 1) / (Int128(orders) * Int128(span))
+        return Int64(clamping: value)
+    }
+
+    /// The typical gap in tenths of a day, which is precise enough for display.
+    var typicalGapTenths: Int64? { typicalGap.map { ($0 * 10 + 43_200_000) / CivilTime.millisecondsPerDay } }
+
+    func write(to json: JSONWriter, exponent: Int) {
+        json.decimal("typical_gap_days", typicalGapTenths.map { Int128($0) }, digits: 1)
+        json.decimal("activity_trend", activityTrend.map { Int128($0 / 10_000) }, digits: 2)
+        json.money("value_at_risk", valueAtRisk, exponent: exponent)
+    }
+}
+
+/// Writes the details of one customer. It runs on the thread of the shard's follower.
+struct CustomerDetails {
+    private static let maxChanges = 20
+    private static let maxOrders = 100
+    /// How far ahead changes are forecast for an inactive customer, in milliseconds.
+    private static let horizon: Int64 = 1_100 * CivilTime.millisecondsPerDay
+
+    let shard: ShardView
+    let reader: CustomerReader
+    let ordinal: Int
+
+    var rules: Ruleset { reader.query.rules }
+
+    /// Returns nil if the shard does not have the customer.
+    init?(_ id: [UInt8], _ shard: ShardView) {
+        guard let query = try? Query(.init(values: CustomerMetrics.values), to: shard.engine.rules) else {
+            return nil
+        }
+        let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
+        guard let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }) else { return nil }
+        (self.shard, self.reader, self.ordinal) = (shard, reader, ordinal)
+    }
+
+    func write(to json: JSONWriter) {
+        let row = ByteBuffer(capacity: 1_024)
+        reader.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, to: row) }
+        json.members(row.array.dropFirst())
+        let features = reader.features(ordinal)
+        json.object("average_order") {
+            for (index, days) in rules.windows.enumerated().sorted(by: { $0.element < $1.element }) {
+                let window = features.windows[index]
+                let average = window.orders == 0 ? nil : (window.spend + window.orders / 2) / window.orders
+                json.money("\(days)d", average, exponent: rules.currencyExponent)
+            }
+        }
+        CustomerMetrics(features, reader.query).write(to: json, exponent: rules.currencyExponent)
+        json.array("ladders") { for ladder in rules.ladders.indices { write(ladder, features, to: json) } }
+        json.array("alerts") { writeAlerts(features, to: json) }
+        json.array("ahead") { writeUpcomingChanges(to: json) }
+        json.array("orders_kept") {
+            for order in reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed() {
+                json.object {
+                    json.timestamp("at", order.at)
+                    json.money("amount", order.left, exponent: rules.currencyExponent)
+                    json.bool("refunded", order.isRefunded)
+                }
+            }
+        }
+    }
+
+    // MARK: Rule evaluation
+
+    private func write(_ ladderIndex: Int, _ features: Features, to json: JSONWriter) {
+        let ladder = rules.ladders[ladderIndex]
+        json.object {
+            json.string("ladder", ladder.source.name)
+            let text = features.ladderTexts[ladderIndex]
+            json.string("rung", text < 0 ? nil : rules.texts[Int(text)])
+            json.array("rungs") {
+                for (index, rung) in ladder.source.rungs.enumerated() {
+                    json.object {
+                        json.string("rung", rung.name)
+                        write(rung.rule, ladder.rule(of: index), features, to: json)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Writes a rule and its conditions. The last rung has no rule and always holds.
+    private func write(_ text: String?, _ rule: CompiledRule?, _ features: Features, to json: JSONWriter) {
+        json.string("rule", text)
+        json.bool("holds", rule?.holds(features, rules.constants) ?? true)
+        json.array("conditions") {
+            guard let rule else { return }
+            for (condition, text) in zip(rule.conditions, rule.conditionTexts) {
+                let measured = condition.measure(rule.code, features, rules.constants)
+                json.object {
+                    json.string("condition", text)
+                    write("value", measured.value, condition.unit, to: json)
+                    write("threshold", measured.threshold, condition.unit, to: json)
+                    json.string("unit", condition.unit.name)
+                    json.bool("holds", measured.holds)
+                }
+            }
+        }
+    }
+
+    private func write(_ key: String, _ value: Int64?, _ unit: ValueType, to json: JSONWriter) {
+        switch unit {
+        case .number: json.decimal(key, value.map { Int128($0) }, digits: 6)
+        case .money: json.money(key, value, exponent: rules.currencyExponent)
+        case .text: json.string(key, value.flatMap { $0 < 0 ? nil : rules.texts[Int($0)] })
+        case .duration, .boolean: json.number(key, value)
+        }
+    }
+
+    private func writeAlerts(_ features: Features, to json: JSONWriter) {
+        for (warning, since) in zip(rules.warnings, reader.episodes(of: ordinal)) {
+            json.object {
+                json.string("warning", warning.source.name)
+                json.string("severity", warning.source.severity.rawValue)
+                json.bool("active", since != nil)
+                json.timestamp("since", since)
+                write(warning.source.rule, warning.compiled, features, to: json)
+            }
+        }
+    }
+
+    // MARK: Upcoming changes
+
+    /// A change of a rung or a warning. For a warning, `from` is nil.
+    struct Change {
+        var at: Int64
+        var name: String
+        var from: String?
+        var to: String
+        var isResolved: Bool
+    }
+
+    func upcomingChanges() -> [Change] {
+        let simulation = shard.engine.isolatedCopy(ordinal)
+        let end = (shard.asOf ?? 0) + CustomerDetails.horizon
+        var changes: [Change] = []
+        func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
+        while changes.count < CustomerDetails.maxChanges, simulation.advanceToNextChange(before: end) {
+            var effects = ByteReader(simulation.effects.bytes)
+            while effects.remaining > 0, let effect = try? effects.readEffect() {
+                changes.append(
+                    Change(
+                        at: effect.decidedAt, name: text(effect.name), from: effect.from.map(text), to: text(effect.to),
+                        isResolved: effect.kind == .warningResolved))
+            }
+            simulation.effects.removeAll()
+        }
+        return changes
+    }
+
+    private func writeUpcomingChanges(to json: JSONWriter) {
+        for change in upcomingChanges() {
+            json.object {
+                json.timestamp("at", change.at)
+                if let from = change.from {
+                    json.string("ladder", change.name)
+                    json.string("from", from)
+                    json.string("to", change.to)
+                } else {
+                    json.string("warning", change.name)
+                    json.bool("resolved", change.isResolved)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+// The initial load for a system that then consumes the daemon's events. It sends the offsets at which to start
+// consuming, followed by all customers.
+import Engine
+import HTTPServer
+import Model
+import Rules
+import Worker
+
+/// The end offsets of the daemon's output topics at one point in time.
+package struct TopicEndOffsets: Sendable {
+    /// The end offsets of each event topic, by partition. Every transaction before these offsets had completed.
+    package var events: [(topic: String, offsets: [Int64])]
+    /// The end offsets of the journal, by partition. They are fetched after `events`, so they cover the batch of every
+    /// event before those offsets.
+    package var journal: [Int64]
+
+    package init(events: [(topic: String, offsets: [Int64])], journal: [Int64]) {
+        (self.events, self.journal) = (events, journal)
+    }
+}
+
+/// Guarantees that the client misses no event, although it may receive events that the customer rows already reflect.
+/// This depends on the order of three steps:
+///
+/// 1. Fetch the end offsets of the event topics.
+/// 2. Fetch the end offsets of the journal.
+/// 3. Read the shards, but only after they have applied the journal up to those offsets.
+struct InitialLoad {
+    let shards: FollowedShards
+    let endOffsets: Cockpit.Options.EndOffsetFetcher
+    let isDisconnected: @Sendable () -> Bool
+
+    /// How long the shards may take to catch up, in milliseconds.
+    private static let timeout: Int64 = 60_000
+    private static let pollInterval: Int64 = 50
+
+    func response() throws(Problem) -> HTTPResponse {
+        let ladders = LadderNames()
+        shards.query { shard in ladders.add(shard.engine.rules.ladders.map(\.source.name)) }
+        guard let names = ladders.names else { throw .noShardsAvailable(shards) }
+        let endOffsets: TopicEndOffsets
+        do throws(Cockpit.Options.Failure) { endOffsets = try self.endOffsets(names).get() } catch {
+            throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
+        }
+        try wait(for: endOffsets.journal)
+        let metadata = shards.query { _ in }
+        let header = JSONWriter()
+        header.object {
+            metadata.write(to: header)
+            header.object("next_offsets") {
+                for (topic, offsets) in endOffsets.events {
+                    header.array(topic) { for offset in offsets { header.number(nil, offset) } }
+                }
+            }
+        }
+        let stream = CustomerStream(
+            shards, CustomerQuery([:]), of: .all, .ndjson, header: header.out.array + [0x0A], isInitialLoad: true)
+        return HTTPResponse(200, .parts { stream.nextPart() }, type: RowFormat.ndjson.contentType)
+    }
+
+    private func wait(for journal: [Int64]) throws(Problem) {
+        let clock = TrustedClock()
+        let deadline = clock.elapsed() + InitialLoad.timeout
+        while true {
+            let lagging = shards.status.flatMap(\.shards).first { shard in
+                shard.problem != nil || shard.appliedJournalOffset < journal[Int(shard.index)]
+            }
+            guard let lagging else { return }
+            if isDisconnected() || clock.elapsed() >= deadline {
+                throw Problem(
+                    503, "not all shards have caught up yet",
+                    "shard \(lagging.index): \(lagging.problem ?? "it is behind the daemon")")
+            }
+            clock.sleep(InitialLoad.pollInterval)
+        }
+    }
+
+    private final class LadderNames: @unchecked Sendable {
+        private let lock = ConditionLock()
+        private var collected: [String]?
+
+        /// Adds the ladders of one shard. Shards can have different ladders while a new rules version is taking effect.
+        func add(_ names: [String]) {
+            lock.withLock { collected = (collected ?? []) + names.filter { !(collected ?? []).contains($0) } }
+        }
+
+        var names: [String]? { lock.withLock { collected } }
+    }
+}

@@ -1,0 +1,142 @@
+// Marks follow-ups as done or undoes that, and measures whether the customers who were followed up ordered again.
+import Engine
+import HTTPServer
+import History
+import Intake
+import Model
+import Rules
+import Synchronization
+import Worker
+
+extension Cockpit {
+    /// Sets or removes a follow-up mark. A mark applies to the customer's current reason only, so a new reason puts the
+    /// customer back on the list.
+    func setFollowUpMark(_ id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        guard let followUpStore else {
+            throw Problem(
+                404, "this cockpit does not store follow-up marks",
+                "cockpit.ticks is false, or the cockpit's folder is not writable")
+        }
+        let document = Document()
+        let isDone: Bool? = request.body.withUnsafeBytes { bytes in
+            guard let done = document.read(bytes)?.member("done") else { return nil }
+            return done.bytes.elementsEqual("true".utf8) ? true : done.bytes.elementsEqual("false".utf8) ? false : nil
+        }
+        guard let isDone else {
+            throw Problem(400, "the field 'done' is required", "{\"done\": true} or {\"done\": false}")
+        }
+        let customer = Array(id.utf8)
+        guard let (reason, episode) = try reason(of: customer) else {
+            throw Problem(
+                404, "'\(id)' is not on the follow-up list", "the customer has ordered, or the reason no longer applies"
+            )
+        }
+        do throws(DatabaseFailure) {
+            if isDone {
+                let mark = FollowUpMark(
+                    reason: reason, episode: episode, by: principal.name, at: TrustedClock.systemClocks().real)
+                try followUpStore.add(mark, of: customer)
+            } else {
+                try followUpStore.remove(reason: reason, episode: episode, of: customer)
+            }
+        } catch { throw Problem(500, "cannot save the follow-up mark", error.text) }
+        invalidateFollowUpCache()
+        return HTTPResponse(204, "")
+    }
+
+    private final class ReasonBox: Sendable {
+        let reason = Mutex<(name: String, episode: Int64)?>(nil)
+    }
+
+    private func reason(of customer: [UInt8]) throws(Problem) -> (name: String, episode: Int64)? {
+        let result = ReasonBox()
+        let metadata = shards.query { [condition = options.followUp] shard in
+            guard let query = try? FollowUpEntries.query(condition, to: shard.engine.rules) else { return }
+            let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
+            guard let ordinal = customer.withUnsafeBytes({ reader.ordinal(of: $0) }),
+                let entry = FollowUpEntries(reader).entry(ordinal, reader.features(ordinal))
+            else { return }
+            result.reason.withLock { $0 = (FollowUpEntries.name(entry.reason, query.rules), entry.episode) }
+        }
+        if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
+        return result.reason.withLock { $0 }
+    }
+}
+
+/// Compares how many customers ordered within two weeks in two groups: those who were marked as done, and those who had
+/// a warning but were not marked. The result is an indication and does not prove an effect.
+struct FollowUpEffect: Sendable {
+    struct Group: Sendable, Equatable {
+        var customers = 0
+        var ordered = 0
+    }
+
+    static let days: Int64 = 14
+    /// The range of ages to evaluate, in days. It relies on orders being retained for at least 90 days.
+    private static let (maxAgeDays, minAgeDays): (Int64, Int64) = (90 - days, days)
+    /// With fewer marks than this, the result is meaningless.
+    private static let minMarks = 20
+    private static let maxComparisonGroup = 20_000
+
+    private(set) var done = Group()
+    private(set) var others = Group()
+
+    private final class Totals: Sendable {
+        let groups = Mutex((done: Group(), others: Group()))
+    }
+
+    /// Returns nil if too few customers were marked as done.
+    init?(
+        _ shards: FollowedShards, _ followUpStore: FollowUpStore, _ history: HistoryStore, now: Int64
+    ) throws(DatabaseFailure) {
+        let day = CivilTime.millisecondsPerDay
+        let span = (now - FollowUpEffect.maxAgeDays * day)...(now - FollowUpEffect.minAgeDays * day)
+        let marksByCustomer = followUpStore.marks
+        let marked = marksByCustomer.flatMap { customer, marks in
+            marks.filter { span.contains($0.at) }.map { (customer: customer, at: $0.at) }
+        }
+        guard marked.count >= FollowUpEffect.minMarks else { return nil }
+        let warned = try history.raisedWarnings(
+            from: span.lowerBound, to: span.upperBound, limit: FollowUpEffect.maxComparisonGroup)
+        let unmarked = warned.filter { entry in
+            // A customer who was marked as done for this warning does not belong to the comparison group.
+            !(marksByCustomer[entry.customer] ?? []).contains { $0.episode == entry.at }
+        }
+        let totals = Totals()
+        shards.query { shard in
+            let reader = CustomerReader(shard.engine)
+            func group(_ customers: [(customer: [UInt8], at: Int64)]) -> Group {
+                var group = Group()
+                for entry in customers {
+                    guard let ordinal = entry.customer.withUnsafeBytes({ reader.ordinal(of: $0) }) else { continue }
+                    group.customers += 1
+                    let until = entry.at + FollowUpEffect.days * day
+                    if reader.orders(of: ordinal).contains(where: { $0.at > entry.at && $0.at <= until }) {
+                        group.ordered += 1
+                    }
+                }
+                return group
+            }
+            let (done, others) = (group(marked), group(unmarked))
+            totals.groups.withLock { groups in
+                groups.done.customers += done.customers
+                groups.done.ordered += done.ordered
+                groups.others.customers += others.customers
+                groups.others.ordered += others.ordered
+            }
+        }
+        (done, others) = totals.groups.withLock { $0 }
+    }
+
+    func write(to json: JSONWriter) {
+        json.object("effect") {
+            json.number("days", FollowUpEffect.days)
+            for (name, group) in [("done", done), ("others", others)] {
+                json.object(name) {
+                    json.number("customers", Int64(group.customers))
+                    json.number("ordered", Int64(group.ordered))
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,180 @@
+// The rules report, which lists each rule with the number of customers that it matches, and drafts of changed rules.
+import Codec
+import History
+import Intake
+import Model
+import Rules
+
+struct RulesReport {
+    let aggregates: CustomerAggregates
+    let version: Version
+
+    func write(_ versions: [HistoryStore.Version], to json: JSONWriter) {
+        let name = version.digest.short
+        json.string("version", name)
+        json.timestamp("since", versions.first { $0.name == name }?.at)
+        json.array("history") {
+            for entry in versions {
+                json.object {
+                    json.string("version", entry.name)
+                    json.timestamp("at", entry.at)
+                    json.number("customers", entry.customers)
+                }
+            }
+        }
+        json.array("ladders") {
+            for (index, ladder) in aggregates.rules.ladders.enumerated() {
+                json.object {
+                    json.string("name", ladder.source.name)
+                    json.array("rungs") {
+                        for (rung, totals) in zip(ladder.source.rungs, aggregates.ladders[index]) {
+                            json.object {
+                                json.string("rung", rung.name)
+                                write(rung.rule, to: json)
+                                json.number("customers", Int64(totals.customers))
+                                json.string("where", RuleExpression.isOn(ladder.source.name, rung.name))
+                            }
+                        }
+                    }
+                }
+            }
+        }
+        json.array("warnings") {
+            for (warning, count) in zip(aggregates.rules.warnings, aggregates.warnings) {
+                json.object {
+                    json.string("warning", warning.source.name)
+                    json.string("severity", warning.source.severity.rawValue)
+                    write(warning.source.rule, to: json)
+                    json.number("customers", Int64(count))
+                    json.string("where", "warned(\"\(warning.source.name)\")")
+                }
+            }
+        }
+    }
+
+    /// Writes a rule, both as a whole and split at its numeric literals.
+    private func write(_ rule: String?, to json: JSONWriter) {
+        json.string("expression", rule)
+        guard let rule else { return json.string("parts", nil) }
+        json.array("parts") {
+            for part in RuleText(rule).parts {
+                switch part {
+                case .text(let text): json.string(nil, text)
+                case .number(let digits): write(digits, unit: "number", to: json)
+                case .duration(let text): write(text, unit: "duration", to: json)
+                }
+            }
+        }
+    }
+
+    private func write(_ value: String, unit: String, to json: JSONWriter) {
+        json.object {
+            json.string("value", value)
+            json.string("unit", unit)
+        }
+    }
+}
+
+/// A rules version in which some rules have been replaced.
+struct RuleDraft {
+    private var version: Version
+    /// The names of the changed ladders and warnings.
+    private var ladders: [String] = []
+    private var warnings: [String] = []
+
+    /// Parses a draft. `body` has the form `{"ladders": {LADDER: {RUNG: TEXT}}, "warnings": {NAME: TEXT}}`.
+    init(_ body: [UInt8], of version: Version) throws(Problem) {
+        self.version = version
+        let document = Document()
+        guard let root = body.withUnsafeBytes({ document.read($0) }), root.isObject else {
+            throw Problem(400, "the draft is not a JSON object")
+        }
+        func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
+        for part in root.children where !part.isObject || !["ladders", "warnings"].contains(text(part.key)) {
+            throw Problem(
+                400, "a draft must have the form {\"ladders\": {LADDER: {RUNG: RULE}}, \"warnings\": {NAME: RULE}}")
+        }
+        for ladder in root.member("ladders")?.stringOrObjectMembers ?? [] {
+            let name = text(ladder.key)
+            guard let index = version.ladders.firstIndex(where: { $0.name == name }) else {
+                throw Problem(422, "there is no ladder '\(name)'", extraMembers: { $0.string("ladder", name) })
+            }
+            for rung in ladder.stringOrObjectMembers {
+                let rungName = text(rung.key)
+                guard let rungIndex = version.ladders[index].rungs.firstIndex(where: { $0.name == rungName }),
+                    version.ladders[index].rungs[rungIndex].rule != nil
+                else { throw Problem(422, "the ladder '\(name)' has no rule for '\(rungName)'") }
+                self.version.ladders[index].rungs[rungIndex].rule = text(rung.bytes)
+            }
+            ladders.append(name)
+        }
+        for warning in root.member("warnings")?.stringOrObjectMembers ?? [] {
+            let name = text(warning.key)
+            guard let index = version.warnings.firstIndex(where: { $0.name == name }) else {
+                throw Problem(422, "there is no warning '\(name)'", extraMembers: { $0.string("warning", name) })
+            }
+            self.version.warnings[index].rule = text(warning.bytes)
+            warnings.append(name)
+        }
+    }
+
+    func rules() throws(Problem) -> Ruleset {
+        do throws(RulesetProblem) { return try version.ruleset() } catch {
+            switch error {
+            case .rung(let ladder, let rung, let problem):
+                let source = version.ladders[ladder]
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { json in
+                    json.string("ladder", source.name)
+                    json.string("rung", source.rungs[rung].name)
+                }
+            case .warning(let index, let problem):
+                let name = version.warnings[index].name
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { json in
+                    json.string("warning", name)
+                }
+            case .shape(let text): throw Problem(422, "invalid rules", text)
+            }
+        }
+    }
+
+    // MARK: Configuration snippet
+
+    /// The complete definitions of the changed ladders and warnings, as YAML for the configuration file.
+    var configuration: String {
+        var lines: [String] = []
+        let changed = version.ladders.filter { ladders.contains($0.name) }
+        if !changed.isEmpty { lines.append("ladders:") }
+        for ladder in changed {
+            lines += ["  - name: \(RuleDraft.quoted(ladder.name))", "    rungs:"]
+            for rung in ladder.rungs {
+                let labels = rung.labels.sorted { $0.key < $1.key }.map { "\($0.key): \(RuleDraft.quoted($0.value))" }
+                var members = ["name: \(RuleDraft.quoted(rung.name))"]
+                if !labels.isEmpty { members.append("label: { \(labels.joined(separator: ", ")) }") }
+                if let rule = rung.rule { members.append("when: \(RuleDraft.quoted(rule))") }
+                lines.append("      - { \(members.joined(separator: ", ")) }")
+            }
+        }
+        let changedWarnings = version.warnings.filter { warnings.contains($0.name) }
+        if !changedWarnings.isEmpty { lines.append("warnings:") }
+        for warning in changedWarnings {
+            lines.append(
+                "  - { name: \(RuleDraft.quoted(warning.name)), severity: \(warning.severity.rawValue), "
+                    + "when: \(RuleDraft.quoted(warning.rule)), cooldown: \(warning.cooldown / 1_000)s }")
+        }
+        return lines.map { $0 + "\n" }.joined()
+    }
+
+    /// Returns a YAML string on a single line. Rules can span several lines, so their lines are joined. Inside single
+    /// quotes, only the quote itself needs escaping.
+    private static func quoted(_ text: String) -> String {
+        let line = text.split(whereSeparator: \.isNewline).joined(separator: " ")
+        return "'" + line.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "''") + "'"
+    }
+}
+
+extension Intake.Node {
+    /// The members of an object whose values are strings or objects.
+    fileprivate var stringOrObjectMembers: [Intake.Node] {
+        isObject ? children.filter { $0.isString || $0.isObject } : []
+    }
+}

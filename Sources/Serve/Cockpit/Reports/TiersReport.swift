@@ -1,0 +1,136 @@
+// The tiers report, which shows the revenue of each rung of one ladder and the moves between rungs over a period.
+import History
+import Model
+import Rules
+
+struct TiersReport {
+    let aggregates: CustomerAggregates
+    let period: Period
+    /// The index of the ladder.
+    let ladder: Int
+    let history: HistoryQueries?
+
+    func write(to json: JSONWriter) throws(DatabaseFailure) {
+        let source = aggregates.rules.ladders[ladder].source
+        var moves: [HistoryStore.Move: Int]?
+        let since = try history?.store.firstDayWithRungCounts(on: source.name)
+        if let history, let since, aggregates.today - period.days >= since {
+            moves = try history.store.moves(
+                on: source.name, after: aggregates.rules.zone.end(of: aggregates.today - period.days))
+        }
+        json.number("period_days", period.days)
+        json.string("ladder", source.name)
+        json.string("since", since.map(dayText))
+        json.array("rungs") {
+            for (rung, totals) in zip(source.rungs, aggregates.ladders[ladder]) {
+                write(totals, of: rung.name, on: source.name, moves, to: json)
+            }
+        }
+        if let moves { write(moves, on: source.name, to: json) } else { json.string("flows", nil) }
+        json.object("matrix") { writeMatrix(to: json) }
+        json.array("funnel") { writeFunnel(to: json) }
+    }
+
+    private var digits: Int { aggregates.rules.currencyExponent }
+
+    private func write(
+        _ rung: CustomerAggregates.Rung, of name: String, on ladder: String, _ moves: [HistoryStore.Move: Int]?,
+        to json: JSONWriter
+    ) {
+        func ratio(_ key: String, _ sum: Int128, _ count: Int, digits: Int) {
+            json.decimal(key, count == 0 ? nil : (sum + Int128(count / 2)) / Int128(count), digits: digits)
+        }
+        json.object {
+            json.string("rung", name)
+            json.number("customers", Int64(rung.customers))
+            json.decimal("spend", rung.spend[period.index], digits: digits)
+            ratio("average_order", rung.spend.last ?? 0, rung.orders, digits: digits)
+            ratio("orders_per_customer", Int128(rung.orders) * 100, rung.customers, digits: 2)
+            ratio("mean_recency", Int128(rung.recency) * 10, rung.buyers, digits: 1)
+            json.number("entered", moves.map { Int64($0.filter { $0.key.to == name }.values.reduce(0, +)) })
+            json.number("left", moves.map { Int64($0.filter { $0.key.from == name }.values.reduce(0, +)) })
+            json.string("where", RuleExpression.isOn(ladder, name))
+        }
+    }
+
+    private func write(_ moves: [HistoryStore.Move: Int], on ladder: String, to json: JSONWriter) {
+        json.array("flows") {
+            for (move, count) in moves.sorted(by: { ($1.value, $0.key.to) < ($0.value, $1.key.to) }) {
+                json.object {
+                    json.string("from", move.from)
+                    json.string("to", move.to)
+                    json.number("customers", Int64(count))
+                    MovementQuery.write(
+                        MovementQuery(
+                            days: period.days, ladder: ladder, from: move.from.map { .rung($0) } ?? .nowhere,
+                            to: move.to),
+                        to: json)
+                }
+            }
+        }
+    }
+
+    // MARK: Recency and spend matrix
+
+    private func writeMatrix(to json: JSONWriter) {
+        let (minimum, cells) = aggregates.grid.columns
+        let ends = minimum.dropFirst().map { Optional($0) } + [nil]
+        json.array("recency") {
+            for band in ValueGrid.recency {
+                json.array {
+                    json.number(nil, band.first)
+                    json.number(nil, band.last)
+                }
+            }
+        }
+        json.array("spend") {
+            for (index, end) in ends.enumerated() {
+                json.array {
+                    json.decimal(nil, index == 0 ? nil : Int128(minimum[index]), digits: digits)
+                    json.decimal(nil, end.map { Int128($0) }, digits: digits)
+                }
+            }
+        }
+        let rungs = aggregates.rules.ladders.first?.source.rungs ?? []
+        json.array("cells") {
+            for (band, row) in cells.enumerated() {
+                for (column, cell) in row.enumerated() {
+                    json.object {
+                        json.number("recency", Int64(band))
+                        json.number("spend", Int64(column))
+                        json.number("customers", Int64(cell.customers))
+                        json.decimal("value", cell.value, digits: digits)
+                        json.string("main_rung", cell.rung.map { rungs[$0].name })
+                        json.string("where", condition(band, column == 0 ? nil : minimum[column], ends[column]))
+                    }
+                }
+            }
+        }
+    }
+
+    private func condition(_ band: Int, _ minimum: Int64?, _ end: Int64?) -> String {
+        let (first, last) = ValueGrid.recency[band]
+        var parts = ["recency >= \(first)"]
+        if let last { parts.append("recency <= \(last)") }
+        if let minimum { parts.append("spend_total >= \(JSONWriter.decimal(Int128(minimum), digits: digits))") }
+        if let end { parts.append("spend_total < \(JSONWriter.decimal(Int128(end), digits: digits))") }
+        return parts.joined(separator: " && ")
+    }
+
+    private func writeFunnel(to json: JSONWriter) {
+        var steps = [
+            ("seen", aggregates.customers, "orders_total >= 0"), ("ordered", aggregates.ordered, "orders_total >= 1"),
+            ("ordered_again", aggregates.orderedAgain, "orders_total >= 2"),
+        ]
+        if let top = HistoryQueries.topRung(aggregates), let rung = aggregates.ladders.first?.first {
+            steps.append(("best", rung.customers, RuleExpression.isOn(top.ladder, top.rung)))
+        }
+        for (step, customers, condition) in steps {
+            json.object {
+                json.string("step", step)
+                json.number("customers", Int64(customers))
+                json.string("where", condition)
+            }
+        }
+    }
+}

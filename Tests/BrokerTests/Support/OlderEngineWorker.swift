@@ -1,0 +1,67 @@
+// Simulates an rfmd with an older engine. It runs the current worker on real ports, with the previous engine number in
+// its rules version.
+import Codec
+import Engine
+import Foundation
+import KafkaTransport
+import Model
+import SnapshotStore
+import TestSupport
+import Worker
+
+final class OlderEngineWorker {
+    private let worker: Worker
+
+    private final class NoOpPorts: Housekeeper, WorkerObserver {
+        func cleanUp(
+            group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
+        ) {}
+
+        func observe(_ event: WorkerEvent, worker: Int) {}
+    }
+
+    /// Replaces the stopped daemon `instance` and uses the same rules.
+    init(_ scene: Scene, instance: String = "a") throws {
+        let stored = try scene.read(scene.outputs.versions, partitions: 1).last?.value
+        guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else {
+            throw UnmetExpectation("no stored rules version")
+        }
+        version.engineNumber = Engine.number - 1
+        var client = ClientOptions(
+            bootstrap: scene.cluster.bootstrap, group: scene.group, instance: instance,
+            properties: Scene.Options().properties.map { ($0.0, $0.1) })
+        client.largestRecord = 1 << 20
+        let (options, topics) = (client, version.mappings.map(\.topic))
+        let clock = TrustedClock()
+        worker = Worker(
+            WorkerOptions(
+                number: 0, group: scene.group, partitions: scene.partitions, topics: scene.outputs, format: .structured,
+                source: "/rfmd/other", version: version, emitFrom: .min, snapshotEvery: 1_000, snapshotsKept: 2,
+                rebuilds: false),
+            WorkerPorts(
+                source: { () throws(TransportFailure) in
+                    try GroupConsumer(
+                        options, worker: 0, topics: topics, prefetch: PrefetchLimits(partitions: 2),
+                        now: { clock.now() })
+                },
+                sink: { () throws(TransportFailure) in
+                    try TransactionalProducer(options, worker: 0, messageBytes: 2 << 20)
+                }, reader: { () throws(TransportFailure) in try PartitionReader(options, name: "other-reader") },
+                executors: ThreadExecutorFactory(),
+                storage: try FileSnapshotStorage(folder: scene.folder.url.path, instance: instance),
+                housekeeper: NoOpPorts(),
+                clock: clock, randomID: { Digest(high: 1, low: 1) }, observer: NoOpPorts()))
+        worker.start()
+    }
+
+    /// Stops the worker cleanly, so that it leaves a snapshot of everything it has read.
+    func stop() throws {
+        worker.requestStop()
+        try wait(for: "the older engine to stop") { worker.ending != nil }
+        guard case .stopped? = worker.ending else {
+            throw UnmetExpectation("expected a clean stop, got \(worker.ending as Any)")
+        }
+    }
+
+    var isRunning: Bool { worker.status.phase == .running }
+}

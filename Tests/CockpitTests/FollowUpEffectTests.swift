@@ -1,0 +1,73 @@
+// Tests how many customers ordered within 14 days, among those who were followed up and those who were not.
+import Codec
+import Engine
+import FoundationEssentials
+import History
+import Model
+import Rules
+import TestSupport
+import Testing
+
+@testable import Cockpit
+
+@Suite struct FollowUpEffectTests {
+    private static let day = CivilTime.millisecondsPerDay
+    private static let now: Int64 = 1_772_000_000_000
+
+    private static func order(_ customer: String, daysAgo: Int64, _ engine: Engine) {
+        let at = now - daysAgo * day
+        let id = "\(customer)-\(daysAgo)"
+        Array(customer.utf8).withUnsafeBytes { customer in
+            Array(id.utf8).withUnsafeBytes { id in
+                let input = EngineInput(
+                    kind: .purchase, customer: customer, event: id, order: id, occurredAt: at, amount: 1_000)
+                #expect(engine.apply(input, at: at) == .accepted)
+            }
+        }
+    }
+
+    /// Thirty customers got a warning 40 days ago, and the first 20 were marked as done a day later. Of those 20, eight
+    /// order in time, one orders on the last day, and two order too late.
+    @Test func ordersWithinTwoWeeksCount() throws {
+        let folder = try TemporaryFolder()
+        let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
+        let followUpStore = try FollowUpStore(folder.url("ticks.db").path)
+        let version = Version(
+            engineNumber: Engine.number, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
+            halfLives: [7 * FollowUpEffectTests.day, 28 * FollowUpEffectTests.day], zone: .utc, clockMode: .event,
+            maxFuture: 600_000, money: MoneyRules(currency: "CNY", exponent: 2), mappings: [.native(topic: "shop")])
+        let engine = Engine(rules: try version.ruleset(), key: 1)
+        let warnedAt = FollowUpEffectTests.now - 40 * FollowUpEffectTests.day
+        var warnings = HistoryBatch()
+        for number in 0..<30 {
+            let customer = "c\(number)"
+            warnings.changes.append(
+                Change(
+                    at: warnedAt, day: warnedAt / FollowUpEffectTests.day, customer: Array(customer.utf8),
+                    kind: .raised,
+                    subject: "overdue", from: nil, to: nil, cause: .deadline, version: "v1"))
+            if number < 20 {
+                let mark = FollowUpMark(
+                    reason: "overdue", episode: warnedAt, by: "mei", at: warnedAt + FollowUpEffectTests.day)
+                try followUpStore.add(mark, of: Array(customer.utf8))
+            }
+        }
+        warnings.offsets = [HistoryBatch.Partition("t", 0): 30]
+        try history.write(warnings)
+        let orders: [(ago: Int64, customers: ClosedRange<Int>)] = [
+            (60, 0...29), (30, 0...7), (25, 8...8), (24, 9...10), (20, 20...22),
+        ]
+        for (ago, customers) in orders {
+            for number in customers { FollowUpEffectTests.order("c\(number)", daysAgo: ago, engine) }
+        }
+
+        let shards = FollowedShards()
+        shards.start([StaticShard(engine, version)])
+        let effect = try #require(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now))
+        #expect(effect.done == .init(customers: 20, ordered: 9))
+        #expect(effect.others == .init(customers: 10, ordered: 0))
+        // With too few marks there is no result.
+        try followUpStore.remove(reason: "overdue", episode: warnedAt, of: Array("c0".utf8))
+        #expect(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now) == nil)
+    }
+}

@@ -1,0 +1,56 @@
+// Tests the cockpit's user store: signing in, persistence and lockouts.
+import Foundation
+import TestSupport
+import Testing
+
+@testable import Cockpit
+
+@Suite struct UserStoreTests {
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func users() throws -> UserStore { try UserStore(folder.url("people").path) }
+
+    @Test func theCorrectPasswordSignsIn() throws {
+        let users = try users()
+        #expect(users.isEmpty)
+        try users.set("小梅", password: "geheim geheim", canEdit: true)
+        try users.set("bo", password: "nur schauen", canEdit: false)
+        #expect(users.signIn("小梅", password: "geheim geheim") == .success(Principal(name: "小梅", canEdit: true)))
+        #expect(users.signIn("小梅", password: "geheim") == .invalidCredentials)
+        #expect(users.signIn("nobody", password: "geheim geheim") == .invalidCredentials)
+        // The users survive a restart, and the file contains no password.
+        let next = try self.users()
+        #expect(next.all.map(\.name) == ["bo", "小梅"])
+        #expect(next.signIn("bo", password: "nur schauen") == .success(Principal(name: "bo", canEdit: false)))
+        let text = try String(contentsOf: folder.url("people"), encoding: .utf8)
+        #expect(text.contains("$argon2id$") && !text.contains("geheim") && !text.contains("schauen"))
+        let permissions = try FileManager.default.attributesOfItem(atPath: folder.url("people").path)[.posixPermissions]
+        #expect(permissions as? Int == 0o600)
+        try next.remove("bo")
+        #expect(try self.users().all.count == 1)
+    }
+
+    @Test func aNameIsLockedOutAfterFiveFailures() throws {
+        let users = try users()
+        try users.set("mei", password: "12345678", canEdit: true)
+        for name in ["mei", "nobody"] {
+            for _ in 0..<5 { #expect(users.signIn(name, password: "falsch") == .invalidCredentials) }
+            guard case .lockedOut(let seconds) = users.signIn(name, password: "12345678") else {
+                Issue.record("\(name) was not locked out")
+                continue
+            }
+            #expect((55...60).contains(seconds))
+        }
+        // Setting a new password ends the lockout.
+        try users.set("mei", password: "87654321", canEdit: true)
+        #expect(users.signIn("mei", password: "87654321") != .invalidCredentials)
+    }
+
+    @Test(arguments: [("", "12345678"), ("a\tb", "12345678"), (" a", "12345678"), ("a", "1234567")])
+    func invalidNamesAndPasswordsAreRejected(name: String, password: String) throws {
+        #expect(throws: UserStore.Failure.self) { try users().set(name, password: password, canEdit: true) }
+        #expect(try users().isEmpty)
+    }
+}

@@ -1,0 +1,91 @@
+// Tests who can sign in to `rfmd cockpit`, and from where, while no broker is reachable.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct CockpitCommandTests {
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func configuration(listen: String) throws -> String {
+        try folder.write(
+            """
+            kafka: { bootstrap: "127.0.0.1:1" }
+            inputs: [{ topic: t }]
+            snapshots: { folder: \(folder.url("snapshots").path) }
+            cockpit: { listen: "\(listen)", socket: \(folder.url("socket").path), folder: \(folder.url("kept").path) }
+            """, to: "rfmd.yaml")
+    }
+
+    private func withCockpit(listen: String, _ body: (_ path: String, _ log: () -> String) throws -> Void) throws {
+        let path = try configuration(listen: listen)
+        let log = folder.url("log")
+        let child = try Child(Repository.binary(), ["cockpit", "--config", path], environment: [:], log: log)
+        defer {
+            child.signal(SIGKILL)
+            child.process.pollUntilExit()
+        }
+        try wait(for: "the socket", seconds: 20) {
+            try Command.run(Repository.binary(), ["cockpit", "link", "--config", path]).status == 0
+        }
+        try body(path) { (try? String(contentsOf: log, encoding: .utf8)) ?? "" }
+    }
+
+    private func user(_ path: String, _ arguments: String..., password: String = "") throws -> Command {
+        let file = try folder.write(password + "\n", to: "password")
+        let command = ([try Repository.binary(), "cockpit", "user"] + arguments + ["--config", path]).map { "'\($0)'" }
+        return try Command.run("sh", ["-c", "\(command.joined(separator: " ")) < '\(file)'"])
+    }
+
+    @Test func usersSignInWithTheirRoles() throws {
+        try withCockpit(listen: "127.0.0.1:0") { path, log in
+            let found = try #require(log().firstRange(of: #/http://127\.0\.0\.1:\d+/#))
+            let address = String(log()[found])
+            #expect(try WebResponse.fetch("\(address)/v1/session").body.contains("\"people\":false"))
+            #expect(try user(path, "mei", password: "short").status == 1)
+            #expect(try user(path, "mei", password: "a longer one").status == 0)
+            #expect(try user(path, "bo", "--look", password: "only looks").status == 0)
+            #expect(try user(path).outputText == "name  may\nbo    look\nmei   work\n")
+            #expect(try WebResponse.fetch("\(address)/v1/session").body.contains("\"people\":true"))
+            let script = """
+                import http.client, json, sys
+                def ask(method, path, body=None, cookie=""):
+                    connection = http.client.HTTPConnection(sys.argv[1], timeout=20)
+                    headers = {"Origin": "http://" + sys.argv[1], "Cookie": cookie}
+                    connection.request(method, path, body, headers)
+                    answer = connection.getresponse()
+                    return answer.status, (answer.getheader("Set-Cookie") or "").split(";")[0], answer.read().decode()
+                def enter(name, password):
+                    return ask("POST", "/v1/session", json.dumps({"name": name, "password": password}))
+                print(enter("mei", "wrong")[0], enter("nobody", "a longer one")[0])
+                status, cookie, _ = enter("bo", "only looks")
+                print(status, json.loads(ask("GET", "/v1/session", cookie=cookie)[2])["may"])
+                print(ask("GET", "/v1/customers.csv", cookie=cookie)[0], ask("POST", "/v1/follow-up/a", "{}", cookie)[0])
+                print(ask("POST", "/v1/session/end", "", cookie)[0], ask("GET", "/v1/session", cookie=cookie)[0])
+                print([enter("bo", "wrong")[0] for _ in range(6)], enter("bo", "only looks")[0])
+                """
+            let host = String(address.dropFirst("http://".count))
+            let run = try Command.run("python3", ["-c", script, host])
+            #expect(
+                run.outputText == """
+                    401 401
+                    204 ['look']
+                    403 403
+                    204 401
+                    [401, 401, 401, 401, 401, 429] 429
+
+                    """, "\(run.errorText)")
+            #expect(try user(path, "bo", "--remove").status == 0)
+            #expect(try user(path, "bo", "--remove").errorText.contains("there is no user called 'bo'"))
+        }
+    }
+
+    /// Without users, the cockpit does not even open its port on an address other than loopback.
+    @Test func publicAddressRequiresAtLeastOneUser() throws {
+        try withCockpit(listen: "0.0.0.0:0") { _, log in
+            #expect(log().contains("code=cockpit_no_users"))
+            #expect(!log().contains("code=cockpit_listening"))
+        }
+    }
+}

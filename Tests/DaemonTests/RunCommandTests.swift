@@ -1,0 +1,226 @@
+// Tests `rfmd run` and `rfmd demo` at start-up: their output while no broker responds, and how quickly they stop.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct RunCommandTests {
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    /// A running `rfmd` process and its log file.
+    private struct RunningProcess {
+        let child: Child
+        let log: URL
+
+        func output() throws -> String { try String(contentsOf: log, encoding: .utf8) }
+
+        func await(_ text: String) throws {
+            try wait(for: "'\(text)'", seconds: 20, context: "\((try? output()) ?? "")") {
+                if !child.process.isRunning { throw UnmetExpectation("the process exited: \(try output())") }
+                return try output().contains(text)
+            }
+        }
+
+        func stop(by signal: Int32 = SIGTERM) -> (status: Int32, seconds: Double) {
+            let signalledAt = Date()
+            child.signal(signal)
+            child.process.pollUntilExit()
+            return (child.process.terminationStatus, Date().timeIntervalSince(signalledAt))
+        }
+    }
+
+    private func start(_ arguments: [String], of program: String? = nil, environment: [String: String] = [:]) throws
+        -> RunningProcess
+    {
+        let log = folder.url("log")
+        return RunningProcess(
+            child: try Child(try program ?? Repository.binary(), arguments, environment: environment, log: log),
+            log: log)
+    }
+
+    /// Starts `rfmd`, waits until its output contains `text`, and stops it.
+    private func runAndStop(_ arguments: [String], after text: String, by signal: Int32 = SIGTERM) throws -> (
+        output: String, status: Int32, seconds: Double
+    ) {
+        let running = try start(arguments)
+        try running.await(text)
+        let (status, seconds) = running.stop(by: signal)
+        return (try running.output(), status, seconds)
+    }
+
+    private func configuration(_ bootstrap: String) throws -> String {
+        try folder.write(
+            """
+            kafka: { bootstrap: "\(bootstrap)" }
+            inputs: [{ topic: t }]
+            snapshots: { folder: \(folder.url("snapshots").path) }
+            cockpit: { listen: "127.0.0.1:0", socket: \(folder.url("socket").path) }
+
+            """, to: "rfmd.yaml")
+    }
+
+    /// Nothing listens on port 1.
+    @Test func refusedConnectionIsLoggedAndStopIsImmediate() throws {
+        let startedAt = Date()
+        let run = try runAndStop(
+            ["run", "--config", try configuration("127.0.0.1:1")], after: "code=brokers_unreachable")
+        #expect(Date().timeIntervalSince(startedAt) - run.seconds < 5)
+        #expect(run.status == 0 && run.seconds < 1.5, "\(run)")
+        #expect(run.output.contains("Connection refused"))
+        #expect(run.output.contains("code=stopping_before_start") && run.output.contains("code=stopped\n"))
+    }
+
+    /// systemd's watchdog sends SIGABRT from outside, so no faulting instruction raises the signal again after the
+    /// handler returns.
+    @Test func externalAbortSignalTerminatesTheDaemon() throws {
+        let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
+        try running.await("code=brokers_unreachable")
+        running.child.signal(SIGABRT)
+        try wait(for: "the process to exit", seconds: 10) { !running.child.process.isRunning }
+        #expect(running.child.process.terminationReason == .uncaughtSignal)
+        #expect(running.child.process.terminationStatus == SIGABRT)
+        #expect(try running.output().contains("crashed because of a bug"))
+    }
+
+    /// When a terminal closes, the kernel sends SIGHUP to the process that was started in it.
+    @Test func closingTheTerminalStopsTheDaemon() throws {
+        let path = try configuration("127.0.0.1:1")
+        let log = folder.url("in-terminal")
+        try Data().write(to: log)
+        let process = folder.url("pid")
+        let command =
+            "printf $$ > '\(process.path)'; exec '\(try Repository.binary())' run --config '\(path)' 2>> '\(log.path)'"
+        let terminal = try start(
+            ["-c", "import pty, sys; pty.spawn(['/bin/sh', '-c', sys.argv[1]])", command], of: "/usr/bin/python3")
+        let inside = RunningProcess(child: terminal.child, log: log)
+        try inside.await("code=brokers_unreachable")
+        try expectResponse(toReloadOf: try String(contentsOf: process, encoding: .utf8))
+        terminal.child.signal(SIGKILL)
+        try wait(for: "the process to exit", seconds: 20) { try inside.output().contains("code=stopped\n") }
+    }
+
+    /// Outside a terminal, SIGHUP requests a configuration reload, and `rfmd reload` receives the result.
+    @Test func hangupDoesNotStopAService() throws {
+        let path = try configuration("127.0.0.1:1")
+        let service = try start(["run", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
+        try service.await("code=brokers_unreachable")
+        service.child.signal(SIGHUP)
+        try service.await("code=config_rejected")
+        try expectResponse(toReloadOf: String(service.child.pid))
+        #expect(service.stop().status == 0)
+        let cockpit = try start(["cockpit", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
+        try cockpit.await("code=cockpit_listening")
+        cockpit.child.signal(SIGHUP)
+        try cockpit.await("code=cockpit_reload_unsupported")
+        #expect(
+            try Command.run(try Repository.binary(), ["reload", String(cockpit.child.pid)]).errorText.contains(
+                "restart it"))
+        #expect(cockpit.stop().status == 0)
+    }
+
+    /// The reload signal would terminate many other programs.
+    @Test func reloadDoesNotSignalOtherPrograms() throws {
+        let other = try start(["60"], of: "/bin/sleep")
+        let reload = try Command.run(try Repository.binary(), ["reload", String(other.child.pid)])
+        #expect(reload.status == 1 && reload.errorText.contains("is not rfmd"), "\(reload)")
+        #expect(other.child.process.isRunning)
+        #expect(try Command.run(try Repository.binary(), ["reload", "rfmd"]).status == 64)
+    }
+
+    /// Some tools send such a signal to every daemon, for example to make it reopen its log. Without a handler, each of
+    /// them terminates the process.
+    @Test func unusedSignalsAreIgnored() throws {
+        let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
+        try running.await("code=brokers_unreachable")
+        for number in [SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGPWR, SIGSTKFLT, 34, 64] {
+            running.child.signal(number)
+        }
+        let (status, _) = running.stop()
+        #expect(running.child.process.terminationReason == .exit && status == 0)
+        #expect(try running.output().contains("code=stopped\n"))
+    }
+
+    /// `nohup` ignores SIGHUP before it starts the program.
+    @Test func hangupUnderNohupDoesNotStopTheDaemon() throws {
+        let running = try start(
+            ["-c", "trap '' HUP; exec '\(try Repository.binary())' run --config \(try configuration("127.0.0.1:1"))"],
+            of: "/bin/sh")
+        try running.await("code=brokers_unreachable")
+        running.child.signal(SIGHUP)
+        // rfmd checks for signals ten times a second.
+        usleep(500_000)
+        #expect(running.child.process.isRunning)
+        try expectResponse(toReloadOf: String(running.child.pid))
+        #expect(running.stop().status == 0)
+    }
+
+    private func expectResponse(toReloadOf process: String) throws {
+        let reload = try Command.run(try Repository.binary(), ["reload", process])
+        #expect(reload.status == 1 && reload.errorText.contains("rfmd is still starting"), "\(reload)")
+    }
+
+    /// Setting librdkafka's `debug` property makes its debug output appear in the log.
+    @Test func librdkafkasDebugLinesAreShown() throws {
+        let path = try folder.write(
+            """
+            kafka: { bootstrap: "127.0.0.1:1", properties: { debug: broker } }
+            inputs: [{ topic: t }]
+            snapshots: { folder: \(folder.url("snapshots").path) }
+            """, to: "debug.yaml")
+        let run = try runAndStop(["run", "--config", path], after: "facility=CONNECT")
+        #expect(run.status == 0 && run.output.contains("INFO librdkafka code=librdkafka facility="))
+    }
+
+    /// The port accepts connections but never responds.
+    @Test func unresponsiveBrokerDoesNotDelayAStop() throws {
+        let listener = try Listener()
+        let run = try runAndStop(
+            ["run", "--config", try configuration("127.0.0.1:\(listener.port)")], after: "code=starting")
+        #expect(run.status == 0 && run.seconds < 1.5, "\(run)")
+        #expect(run.output.contains("code=stopped\n"))
+    }
+
+    /// Stops the demo both before rfmd has joined its group and while it is processing records.
+    @Test(arguments: ["once rfmd has joined", "(caused by an event)"])
+    func demoStopsPromptlyAtAnyStage(text: String) throws {
+        let demo = try runAndStop(["demo", "--duration", "60s"], after: text)
+        #expect(demo.status == 0 && demo.seconds < 4, "\(demo)")
+        #expect(demo.output.contains("stopping on request") && demo.output.contains("\nlag  "))
+    }
+
+    @Test func demoExplainsItsRejectedRecords() throws {
+        let demo = try Command.run(try Repository.binary(), ["demo", "--duration", "2s"])
+        #expect(demo.status == 0, "\(demo.errorText)")
+        let line = try #require(demo.outputText.split(separator: "\n").first { $0.hasPrefix("rejected") })
+        #expect(
+            line.contains("sent on purpose, now in the dead-letter topic:") && line.contains("negative_amount"),
+            "\(line)")
+        #expect(demo.outputText.contains("for 2 s, once rfmd has joined its group"))
+    }
+}
+
+/// Listens on a loopback port and never calls `accept`.
+private final class Listener {
+    private let descriptor: Int32
+    let port: UInt16
+
+    init() throws {
+        descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_addr.s_addr = inet_addr("127.0.0.1")
+        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
+        let descriptor = descriptor
+        let isListening = withUnsafeMutablePointer(to: &address) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                bind(descriptor, $0, length) == 0 && listen(descriptor, 8) == 0
+                    && getsockname(descriptor, $0, &length) == 0
+            }
+        }
+        try #require(isListening)
+        port = UInt16(bigEndian: address.sin_port)
+    }
+
+    deinit { close(descriptor) }
+}

@@ -1,0 +1,37 @@
+// Tests how stored dead letters are parsed, and how rfmd's headers are told apart from those of the original record.
+import Model
+import Testing
+import Worker
+
+@testable import Daemon
+
+@Suite struct StoredDeadLetterTests {
+    private func deadLetter(_ headers: [(String, String)]) -> StoredDeadLetter? {
+        let raw = RawRecord(offset: 7, timestamp: 1, key: nil, value: nil, message: nil)
+        let record = CopiedRecord(
+            raw,
+            headers: headers.map { RecordHeader(name: DeadLetter.headerPrefix + $0.0, value: Array($0.1.utf8)) })
+        return StoredDeadLetter(record, at: DeadLetterID(partition: 0, offset: 7), isReplayed: false)
+    }
+
+    private static let rfmdHeaders = [
+        ("topic", "shop.events"), ("partition", "3"), ("offset", "17"), ("timestamp", "5"), ("reason", "not_json"),
+    ]
+
+    /// This happens when somebody copies a dead letter back to the input with all of its headers.
+    @Test func headersOfTheOriginalRecordAreIgnored() throws {
+        let copied = [("topic", "old"), ("offset", "1"), ("reason", "limit_bytes"), ("truncated", "true")]
+        let deadLetter = try #require(self.deadLetter(copied + StoredDeadLetterTests.rfmdHeaders))
+        #expect(!deadLetter.isTruncated)
+        #expect(deadLetter.reason == "not_json" && deadLetter.source.topic == "shop.events" && deadLetter.offset == 17)
+        #expect(
+            try #require(self.deadLetter(copied + StoredDeadLetterTests.rfmdHeaders + [("truncated", "true")]))
+                .isTruncated)
+    }
+
+    /// Any client can write to the dead-letter topic, so rfmd must not try to fetch a record at an invalid offset.
+    @Test(arguments: ["-1", "9223372036854775807", "9223372036854775808", "x"])
+    func deadLetterWithInvalidOffsetIsIgnored(offset: String) {
+        #expect(deadLetter([("topic", "t"), ("partition", "0"), ("offset", offset), ("reason", "not_json")]) == nil)
+    }
+}

@@ -1,0 +1,59 @@
+// Scripted simulations of intake scenarios that a random seed is unlikely to produce.
+import Testing
+import Worker
+
+@testable import Simulator
+
+@Suite struct IntakeScenarioTests {
+    /// Runs one process after another, each for 8 simulated seconds without faults. Returns how their workers and
+    /// intakes ended.
+    private static func endings(of starts: [(rebuilds: Bool, before: (World) -> Void)]) -> [WorkerEnding] {
+        var options = Options(seed: 1)
+        (options.topics, options.shards, options.workers) = ([World.outputs.events], 1, 1)
+        (options.slowness, options.latency, options.variesInputs) = (1, 2, false)
+        let world = World(options, mutation: nil, show: nil)
+        defer { world.dispose() }
+        var all: [WorkerEnding] = []
+        for (number, start) in starts.enumerated() {
+            start.before(world)
+            var hasEnded = false
+            world.onEnd = { _, endings in
+                all += endings
+                hasEnded = true
+            }
+            let process = SimulatedProcess(
+                world, name: "p#\(number)", instance: "p", version: 0, rebuilds: start.rebuilds, skew: 0)
+            process.start()
+            world.scheduler.after(8_000) { process.requestStop() }
+            let until = world.scheduler.now + 60_000
+            while !hasEnded && world.scheduler.now < until && world.scheduler.step() {}
+        }
+        return all
+    }
+
+    /// Sets up a source with three records and deletes them all, although the intake has only read the first.
+    private static func loseRecords(_ world: World) {
+        let source = world.sourcePartitions[0]
+        let (arena, now) = (world.cluster.arena, world.scheduler.now)
+        for _ in 0..<3 { world.cluster.log(source).append(LogEntry(timestamp: now, key: nil, value: nil)) }
+        world.cluster.log(source).delete(before: 3)
+        let key = arena.store(Array("positions/\(source.topic)".utf8))
+        let value = arena.store(Array("1".utf8))
+        world.cluster.log(World.intakeStatePartition).append(LogEntry(timestamp: now, key: key, value: value))
+    }
+
+    private static func isRefused(_ ending: WorkerEnding) -> Bool {
+        if case .refused(let text) = ending { text.contains("before the intake had read them") } else { false }
+    }
+
+    @Test func intakeRefusesToStartAfterALoss() {
+        let endings = Self.endings(of: [(false, Self.loseRecords)])
+        #expect(endings.count == 2 && endings.contains(where: Self.isRefused), "\(endings)")
+    }
+
+    /// The second start omits --rebuild, as the manual instructs, and no new records have arrived by then.
+    @Test func acceptedLossStaysAcceptedAfterARestart() {
+        let endings = Self.endings(of: [(true, Self.loseRecords), (false, { _ in })])
+        #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")
+    }
+}

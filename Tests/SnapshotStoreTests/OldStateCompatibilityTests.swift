@@ -1,0 +1,214 @@
+// Tests that the exact state written by earlier versions of rfmd (the fixtures in Left/) can be recovered and updated.
+import Codec
+import Engine
+import Foundation
+import Model
+import Rules
+import TestSupport
+import Testing
+
+@testable import SnapshotStore
+@testable import Worker
+
+@Suite struct OldStateCompatibilityTests {
+    @Test(arguments: ["engine-6", "engine-7", "engine-7-orders"]) func rulesVersionsKeepTheirDigests(folder: String)
+        throws
+    {
+        let fixture = try StateFixture(folder)
+        let versions = try fixture.versions()
+        #expect(versions.count == 2)
+        for (digest, bytes) in versions {
+            #expect(Digest(of: bytes) == digest)
+            let version = try #require(bytes.withUnsafeBytes { Version(encoded: $0) })
+            #expect(version.encoded == bytes && folder.hasPrefix("engine-\(version.engineNumber)"))
+            _ = try version.ruleset()
+        }
+    }
+
+    /// Returns a customer's order count, total spend in minor units, and tier.
+    private static func customer(_ id: String, of engine: Engine) throws -> String {
+        let ordinal = try #require(
+            (0..<engine.customerCount).first { ordinal in
+                CustomerReader(engine).withCustomer(ordinal) { String(decoding: $0.id, as: UTF8.self) == id }
+            })
+        return CustomerReader(engine).withCustomer(ordinal) { "\($0.ordersTotal) \($0.spendTotal) \($0.rungs[0])" }
+    }
+
+    @Test(arguments: [6, 7]) func oldStateIsRecoveredAndAcceptsEvents(engine number: Int) throws {
+        let fixture = try StateFixture("engine-\(number)")
+        let shard = try fixture.recover()
+        let engine = shard.engine
+        #expect(engine.clock == CivilTime.parse("2025-09-01T10:00:00Z"))
+        func customer(_ id: String) throws -> String { try OldStateCompatibilityTests.customer(id, of: engine) }
+        #expect(engine.customerCount == 9)
+        let before = [
+            "ann": "3 6000 potential", "ben": "2 8660 potential", "cleo": "0 0 potential", "dan": "1 2100 potential",
+            "eve": "1 1500 lost", "fay": "2 2400 potential", "gus": "24 12000 potential", "hal": "0 0 potential",
+            "a customer with a longer id": "1 9900000 potential",
+        ]
+        for (id, state) in before { #expect(try customer(id) == state, "\(id)") }
+
+        var line = 0
+        func apply(_ event: String) -> Disposition {
+            line += 1
+            let text = event.replacing(
+                "{", with: "{\"event_id\":\"new\(line)\",\"occurred_at\":\"2025-09-02T10:00:00Z\",")
+            return Array(text.utf8).withUnsafeBytes {
+                shard.applier.applyStandalone(
+                    $0, .init(input: 1, key: nil, timestamp: nil, wallTime: .max / 2), isKeyed: false)
+            }
+        }
+        func purchase(_ customer: String, _ order: String) -> Disposition {
+            apply(
+                "{\"type\":\"purchase\",\"customer_id\":\"\(customer)\",\"order_id\":\"\(order)\",\"amount\":\"50.00\"}"
+            )
+        }
+        // Pending refunds are deducted when their orders arrive.
+        #expect(purchase("cleo", "c1") == .accepted && purchase("cleo", "c2") == .accepted)
+        #expect(try customer("cleo") == "1 1000 potential")
+        // The old orders are still deduplicated by id.
+        #expect(purchase("gus", "g7") == .duplicate && purchase("ben", "b1") == .duplicate)
+        let refund = "{\"type\":\"refund\",\"customer_id\":\"gus\",\"order_id\":\"g7\"}"
+        #expect(apply(refund) == .accepted)
+        #expect(try customer("gus") == "23 11500 potential")
+    }
+
+    /// The old state does not record the amount of each refund. An order update therefore cannot raise an order above
+    /// its stored amount, unless the update carries a `returned` amount.
+    @Test(arguments: [6, 7]) func orderUpdatesApplyToOldOrders(engine number: Int) throws {
+        let shard = try StateFixture("engine-\(number)").recover()
+        var version = shard.applier.version
+        let native = Mapping.native(topic: version.mappings[1].topic)
+        (version.mappings[1].kinds, version.mappings[1].fields) = (native.kinds, native.fields)
+        let applier = RecordApplier(engine: shard.engine, version: version)
+        func order(_ customer: String, _ order: String, _ extraFields: String) throws -> String {
+            let text =
+                "{\"type\":\"order\",\"event_id\":\"n\",\"customer_id\":\"\(customer)\",\"order_id\":\"\(order)\",\"status\":\"counts\","
+                + "\"occurred_at\":\"2025-08-20T10:00:00Z\",\(extraFields)}"
+            let disposition = Array(text.utf8).withUnsafeBytes {
+                applier.applyStandalone(
+                    $0, .init(input: 1, key: nil, timestamp: nil, wallTime: .max / 2), isKeyed: false)
+            }
+            #expect(disposition == .accepted, "\(text)")
+            return try OldStateCompatibilityTests.customer(customer, of: shard.engine)
+        }
+        // The first order has 70 EUR left and the second is for 10 EUR, at a rate of 1.10 USD. Engine 6 stored only the
+        // converted amounts.
+        let expected = number == 6 ? "2 8660 potential" : "2 8800 potential"
+        #expect(try order("ben", "b1", "\"amount\":\"100.00\",\"currency\":\"EUR\"") == expected)
+        #expect(
+            try order("ben", "b1", "\"amount\":\"100.00\",\"currency\":\"EUR\",\"returned\":\"20.00\"")
+                == "2 9900 potential")
+        // These two orders have pending refunds: one of 40, and one for the full amount.
+        #expect(try order("cleo", "c1", "\"amount\":\"90.00\"") == "1 5000 potential")
+        #expect(try order("cleo", "c2", "\"amount\":\"90.00\"") == "1 5000 potential")
+        #expect(try order("cleo", "c2", "\"amount\":\"90.00\",\"returned\":0") == "2 14000 potential")
+    }
+
+    /// The fixture has an order of 50, with 15 refunded in an order update and another 5 since, and a second order of
+    /// 9.
+    @Test func storedOrderUpdatesAreRecovered() throws {
+        let shard = try StateFixture("engine-7-orders").recover()
+        #expect(try OldStateCompatibilityTests.customer("ida", of: shard.engine) == "2 3900 potential")
+        func apply(_ event: String) -> Disposition {
+            let text = "{\"customer_id\":\"ida\",\"order_id\":\"i1\",\"occurred_at\":\"2025-08-10T10:00:00Z\",\(event)}"
+            return Array(text.utf8).withUnsafeBytes {
+                shard.applier.applyStandalone(
+                    $0, .init(input: 1, key: nil, timestamp: nil, wallTime: .max / 2), isKeyed: false)
+            }
+        }
+        let older =
+            "\"type\":\"order\",\"event_id\":\"n1\",\"status\":\"counts\",\"amount\":\"70.00\",\"updated_at\":\"2025-08-14T12:00:00Z\""
+        #expect(apply(older) == .duplicate)
+        #expect(apply("\"type\":\"refund\",\"event_id\":\"r6\",\"amount\":\"5.00\"") == .duplicate)
+        #expect(apply(older.replacing("08-14", with: "09-01")) == .accepted)
+        #expect(try OldStateCompatibilityTests.customer("ida", of: shard.engine) == "2 5900 potential")
+    }
+
+    /// Batches committed after the newest snapshot can only be replayed by the engine that wrote them.
+    @Test func batchesOfAnOlderEngineAreNotReplayed() throws {
+        let fixture = try StateFixture("engine-6", snapshots: 1)
+        guard Engine.number != 6 else { return }
+        do {
+            _ = try fixture.recover()
+            Issue.record("recovery succeeded, but should have been refused")
+        } catch WorkerFailure.refused(let text) {
+            #expect(text.contains("engine 6"), "\(text)")
+        }
+    }
+}
+
+/// Serves the records and snapshots of one fixture folder in Left/.
+private final class StateFixture: LogReader {
+    private struct Line: Decodable {
+        var topic: String
+        var offset: Int64
+        var key: String?
+        var value: String?
+        var bytes: Data?
+    }
+
+    private let lines: [Line]
+    private let storage: FileSnapshotStorage
+    private let folder = try? TestFolder()
+
+    /// Loads a fixture with only its oldest `snapshots` snapshots, as if the others had never been written.
+    init(_ name: String, snapshots: Int = .max) throws {
+        let fixture = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/\(name)")
+        let text = try String(contentsOf: fixture.appending(path: "records.ndjson"), encoding: .utf8)
+        lines = try text.split(separator: "\n").map { try JSONDecoder().decode(Line.self, from: Data($0.utf8)) }
+        let path = try #require(folder).path
+        let names = try FileManager.default.contentsOfDirectory(atPath: fixture.appending(path: "snapshots").path())
+            .sorted()
+        for name in names.prefix(snapshots) {
+            try FileManager.default.copyItem(
+                atPath: fixture.appending(path: "snapshots/\(name)").path(), toPath: "\(path)/\(name)")
+        }
+        storage = try FileSnapshotStorage(folder: path, instance: "one")
+    }
+
+    func versions() throws -> [Digest: [UInt8]] {
+        let records = lines.filter { $0.topic == "rfm.versions" }.compactMap { $0.bytes.map { [UInt8]($0) } }
+        return Dictionary(uniqueKeysWithValues: records.map { (Digest(of: $0), $0) })
+    }
+
+    /// Recovers the shard. The configured rules are the fixture's last rules version, as this build would read them
+    /// from a configuration.
+    func recover() throws -> Shard {
+        let history = try JournalHistory.read(TopicPartition(topic: "rfm.journal", partition: 0), of: "rfmd", self) {}
+        let versions = try versions()
+        let last = try #require(history.last?.record)
+        var version = try #require(versions[last.version]?.withUnsafeBytes { Version(encoded: $0) })
+        (version.engineNumber, version.programLimits) = (Engine.number, Version.builtInLimits)
+        let cache = VersionCache(source: "/rfmd/test")
+        cache.stored = versions
+        try cache.setConfigured(version)
+        var recovery = RecoveryTests.recovery(version, storage, self, history, cache)
+        let recovered = try recovery.recover()
+        #expect(recovered.point == .snapshot(batch: last.batch))
+        return recovered.shard
+    }
+
+    func range(of partition: TopicPartition) -> (first: Int64, end: Int64) {
+        (0, (lines.last { $0.topic == partition.topic }?.offset ?? -1) + 1)
+    }
+
+    func openTransactions(in partitions: [TopicPartition]) -> [TopicPartition] { [] }
+
+    func read(
+        _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
+        body: (RawRecord) throws(TransportFailure) -> Void
+    ) throws(TransportFailure) {
+        for line in lines where line.topic == partition.topic {
+            var failure: TransportFailure?
+            [UInt8](line.bytes ?? Data()).withUnsafeBytes { value in
+                do throws(TransportFailure) {
+                    try body(RawRecord(offset: line.offset, timestamp: nil, key: nil, value: value, message: nil))
+                } catch { failure = error }
+            }
+            if let failure { throw failure }
+        }
+    }
+
+    func close() {}
+}

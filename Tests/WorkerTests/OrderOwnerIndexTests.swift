@@ -1,0 +1,56 @@
+// Tests the index from orders to their customers. Each source has its own entries, which are kept for as long as the
+// order is.
+import Testing
+
+@testable import Worker
+
+@Suite struct OrderOwnerIndexTests {
+    private static let day: Int64 = 86_400_000
+
+    private func owner(_ index: OrderOwnerIndex, _ order: String, _ shop: String) -> String? {
+        Array(order.utf8).withUnsafeBytes { index.owner(of: $0, source: shop) }.map {
+            String(decoding: $0, as: UTF8.self)
+        }
+    }
+
+    private func remember(_ index: OrderOwnerIndex, _ customer: String, _ order: String, _ shop: String) {
+        Array(customer.utf8).withUnsafeBytes { customer in
+            Array(order.utf8).withUnsafeBytes { index.remember(owner: customer, of: $0, source: shop) }
+        }
+    }
+
+    @Test func firstCustomerKeepsTheOrder() {
+        let index = OrderOwnerIndex()
+        remember(index, "ann@example.com", "1001", "north")
+        remember(index, "4711", "1001", "north")
+        remember(index, "bob", "1001", "south")
+        #expect(owner(index, "1001", "north") == "ann@example.com")
+        #expect(owner(index, "1001", "south") == "bob")
+        #expect(owner(index, "1002", "north") == nil)
+        #expect(index.takePendingRecords().count == 2)
+        #expect(index.takePendingRecords().isEmpty)
+    }
+
+    /// An anonymous sale at a till is attributed to the customer who claims it later.
+    @Test func namedCustomerReplacesAnAnonymousOwner() {
+        let index = OrderOwnerIndex()
+        for customer in ["-", "-", "ann", "-", "bob"] { remember(index, customer, "1001", "north") }
+        #expect(owner(index, "1001", "north") == "ann")
+        #expect(index.takePendingRecords().count == 2)
+    }
+
+    /// An expired order is removed from the index, and a tombstone is written for it.
+    @Test func expiredOrdersAreRemovedFromTheIndex() {
+        let index = OrderOwnerIndex()
+        let now = 500 * OrderOwnerIndexTests.day
+        let order = Array("1001".utf8)
+        index.load(Array("ann".utf8), of: order, source: "north", at: 99 * OrderOwnerIndexTests.day, now: now)
+        #expect(owner(index, "1001", "north") == nil)
+        #expect(index.takePendingRecords() == [.owner(source: "north", order: order, customer: nil)])
+        index.load(Array("ann".utf8), of: order, source: "north", at: 101 * OrderOwnerIndexTests.day, now: now)
+        #expect(owner(index, "1001", "north") == "ann")
+        index.load(nil, of: order, source: "north", at: now, now: now)
+        #expect(owner(index, "1001", "north") == nil)
+        #expect(index.takePendingRecords().isEmpty)
+    }
+}

@@ -1,0 +1,86 @@
+// Tests how recovery interprets the brokers' responses about topics.
+import Codec
+import Engine
+import Model
+import Rules
+import Synchronization
+import Testing
+
+@testable import Bench
+@testable import Worker
+
+@Suite struct RecoveryTopicTests {
+    /// A reader for a cluster whose only topic is `events`, with one event for each of these timestamps.
+    private final class Reader: LogReader {
+        static let timestamps = ["2026-02-04T00:00:00.000Z", "2026-02-05T00:00:00.000Z", "2026-02-03T00:00:00.000Z"]
+
+        func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
+            if partition.topic == "events" { return (0, 3) }
+            throw .missing("\(partition): Unknown partition")
+        }
+
+        func openTransactions(in partitions: [TopicPartition]) -> [TopicPartition] { [] }
+
+        func read(
+            _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
+            body: (RawRecord) throws(TransportFailure) -> Void
+        ) throws(TransportFailure) {
+            for offset in from..<end {
+                let event = ByteBuffer()
+                event.append(
+                    contentsOf: Array("{\"data\":{\"decided_at\":\"\(Reader.timestamps[Int(offset)])\"}}".utf8))
+                try body(RawRecord(offset: offset, timestamp: 0, key: nil, value: event.bytes, message: nil))
+            }
+        }
+
+        func close() {}
+    }
+
+    private final class EmptyStorage: SnapshotStorage {
+        func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
+            throw .io(file: "", reason: "nothing is kept")
+        }
+        func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) { ([], []) }
+        func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void) {}
+        func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64? { nil }
+        func saveDiagnostics(group: String, shard: Int32, batch: UInt64, bytes: [UInt8]) -> String { "" }
+    }
+
+    private final class ManualTime: Sendable {
+        let milliseconds = Atomic<Int64>(0)
+    }
+
+    /// An input that was removed from the configuration may have been deleted. That is a loss, which the operator may
+    /// accept, so recovery must not retry forever.
+    @Test func deletedFormerInputIsALoss() throws {
+        let now = ManualTime()
+        let context = RecoveryContext(
+            group: "g", topics: MemoryCluster.outputs, bounds: BatchBounds(), inputs: [MemoryCluster.input],
+            clock: TrustedClock(interval: { now.milliseconds.load(ordering: .relaxed) }), storage: EmptyStorage(),
+            executors: ThreadExecutorFactory(), observe: { _ in }, reader: Reader(),
+            versions: VersionCache(source: "s"),
+            progress: {},
+            pause: { _ = now.milliseconds.add(1_000, ordering: .relaxed) }, tick: {})
+        do throws(RecoveryError) {
+            _ = try context.range(of: TopicPartition(topic: "gone", partition: 0))
+            Issue.record("the request should have failed, because the topic does not exist")
+        } catch {
+            guard case .lost(let text) = error else {
+                Issue.record("\(error)")
+                return
+            }
+            #expect(text.contains("'gone'"))
+        }
+        // A missing input that is still configured is not a loss. The next session waits for it.
+        do throws(RecoveryError) {
+            _ = try context.range(of: TopicPartition(topic: MemoryCluster.input, partition: 0))
+        } catch { if case .lost = error { Issue.record("\(error)") } }
+    }
+
+    /// The result is the latest `decided_at` of all events, which need not be that of the last event.
+    @Test func latestDecisionTimeIsReadFromEvents() throws {
+        let latest = try SentEvents.latest(
+            in: [TopicPartition(topic: "events", partition: 0)], Reader(), progress: {})
+        #expect(latest == CivilTime.parse("2026-02-05T00:00:00.000Z"))
+    }
+}
