@@ -1,4 +1,7 @@
-# The commands of README.md. `make run` and `make test` install the Debian packages that are missing.
+# The commands of README.md. Each target installs the Debian packages that it needs.
+#
+# There are two builds. `make run`, `make check` and `make test` share the development build in .build/debug, which
+# optimises only the hot modules. `make build` makes the fully optimised .build/release/rfmd, for packages and benchmarks.
 SHELL := /bin/bash
 PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev libsystemd-dev libcurl4-openssl-dev libmicrohttpd-dev libzip-dev libexpat1-dev libuchardet-dev libsqlite3-dev libsodium-dev pkg-config tzdata python3
 # What a Swift toolchain that was only unpacked needs to run and to link.
@@ -10,20 +13,20 @@ TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl
 # A Kafka broker needs Java: only where one is to be started.
 JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v java >/dev/null 2>&1 || echo default-jre-headless))
 
-# How all modules are optimized as one when they are linked: full, which takes 4 GB, thin, or nothing (docs/development/decisions/0023-one-program-laid-out-by-a-profile.md).
+# Link-time optimisation of the release build: full (needs 4 GB), thin, or empty. See docs/development/decisions/0023.
 LTO := full
-# What branches a run took, by which the compiler lays the code out (the same record); or nothing.
+# The profile for profile-guided optimisation of the release build, or empty.
 PROFILE := Benchmarks/profile/rfmd.proftext
 
-# With Swift's libraries inside: a service cannot read a toolchain below /home or /root, and needs none.
-# And a private function is named by its file alone in a profile, wherever the checkout is.
+# Swift's libraries are linked statically, because a service cannot read a toolchain below /home or /root.
+# The profile names a private function by its file name alone, so that it matches in any checkout.
 STATIC := swift build -c release --static-swift-stdlib \
     -Xswiftc -Xllvm -Xswiftc -static-func-full-module-prefix=0 -Xcxx -mllvm -Xcxx -static-func-full-module-prefix=0
-# As the compiler reads it. Its name changes with it, so that everything is compiled anew.
+# The profile in the compiler's format. Its name changes with its contents, which forces a full rebuild.
 PROFILE_DATA = "$(CURDIR)/.build/profile/$(shell sha256sum $(PROFILE) | cut -c 1-16).profdata"
 BY_PROFILE = -Xswiftc -Xfrontend -Xswiftc -ir-profile-use=$(PROFILE_DATA) -Xswiftc -Xllvm -Xswiftc -no-pgo-warn-mismatch \
     -Xcxx -fprofile-use=$(PROFILE_DATA) -Xcxx -mllvm -Xcxx -no-pgo-warn-mismatch -Xcxx -Wno-backend-plugin
-# The compiler would keep an object whose code did not change, whatever the profile says.
+# Without -disable-incremental-llvm-codegen, the compiler would keep old object files when only the profile changed.
 RELEASE = $(STATIC) $(if $(LTO),--experimental-lto-mode=$(LTO) -Xswiftc -use-ld=lld) -Xswiftc -Xfrontend -Xswiftc -disable-incremental-llvm-codegen $(if $(PROFILE),$(BY_PROFILE))
 
 # Where `make install` puts what was built. DESTDIR is for packagers: everything goes below it.
@@ -31,15 +34,19 @@ PREFIX ?= /usr/local
 SYSCONFDIR ?= /etc
 BINARY ?= .build/release/rfmd
 
-.PHONY: run build profile test page long simulate chaos soak fuzz sanitize deps deps-test packages-test install uninstall deb deb-test format lint
+.PHONY: run dev build profile build-tests check test test-release page long simulate chaos soak fuzz sanitize packages deps deps-test packages-test install uninstall deb deb-test format lint
 
-run: build
-	.build/release/rfmd demo
+run: dev
+	.build/debug/rfmd demo
+
+dev: packages
+	swift build --product rfmd
 
 build: deps
 	$(RELEASE) --product rfmd
 
-# Counts anew and writes PROFILE: after a change of the hot path. Needs KAFKA_HOME. Without LTO, which would count once more when it links.
+# Records a new PROFILE. Run it after you change or rename code on the hot path. It needs KAFKA_HOME.
+# The instrumented build has no LTO, because the linker would instrument the code a second time.
 COUNTED := .build/counted
 profile: packages-test
 	@test -n "$(KAFKA_HOME)" || { echo "profile needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
@@ -55,24 +62,35 @@ profile: packages-test
 	python3 Benchmarks/profile/hot.py 10000 < $(COUNTED)/all.proftext > $(COUNTED)/hot.proftext
 	mv $(COUNTED)/hot.proftext $(PROFILE)
 
-test: deps-test
-	$(RELEASE) --product rfmd
+build-tests: packages-test
 	swift build --build-tests
-	RFMD_BINARY=$(CURDIR)/.build/release/rfmd python3 Tests/run.py .build/debug/rfmdPackageTests.xctest
 
-# The cockpit's page in a browser: every view, state, language, light and width. With URL, the link that opens a running cockpit, on that one.
+# Runs the tests against the development build. Those that need a broker run only if KAFKA_HOME is set.
+RUN_TESTS := python3 Tests/run.py .build/debug/rfmdPackageTests.xctest
+test: build-tests
+	RFMD_BINARY=$(CURDIR)/.build/debug/rfmd $(RUN_TESTS)
+
+# For the edit loop: lint, and the tests that need no broker.
+check: lint build-tests
+	env -u KAFKA_HOME RFMD_BINARY=$(CURDIR)/.build/debug/rfmd $(RUN_TESTS)
+
+# Runs the tests against the fully optimised binary, including the limits on instructions and allocations per event.
+test-release: build build-tests
+	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_RELEASE=1 $(RUN_TESTS)
+
+# Tests the cockpit's page in a browser: every view, state, language, theme and width. URL is the sign-in link of a
+# running cockpit to test instead of the stand-in. ONLY selects the tests whose names contain one of its words.
 BROWSER := .build/browser
 page:
 	@$(call packages,chromium-headless-shell fonts-noto-cjk python3-venv)
 	@test -x $(BROWSER)/bin/playwright || { python3 -m venv $(BROWSER) && $(BROWSER)/bin/pip install -q playwright==1.66.1 axe-playwright-python==0.1.8; }
-	$(BROWSER)/bin/python Tests/Page/views.py $(if $(URL),--url '$(URL)') $(if $(PICTURES),--pictures '$(PICTURES)')
+	$(BROWSER)/bin/python Tests/Page/views.py $(if $(URL),--url '$(URL)') $(if $(PICTURES),--pictures '$(PICTURES)') $(ONLY)
 
-# The long form of what `make test` does for a moment: kills, crashes at every named place, storms of members, back-pressure, outages, the oracle on
-# all real data, and ten times the simulated runs. For whoever changes what they are about; chaos and soak have lengths of their own.
+# Runs the long form of the fault tests against the fully optimised binary, and the tests that `make test` leaves out.
 long: deps-test
 	$(RELEASE) --product rfmd
-	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_LONG=1 swift test --no-parallel --disable-xctest \
-	    --filter 'Kills|CrashPoints|Storms|BackPressure|Outages|Group|OracleTests|SeedTests'
+	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_LONG=1 RFMD_TEST_RELEASE=1 swift test --no-parallel --disable-xctest \
+	    --filter 'Kills|CrashPoints|Storms|BackPressure|Outages|Group|Chaos|EndToEndBench|OracleTests|SeedTests|CostTests'
 
 # SEEDS runs from FIRST on, on all cores; or one SEED with its trace. MUTATION: with a deliberate defect (docs/development/simulation.md).
 SEEDS ?= 1000
@@ -108,7 +126,7 @@ soak: deps-test
 	@test -n "$(KAFKA_HOME)" || { echo "soak needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
 	$(RELEASE) --product rfmd
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_SOAK_EVENTS=$(EVENTS) \
-	    swift test --no-parallel --disable-xctest --filter memoryStaysWhatItIsAfterWarmingUp
+	    swift test --no-parallel --disable-xctest --filter memoryDoesNotGrowAfterWarmUp
 
 # The tests that need neither broker nor fibers, under the address sanitizer, and what is C or C++ with traps for undefined behaviour.
 # What an empty file leaks in Foundation is not ours: `make soak` looks for leaks (docs/development/testing.md).
@@ -119,9 +137,11 @@ sanitize: deps-test
 	    --no-parallel --disable-xctest $(foreach flag,$(UNDEFINED),-Xcc $(flag) -Xcxx $(flag)) \
 	    --skip 'BrokerTests|SimulatorTests|SystemdTests|DemoTests|OracleTests'
 
-deps:
+packages:
 	@$(call packages,$(PACKAGES))
 	@$(has-swift)
+
+deps: packages
 	@$(if $(PROFILE),$(profile-data))
 
 packages-test:
@@ -200,8 +220,6 @@ format:
 
 lint:
 	swift format lint --strict --recursive --parallel Sources Tests Package.swift
-	@$(call packages,shellcheck mypy)
-	mypy --strict --no-error-summary Tests/run.py Tests/RegistryTests/registry.py
-	mypy --strict --no-error-summary --ignore-missing-imports Tests/Page/*.py
-	mypy --strict --no-error-summary --ignore-missing-imports Tests/BrokerTests/Support/openapi.py
-	shellcheck .ci/run debian/*.sh debian/rfmd.*inst debian/rfmd.*rm
+	@$(call packages,shellcheck eslint mypy python3-venv)
+	shellcheck .ci/run .ci/lint-scripts .ci/same-code debian/*.sh debian/rfmd.*inst debian/rfmd.*rm
+	.ci/lint-scripts

@@ -11,8 +11,13 @@ let strict: [SwiftSetting] = [
     .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
-/// What tests run many times over: optimized also for them, and still with every check of a debug build.
-let busy: [SwiftSetting] = [.unsafeFlags(["-O", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode", "-assert-config", "Debug", "-gline-tables-only"], .when(configuration: .debug))]
+/// The development build optimises the modules that every event passes through, and keeps all checks of a debug build.
+/// The other modules compile several times faster without optimisation (docs/development/decisions/0023).
+func optimised(_ level: String = "-O") -> [SwiftSetting] {
+    let wholeModule = ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"]
+    let flags = [level, "-assert-config", "Debug", "-gline-tables-only"] + wholeModule
+    return [.unsafeFlags(flags, .when(configuration: .debug))]
+}
 
 let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
 
@@ -53,18 +58,20 @@ let package = Package(
     name: "rfmd",
     targets: [
         // Core: pure and deterministic. It decides tiers and warnings.
-        library("Core/Model", ["CXXHash"], busy),
-        library("Core/Rules", ["Model"], busy),
-        library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], busy),
-        library("Core/Codec", ["Model", "Rules", "CSimdJSON"], busy),
+        library("Core/Model", ["CXXHash"], optimised()),
+        library("Core/Rules", ["Model"], optimised()),
+        library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], optimised()),
+        library("Core/Codec", ["Model", "Rules", "CSimdJSON"], optimised()),
 
         // Ingest: turns records and files of any shape into native events.
-        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON"], busy),
-        library("Ingest/Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"], busy),
+        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON"], optimised()),
+        library(
+            "Ingest/Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"],
+            optimised("-Osize")),
         library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
 
         // Runtime: runs the core exactly once, on Kafka and on disk.
-        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], busy),
+        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised()),
         library("Runtime/KafkaTransport", ["CRDKafka", "Model", "Worker"]),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
 
@@ -128,14 +135,14 @@ let package = Package(
             linkerSettings: [.linkedLibrary("simdjson")]),
 
         .target(name: "TestSupport", dependencies: ["Model"], path: "Tests/TestSupport", swiftSettings: strict),
-        // What the real ports and the simulated ones promise alike.
+        // The contract that the real ports and the simulated ones must both fulfil.
         .target(
             name: "PortContract", dependencies: ["Model", "Worker"], path: "Tests/PortContract", swiftSettings: strict),
-        // Rules and customers computed the slow, obvious way.
+        // A slow and obviously correct reference implementation of the rules.
         .target(
             name: "SlowRules", dependencies: ["Model", "Rules", "TestSupport"], path: "Tests/SlowRules",
             swiftSettings: strict),
-        // What holds for bytes of any kind, and what makes them up; `make fuzz` lets libFuzzer do that (docs/development/testing.md).
+        // Fuzz targets and their invariants. `make fuzz` runs them under libFuzzer (docs/development/testing.md).
         .target(
             name: "Fuzzing",
             dependencies: [
@@ -153,7 +160,8 @@ let package = Package(
             ["SnapshotStore", "CZstd", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport"]),
         tests("TelemetryTests", ["Telemetry"]),
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
-        tests("CockpitTests", ["Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport"]),
+        tests(
+            "CockpitTests", ["Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport"]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
         tests("KafkaTransportTests", ["CRDKafka", "KafkaTransport", "Worker", "TestSupport"]),

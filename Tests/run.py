@@ -25,15 +25,17 @@ class Share(typing.NamedTuple):
 
 # Move suites when the table says that one lane ends long before another.
 BROKER = r"^BrokerTests\.BrokerTests/"
-FIRST = f"{BROKER}(Chaos|Kills|CrashPoints|Poison|DeadLetters|Returned|Versions|Contract|Storms|Soak)/"
-SECOND = f"{BROKER}(Outages|Doubts|Group|BackPressure|EndToEndBench|Credentials|Clocks)/"
-THIRD = f"{BROKER}(Intakes|AvroRecords|Health|Imports|Followers)/"
-HEAVY = r"^(SimulatorTests|DaemonTests|SystemdTests|DemoTests)\."
+BROKER_LANES = [f"{BROKER}({suites})/" for suites in (
+    "Intakes|RealData",
+    "BackPressure|Outages|Doubts",
+    "Followers|CrashPoints|Asking|Kills",
+    "Credentials|Edges|Contract|Refusals|Group",
+    "RenewedTopics|LiveTopics|Cockpits|Poison|Imports|BadInput",
+)]
+HEAVY = r"^(SimulatorTests|DaemonTests|SystemdTests|DemoTests|OracleTests)\."
 SHARES = [
-    Share("broker-1", FIRST),
-    Share("broker-2", SECOND),
-    Share("broker-3", THIRD),
-    Share("broker-4", BROKER, f"{FIRST}|{SECOND}|{THIRD}"),
+    *(Share(f"broker-{number}", wanted) for number, wanted in enumerate(BROKER_LANES, 1)),
+    Share("broker-rest", BROKER, "|".join(BROKER_LANES)),
     Share("calculating-1", HEAVY, gives_way=True),
     Share("calculating-2", ".", f"{HEAVY}|{BROKER}", gives_way=True),
 ]

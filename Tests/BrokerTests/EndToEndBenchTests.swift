@@ -6,7 +6,8 @@ import TestSupport
 import Testing
 
 extension BrokerTests {
-    @Suite struct EndToEndBench {
+    @Suite(.enabled(if: TestForm.isRelease, "benchmarks need the optimised build: run `make test-release`"))
+    struct EndToEndBench {
         @Test func throughputIsComparedWithARawConsumer() throws {
             let measurements = try bench(["end-to-end", "--customers", "1000", "--events", "300000"])
             for name in ["end_to_end_rate", "end_to_end_cpu", "end_to_end_lz4_rate", "end_to_end_lz4_cpu"] {

@@ -1,30 +1,34 @@
-// What an event costs in instructions and allocations, which no other work on the machine changes: a gate against regressions.
+// Limits the instructions and allocations per event, to catch regressions. Unlike time, these counts do not depend on
+// the load of the machine.
 import Foundation
 import TestSupport
 import Testing
 
 private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin/valgrind")
 
-@Suite(.enabled(if: hasValgrind, "valgrind counts instructions: make test installs it")) struct CostTests {
-    /// A part of the hot path, and what one of its events may cost: a tenth above what it did when the figure was written down.
+@Suite(
+    .enabled(if: TestForm.isRelease, "the limits are those of the optimised build: run `make test-release`"),
+    .enabled(if: hasValgrind, "valgrind counts the instructions, and make installs it"))
+struct CostTests {
+    /// A part of the hot path and its limits per event. Each limit is 10 % above the cost that was last measured.
     struct Part: Sendable, CustomTestStringConvertible {
         var name: String
-        var mostInstructions: Double
-        var mostAllocations: Double
-        /// The arguments of a run over so many events.
+        var maxInstructions: Double
+        var maxAllocations: Double
+        /// Returns the command line for a run with the given number of events.
         var arguments: @Sendable (_ events: Int, TemporaryFolder) throws -> [String]
         var testDescription: String { name }
     }
 
     static let parts = [
-        Part(name: "engine", mostInstructions: 1_600, mostAllocations: 0.05) { events, _ in
+        Part(name: "engine", maxInstructions: 1_600, maxAllocations: 0.05) { events, _ in
             ["bench", "engine", "--customers", "5000", "--events", String(events)]
         },
-        Part(name: "decode", mostInstructions: 3_290, mostAllocations: 0.01) { events, _ in
+        Part(name: "decode", maxInstructions: 3_290, maxAllocations: 0.01) { events, _ in
             ["bench", "decode", "--events", String(events)]
         },
-        // From a file's lines to events as text.
-        Part(name: "replay", mostInstructions: 27_760, mostAllocations: 0.1) { events, folder in
+        // Covers the whole path from the lines of a file to the JSON of the emitted events.
+        Part(name: "replay", maxInstructions: 27_760, maxAllocations: 0.1) { events, folder in
             let input = folder.url("\(events).ndjson")
             try CostTests.records(events).write(to: input, atomically: false, encoding: .utf8)
             let configuration = folder.url("rfmd.yaml")
@@ -33,20 +37,20 @@ private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin
         },
     ]
 
-    /// Two runs, so that the start of the process, the same in both, drops out.
-    @Test(arguments: parts) func anEventCostsNoMoreThanItDid(part: Part) throws {
+    /// Measures the difference between two runs, which cancels the cost of starting the process.
+    @Test(arguments: parts) func costPerEventIsWithinItsLimit(part: Part) throws {
         let sizes = (few: 10_000, many: 30_000)
         let folder = try TemporaryFolder()
         let arguments = (few: try part.arguments(sizes.few, folder), many: try part.arguments(sizes.many, folder))
         let events = Double(sizes.many - sizes.few)
         let instructions = try instructions(arguments.many, folder) - instructions(arguments.few, folder)
         let allocations = try allocations(arguments.many) - allocations(arguments.few)
-        print("\(part.name): \(instructions / events) instructions and \(allocations / events) allocations an event")
+        print("\(part.name): \(instructions / events) instructions and \(allocations / events) allocations per event")
         #expect(
-            instructions / events > part.mostInstructions / 10, "\(part.name) does hardly anything: is it measured?")
-        #expect(instructions / events <= part.mostInstructions, "\(part.name), instructions an event")
-        #expect(allocations / events <= part.mostAllocations, "\(part.name), allocations an event")
-        if instructions / events < 0.8 * part.mostInstructions { print("\(part.name): lower its limit") }
+            instructions / events > part.maxInstructions / 10, "\(part.name) does hardly anything: is it measured?")
+        #expect(instructions / events <= part.maxInstructions, "\(part.name), instructions per event")
+        #expect(allocations / events <= part.maxAllocations, "\(part.name), allocations per event")
+        if instructions / events < 0.8 * part.maxInstructions { print("\(part.name): lower its limit") }
     }
 
     private func instructions(_ arguments: [String], _ folder: TemporaryFolder) throws -> Double {
@@ -56,7 +60,7 @@ private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin
             let stripped = try Command.run("strip", ["-g", "-o", binary, try Repository.binary()])
             try #require(stripped.status == 0, "\(stripped.errorText)")
         }
-        // simdjson would choose its code by the processor.
+        // Without the variable, simdjson would pick an implementation that depends on the processor.
         let run = try Command.run(
             "env",
             [
@@ -86,7 +90,7 @@ private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin
 
         """
 
-    /// 1,000 customers with an event every three weeks; one of six is an order, and most of those change something.
+    /// 1,000 customers with an event every three weeks; one event in six is an order, and most orders change a rung.
     static func records(_ count: Int) -> String {
         var text = ""
         for index in 0..<count {

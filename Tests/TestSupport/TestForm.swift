@@ -4,6 +4,8 @@ import Foundation
 
 package enum TestForm {
     package static let isLong = ProcessInfo.processInfo.environment["RFMD_TEST_LONG"] == "1"
+    /// True if the binary under test is the fully optimised build, as in `make test-release` and `make long`.
+    package static let isRelease = ProcessInfo.processInfo.environment["RFMD_TEST_RELEASE"] == "1"
 
     package static func choose<Value>(short: Value, long: Value) -> Value { isLong ? long : short }
 }

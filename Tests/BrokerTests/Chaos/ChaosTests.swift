@@ -6,7 +6,11 @@ import Testing
 
 extension BrokerTests {
     /// This suite is in this target because it uses the same clients, scenes and auditor as the single-fault tests.
-    @Suite struct Chaos {
+    @Suite(
+        .enabled(
+            if: TestForm.isLong || ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"] != nil,
+            "it takes minutes: run `make long` or `make chaos`"))
+    struct Chaos {
         /// The duration of the fault phase: RFMD_CHAOS_MINUTES, or a short default.
         private static let minutes =
             ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"].flatMap { Double($0) } ?? 0.25
