@@ -1,16 +1,16 @@
 # The commands of README.md. Each target installs the Debian packages that it needs.
 #
-# There are two builds. `make run`, `make check` and `make test` share the development build in .build/debug, which
-# optimises only the hot modules. `make build` makes the fully optimised .build/release/rfmd, for packages and benchmarks.
+# `make check` and `make test` use the development build in .build/debug, which optimises only the hot modules.
+# `make build` makes the fully optimised .build/release/rfmd, for production, packages and benchmarks.
 SHELL := /bin/bash
 PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev libsystemd-dev libcurl4-openssl-dev libmicrohttpd-dev libzip-dev libexpat1-dev libuchardet-dev libsqlite3-dev libsodium-dev pkg-config tzdata python3
-# What a Swift toolchain that was only unpacked needs to run and to link.
+# An unpacked Swift toolchain needs these to run and to link.
 PACKAGES += binutils libcurl4 libncurses6 libsqlite3-0 libstdc++-12-dev libxml2 zlib1g
 DEB_PACKAGES := build-essential debhelper
 DEB_TEST_PACKAGES := debootstrap lintian systemd-container
 PROMTOOL := .build/promtool/promtool
 TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl
-# A Kafka broker needs Java: only where one is to be started.
+# Java is needed only to start a Kafka broker.
 JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v java >/dev/null 2>&1 || echo default-jre-headless))
 
 # Link-time optimisation of the release build: full (needs 4 GB), thin, or empty. See docs/development/decisions/0023.
@@ -36,8 +36,10 @@ BINARY ?= .build/release/rfmd
 
 .PHONY: run dev build profile build-tests check test test-release page long simulate chaos soak fuzz sanitize packages deps deps-test packages-test install uninstall deb deb-test format lint
 
-run: dev
-	.build/debug/rfmd demo
+# The demo needs no speed, so it is built without optimisation, which takes a third of the time.
+run: packages
+	swift build --product rfmd --scratch-path .build/demo --disable-index-store -Xswiftc -Onone
+	.build/demo/debug/rfmd demo
 
 dev: packages
 	swift build --product rfmd
@@ -92,14 +94,14 @@ long: deps-test
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_LONG=1 RFMD_TEST_RELEASE=1 swift test --no-parallel --disable-xctest \
 	    --filter 'Kills|CrashPoints|Storms|BackPressure|Outages|Group|Chaos|EndToEndBench|OracleTests|SeedTests|CostTests'
 
-# SEEDS runs from FIRST on, on all cores; or one SEED with its trace. MUTATION: with a deliberate defect (docs/development/simulation.md).
+# Runs SEEDS seeds from FIRST on all cores, or one SEED with its trace. MUTATION adds a deliberate bug (docs/development/simulation.md).
 SEEDS ?= 1000
 FIRST ?= 1
 simulate: deps
 	@$(RELEASE) --product rfmd-simulate >&2
 	@.build/release/rfmd-simulate $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --first $(FIRST)) $(if $(MUTATION),--mutation $(MUTATION))
 
-# MINUTES of faults of every kind on real brokers and daemons, drawn by SEED; needs KAFKA_HOME (docs/development/testing.md).
+# Injects random faults into real brokers and daemons for MINUTES, chosen by SEED. It needs KAFKA_HOME (docs/development/testing.md).
 MINUTES ?= 5
 chaos: deps-test
 	@test -n "$(KAFKA_HOME)" || { echo "chaos needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
@@ -107,7 +109,7 @@ chaos: deps-test
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_CHAOS_MINUTES=$(MINUTES) $(if $(SEED),RFMD_TEST_SEED=$(SEED)) \
 	    swift test --no-parallel --disable-xctest --filter nothingIsLostOrDoubledInChaos
 
-# SECONDS of libFuzzer on a TARGET, with the address sanitizer, in a folder of its own (docs/development/testing.md). What it finds is there too.
+# Runs libFuzzer with the address sanitizer on TARGET for SECONDS. Findings go to .build/fuzz/found (docs/development/testing.md).
 SECONDS ?= 60
 FUZZ := .build/fuzz
 fuzz: deps
@@ -120,7 +122,7 @@ fuzz: deps
 	    -max_len=$$($(FUZZ)/release/rfmd-fuzz $(TARGET) --longest) $$(test ! -s $(FUZZ)/$(TARGET).words || echo -dict=$(FUZZ)/$(TARGET).words) -print_final_stats=1 \
 	    -artifact_prefix=$(FUZZ)/found/$(TARGET)/ $(FUZZ)/corpus/$(TARGET) Tests/Corpus/$(TARGET)
 
-# EVENTS through a daemon and a broker, its memory measured meanwhile; needs KAFKA_HOME (docs/development/testing.md).
+# Sends EVENTS through a broker and a daemon, and checks that its memory does not grow. It needs KAFKA_HOME (docs/development/testing.md).
 EVENTS ?= 10000000
 soak: deps-test
 	@test -n "$(KAFKA_HOME)" || { echo "soak needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
@@ -128,8 +130,8 @@ soak: deps-test
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_SOAK_EVENTS=$(EVENTS) \
 	    swift test --no-parallel --disable-xctest --filter memoryDoesNotGrowAfterWarmUp
 
-# The tests that need neither broker nor fibers, under the address sanitizer, and what is C or C++ with traps for undefined behaviour.
-# What an empty file leaks in Foundation is not ours: `make soak` looks for leaks (docs/development/testing.md).
+# Runs the tests that need neither a broker nor fibers under the address sanitizer. C and C++ trap on undefined behaviour.
+# Leak detection is off because Foundation itself leaks; `make soak` looks for leaks (docs/development/testing.md).
 UNDEFINED := -fsanitize=undefined -fsanitize-trap=undefined
 sanitize: deps-test
 	$(RELEASE) --product rfmd
@@ -149,10 +151,10 @@ packages-test:
 	@test -x $(PROMTOOL) || { $(promtool); }
 	@$(has-swift)
 
-# Prometheus' own check of figures and alerts, without the server that comes and starts with it. Where it cannot be had, tests do without.
+# Extracts promtool from Debian's prometheus package, because installing that would start a server. Without it, its tests are skipped.
 promtool = mkdir -p $(dir $(PROMTOOL)) && cd $(dir $(PROMTOOL)) && apt-get download -q prometheus >/dev/null 2>&1 && \
     dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x --strip-components=3 ./usr/bin/promtool && rm prometheus_*.deb || \
-    echo "Debian's package prometheus cannot be had: what needs its promtool is not tested" >&2
+    echo "Debian's package prometheus is not available: the tests that need promtool are skipped" >&2
 
 deps-test: packages-test
 	@$(if $(PROFILE),$(profile-data))
@@ -163,7 +165,7 @@ PROFDATA := "$$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "
 profile-data = mkdir -p .build/profile && { $(PROFDATA) merge $(PROFILE) -o $(PROFILE_DATA).$$$$ && mv $(PROFILE_DATA).$$$$ $(PROFILE_DATA); } || \
     { echo "this Swift cannot read $(PROFILE): add PROFILE= to the command to build without it" >&2; exit 1; }
 
-# Installs what dpkg does not know as installed; asks for root only then.
+# Installs the missing packages. It asks for root only if there are any.
 define packages
 missing=""; for package in $(1); do \
     dpkg-query -W -f='$${Status}' $$package 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$package"; done; \
@@ -175,7 +177,7 @@ if [ -n "$$missing" ]; then \
     $$as_root apt-get update -q && $$as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $$missing; fi
 endef
 
-# Builds nothing, so that root need not: `make build` comes before. A configuration that is there is kept.
+# Builds nothing, so that root does not compile: run `make build` first. It keeps an existing configuration.
 install:
 	@test -x $(BINARY) || { echo "there is no $(BINARY): run 'make build' first" >&2; exit 1; }
 	install -D -m 755 $(BINARY) $(DESTDIR)$(PREFIX)/bin/rfmd
@@ -205,7 +207,7 @@ uninstall:
 	    $(DESTDIR)$(PREFIX)/share/rfmd/rfmd.rules.yml $(DESTDIR)$(PREFIX)/share/rfmd/rfmd.json
 	rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d $(DESTDIR)$(PREFIX)/share/rfmd 2>/dev/null || true
 
-# A Debian package of what is built, in this folder. A BINARY that was named is packed as it is.
+# Builds the Debian package in this folder. If BINARY is given, it packs that file instead of building.
 deb: $(if $(filter file,$(origin BINARY)),build)
 	@$(call packages,$(DEB_PACKAGES))
 	BINARY=$(abspath $(BINARY)) debian/build.sh

@@ -13,11 +13,11 @@ let strict: [SwiftSetting] = [
 
 /// The development build optimises the modules that every event passes through, and keeps all checks of a debug build.
 /// The other modules compile several times faster without optimisation (docs/development/decisions/0023).
-func optimised(_ level: String = "-O") -> [SwiftSetting] {
-    let wholeModule = ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"]
-    let flags = [level, "-assert-config", "Debug", "-gline-tables-only"] + wholeModule
-    return [.unsafeFlags(flags, .when(configuration: .debug))]
-}
+let optimised: [SwiftSetting] = [
+    .unsafeFlags(["-O", "-assert-config", "Debug", "-gline-tables-only"], .when(configuration: .debug)),
+    .unsafeFlags(
+        ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug)),
+]
 
 let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
 
@@ -58,20 +58,20 @@ let package = Package(
     name: "rfmd",
     targets: [
         // Core: pure and deterministic. It decides tiers and warnings.
-        library("Core/Model", ["CXXHash"], optimised()),
-        library("Core/Rules", ["Model"], optimised()),
-        library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], optimised()),
-        library("Core/Codec", ["Model", "Rules", "CSimdJSON"], optimised()),
+        library("Core/Model", ["CXXHash"], optimised),
+        library("Core/Rules", ["Model"], optimised),
+        library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], optimised),
+        library("Core/Codec", ["Model", "Rules", "CSimdJSON"], optimised),
 
         // Ingest: turns records and files of any shape into native events.
-        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON"], optimised()),
+        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON"], optimised),
         library(
             "Ingest/Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"],
-            optimised("-Osize")),
+            optimised),
         library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
 
         // Runtime: runs the core exactly once, on Kafka and on disk.
-        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised()),
+        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised),
         library("Runtime/KafkaTransport", ["CRDKafka", "Model", "Worker"]),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
 
