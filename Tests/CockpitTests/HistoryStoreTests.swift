@@ -47,18 +47,18 @@ import Testing
         }
     }
 
-    private func chapter(_ changes: some Sequence<Change>, next: Int64) -> HistoryBatch {
-        var chapter = HistoryBatch()
-        chapter.changes = Array(changes)
-        chapter.offsets = [HistoryBatch.Partition("t", 0): next]
-        return chapter
+    private func historyBatch(_ changes: some Sequence<Change>, next: Int64) -> HistoryBatch {
+        var historyBatch = HistoryBatch()
+        historyBatch.changes = Array(changes)
+        historyBatch.offsets = [HistoryBatch.Partition("t", 0): next]
+        return historyBatch
     }
 
     @Test(arguments: [1, 2, 3] as [UInt64]) func earlierDaysAreReconstructed(seed: UInt64) throws {
         let walk = RandomWalk(days: 40, seed: seed)
         let store = try store()
         for (index, change) in walk.changes.enumerated() {
-            try store.write(chapter([change], next: Int64(index + 1)))
+            try store.write(historyBatch([change], next: Int64(index + 1)))
         }
         // Days that are already stored are not changed.
         try store.fillInRungCounts("tier", backTo: 30, from: 40, walk.counts(39))
@@ -70,10 +70,10 @@ import Testing
         #expect(try store.firstDayWithRungCounts(on: "tier") == 0)
     }
 
-    @Test(arguments: [4, 5] as [UInt64]) func movesAreNet(seed: UInt64) throws {
+    @Test(arguments: [4, 5] as [UInt64]) func movesCountOnlyNetChanges(seed: UInt64) throws {
         let walk = RandomWalk(days: 30, seed: seed)
         let store = try store()
-        try store.write(chapter(walk.changes, next: 9))
+        try store.write(historyBatch(walk.changes, next: 9))
         let (before, now) = (walk.rungsAtDayEnd[9], walk.rungsAtDayEnd[29])
         var expected: [HistoryStore.Move: Int] = [:]
         for (customer, rung) in now where before[customer] != rung {
@@ -95,10 +95,10 @@ import Testing
 
     @Test func writingResumesAtTheStoredOffsets() throws {
         let changes = RandomWalk(days: 3, seed: 6).changes
-        do { try store().write(chapter(changes.prefix(10), next: 10)) }
+        do { try store().write(historyBatch(changes.prefix(10), next: 10)) }
         let reopened = try store()
         #expect(try reopened.offsets() == [HistoryBatch.Partition("t", 0): 10])
-        try reopened.write(chapter(changes.dropFirst(10), next: 99))
+        try reopened.write(historyBatch(changes.dropFirst(10), next: 99))
         var filter = HistoryStore.Filter()
         filter.customer = changes[0].customer
         let stored = try reopened.changes(filter, limit: 1_000)
@@ -112,7 +112,7 @@ import Testing
     @Test func pruningEnforcesTheLimits() throws {
         let walk = RandomWalk(days: 60, seed: 7)
         let store = try store(days: 20)
-        try store.write(chapter(walk.changes, next: 1))
+        try store.write(historyBatch(walk.changes, next: 1))
         try store.fillInRungCounts("tier", backTo: 0, from: 60, walk.counts(59))
         #expect(try store.prune(today: 60) { $0 * HistoryStoreTests.day })
         #expect(try store.firstChange().map { $0 / HistoryStoreTests.day } == 40)

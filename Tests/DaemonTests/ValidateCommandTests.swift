@@ -152,7 +152,7 @@ import Testing
         (
             "cloudevents",
             "{\"type\":\"purchase\",\"id\":\"e1\",\"subject\":\"c7\",\"time\":\"2026-01-02T10:00:00Z\",\"data\":\"{\\\"amount\\\":8.25}\"}",
-            "they contain JSON documents inside strings"
+            "they hold documents in texts"
         ),
     ])
     func wrappedRecordsSuggestTheIntake(format: String, record: String, reason: String) throws {

@@ -260,7 +260,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         let own = try withFile("hunter2\n") { try password("{ file: \($0) }") }
         #expect(own == "hunter2")
         let shared = try withFile("hunter2", mode: 0o640) { try password("{ file: \($0) }") }
-        #expect(shared.contains("can be read by others: chmod 600 it"))
+        #expect(shared.contains("is accessible to other users: chmod 600 it"))
         #expect(try withFile("hunter2\r\n") { try password("{ file: \($0) }") } == "hunter2")
         for (content, problem) in [("", "is empty"), ("\n", "is empty"), ("a\0b", "is not UTF-8 text")] {
             let reported = try withFile(content) { try password("{ file: \($0) }") }

@@ -50,7 +50,7 @@ package struct Customer {
     /// Calls `body` with the features that the engine would compute.
     package func withFeatures(at now: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Void) {
         let windows = UnsafeMutablePointer<WindowValues>.allocate(capacity: Limits.windows)
-        windows.initialize(repeating: WindowValues(lastDayOutside: .max), count: Limits.windows)
+        windows.initialize(repeating: WindowValues(lastDayBeforeWindow: .max), count: Limits.windows)
         let texts = UnsafeMutablePointer<Int32>.allocate(capacity: Limits.ladders)
         texts.initialize(repeating: Int32(scope.texts.firstIndex(of: tier) ?? -1), count: Limits.ladders)
         defer {

@@ -51,7 +51,7 @@ import Worker
     /// byte.
     @Test func bitFlipsInEveryByteAreDetected() throws {
         for byte in bytes.indices {
-            for bit in byte < SnapshotFormat.headBytes ? Array(0..<8) : [byte % 8, (byte + 3) % 8] {
+            for bit in byte < SnapshotFormat.fixedHeaderBytes ? Array(0..<8) : [byte % 8, (byte + 3) % 8] {
                 var changed = bytes
                 changed[byte] ^= 1 << bit
                 try expectDamaged(changed, "bit \(bit) of byte \(byte)")
@@ -73,7 +73,7 @@ import Worker
     }
 
     @Test func swappedOrMissingChunksAreDetected() throws {
-        let size = SnapshotFormat.headBytes + Int(bytes[16]) + Int(bytes[17]) << 8 + SnapshotFormat.digestBytes
+        let size = SnapshotFormat.fixedHeaderBytes + Int(bytes[16]) + Int(bytes[17]) << 8 + SnapshotFormat.digestBytes
         var starts: [Int] = []
         var offset = size
         while offset < bytes.count - SnapshotFormat.footerBytes {
@@ -110,7 +110,8 @@ import Worker
     @Test func olderFormatIsNamedInTheError() throws {
         try folder.write(name, bytes(ofVersion: 1))
         let failure = SnapshotFailure.damaged(
-            file: folder.file(name), reason: "its format 1 is older than this rfmd reads (byte 8 of \(bytes.count))")
+            file: folder.file(name),
+            reason: "its format 1 is too old for this version of rfmd (byte 8 of \(bytes.count))")
         #expect(throws: failure) { _ = try storage.chunks(of: original) }
     }
 

@@ -27,14 +27,14 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
 
     /// Converts minor units of this currency to minor units of a base currency with `places` decimal places, rounded
     /// half to even.
-    package func worth(_ units: Int64, places: Int) -> Int64 {
+    package func toBase(_ units: Int64, places: Int) -> Int64 {
         let amount = Decimal(coefficient: units, scale: Int(exponent))
         let worth = try? amount.converted(rate: Decimal(coefficient: coefficient, scale: Int(scale)), exponent: places)
         return (worth ?? (units < 0 ? .min : .max)).clampedToOrderLimit
     }
 
     /// Converts minor units of the base currency to minor units of this currency, rounded half to even.
-    package func units(worth amount: Int64, places: Int) -> Int64 {
+    package func fromBase(_ amount: Int64, places: Int) -> Int64 {
         let shift = Int(exponent) + Int(scale) - places
         let (numeratorFactor, denominatorFactor) = (
             Int128.power(ofTen: max(0, shift)), Int128.power(ofTen: max(0, -shift))

@@ -28,7 +28,7 @@ final class SnapshotFile {
         SnapshotIdentity, Digest, Int
     ) {
         let buffer = ByteBuffer(capacity: 4_096)
-        try source.read(0, SnapshotFormat.headBytes, into: buffer)
+        try source.read(0, SnapshotFormat.fixedHeaderBytes, into: buffer)
         let prelude = try source.checked { () throws(Corruption) in
             try SnapshotFormat.prelude(
                 UnsafeRawBufferPointer(rebasing: buffer.bytes.prefix(SnapshotFormat.preludeBytes)))
@@ -36,13 +36,14 @@ final class SnapshotFile {
         switch prelude {
         case .current: break
         case .newer(let version): throw .tooNew(file: source.path, version: version)
-        case .older(let version): throw source.damaged("its format \(version) is older than this rfmd reads", at: 8)
+        case .older(let version):
+            throw source.damaged("its format \(version) is too old for this version of rfmd", at: 8)
         }
         let length = PositionalReader.length(buffer, at: SnapshotFormat.preludeBytes)
         guard length <= Limits.snapshotIdentityBytes else {
             throw source.damaged("the length of the header is out of range", at: SnapshotFormat.preludeBytes)
         }
-        let headerBytes = SnapshotFormat.headBytes + length + SnapshotFormat.digestBytes
+        let headerBytes = SnapshotFormat.fixedHeaderBytes + length + SnapshotFormat.digestBytes
         try source.read(0, headerBytes, into: buffer)
         let (identity, digest) = try source.checked { () throws(Corruption) in try SnapshotFormat.identity(buffer.bytes)
         }

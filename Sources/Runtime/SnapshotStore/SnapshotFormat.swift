@@ -17,7 +17,7 @@ enum SnapshotFormat {
     /// older rfmd can recognise a newer format.
     static let preludeBytes = 16
     /// The size of the prelude and the identity's length field.
-    static let headBytes = preludeBytes + 4
+    static let fixedHeaderBytes = preludeBytes + 4
     static let digestBytes = 16
     /// The size of a chunk header: digest, compressed length and uncompressed length.
     static let chunkHeaderBytes = digestBytes + 8
@@ -49,7 +49,7 @@ enum SnapshotFormat {
         buffer.append(UInt32(identity.topics.count))
         for topic in identity.topics { buffer.appendLengthPrefixed(topic) }
         identity.journalRecord.withUnsafeBytes { buffer.appendLengthPrefixed($0) }
-        let length = buffer.count - headBytes
+        let length = buffer.count - fixedHeaderBytes
         guard length <= Limits.snapshotIdentityBytes else { return nil }
         buffer.replace(at: preludeBytes, with: UInt32(length))
         buffer.append(Digest(of: buffer.bytes))
@@ -83,7 +83,7 @@ enum SnapshotFormat {
             let digest = try digestReader.readDigest()
             guard digest == Digest(of: covered) else { throw ByteReader.Damaged(offset: 0) }
             var reader = ByteReader(covered)
-            _ = try reader.readBytes(headBytes)
+            _ = try reader.readBytes(fixedHeaderBytes)
             let batch: UInt64 = try reader.read()
             let chain = try reader.readDigest()
             let shard: Int32 = try reader.read()

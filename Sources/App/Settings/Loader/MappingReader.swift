@@ -167,7 +167,7 @@ struct MappingReader {
                 problems.add(
                     of.location, of.key, "'of' is only allowed for the customer, as in customer_id: { of: order }")
             } else if !["order", "nobody"].contains(of.value) {
-                problems.add(of.location, of.key, "'\(of.value)' is neither order nor nobody")
+                problems.add(of.location, of.key, "'\(of.value)' must be 'order' or 'nobody'")
             }
             origins.append(of.value == "nobody" ? .nobody : .owner)
         }

@@ -1,11 +1,12 @@
 // Recognises records that are read directly but need the intake, so that the operator can be advised to enable it.
 
 /// A reason why an input needs the intake. Setting `intake: true` on the input fixes each of them.
+/// The raw values appear in the log field `because`, so they keep their spelling.
 package enum IntakeNeed: String, CaseIterable, Sendable {
     /// A schema registry serializer has prefixed the value with a zero byte and a schema id.
     case schema = "a schema registry's serializer wrote them"
     /// The fields are in a JSON document that is embedded in a string.
-    case document = "they contain JSON documents inside strings"
+    case document = "they hold documents in texts"
 
     /// Diagnoses a rejected record. Returns nil if nothing suggests that the intake could read it.
     init?(_ rejection: Rejection, _ value: UnsafeRawBufferPointer) {

@@ -113,7 +113,7 @@ extension RecordDecoder {
             }
             let units = try inUnits(Int(rate.exponent)).minorUnits(exponent: Int(rate.exponent))
             storePaid(Paid(units: units, rate: rate))
-            return rate.worth(units, places: money.exponent)
+            return rate.toBase(units, places: money.exponent)
         } catch let error as Rejection {
             throw .rejected(error)
         } catch let error as Decimal.MoneyFailure {

@@ -82,7 +82,7 @@ extension Engine {
     /// Returns the amount that this line adds to an order that was paid at `rate`, in minor units of that currency.
     func units(_ input: EngineInput, at rate: PaidRate) -> Int64 {
         if let paid = input.paid?.pointee, paid.rate.currency == rate.currency { return paid.units }
-        return rate.units(worth: input.amount ?? 0, places: baseExponent)
+        return rate.fromBase(input.amount ?? 0, places: baseExponent)
     }
 
     /// Deducts a refund from an order. `units` is in minor units of the order's currency, and nil means the whole
@@ -104,14 +104,14 @@ extension Engine {
 
     /// Converts the remainder of a refunded order to the base currency as a whole.
     func convert(_ order: inout Entry, _ paid: Entry) {
-        order.sum = paidRates[paid.rateIndex].worth(max(0, paid.value), places: baseExponent)
+        order.sum = paidRates[paid.rateIndex].toBase(max(0, paid.value), places: baseExponent)
     }
 
     private func baseUnits(_ refund: PendingAmount) -> Int64 {
         switch refund.currency {
         case .base: refund.units
         case .order(let digits): Paid(units: refund.units, digits: digits).minorUnits(places: baseExponent)
-        case .rate(let index): paidRates[index].worth(refund.units, places: baseExponent)
+        case .rate(let index): paidRates[index].toBase(refund.units, places: baseExponent)
         }
     }
 
@@ -122,7 +122,7 @@ extension Engine {
         return switch refund.currency {
         case .order(let digits): Paid(units: refund.units, digits: digits).minorUnits(places: Int(rate.exponent))
         case .rate(let index) where paidRates[index].currency == rate.currency: refund.units
-        default: rate.units(worth: baseUnits(refund), places: baseExponent)
+        default: rate.fromBase(baseUnits(refund), places: baseExponent)
         }
     }
 }

@@ -31,7 +31,7 @@ extension Engine {
             places: rules.currencyExponent)
         let returned = state.returned.map { returned in
             // The order is stored in the base currency, possibly because the rate table is full.
-            rate == nil ? input.paid?.pointee.rate.worth(returned, places: conversion.places) ?? returned : returned
+            rate == nil ? input.paid?.pointee.rate.toBase(returned, places: conversion.places) ?? returned : returned
         }
         var refunds = RefundTotal(returned.map { (updatedAt, $0) } ?? previouslyReturned(key, row, conversion))
         if existing == nil {
@@ -117,8 +117,8 @@ extension Engine {
 
         func units(_ units: Int64) -> Int64 {
             if from?.currency == to?.currency { return units }
-            let worth = from?.worth(units, places: places) ?? units
-            return to?.units(worth: worth, places: places) ?? worth
+            let worth = from?.toBase(units, places: places) ?? units
+            return to?.fromBase(worth, places: places) ?? worth
         }
     }
 

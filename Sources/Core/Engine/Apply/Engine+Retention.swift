@@ -9,13 +9,13 @@ extension Engine {
         /// Orders and pending refunds expire if their `Entry.retentionStart` is less than this.
         var cutoff: Int64
         /// Entries from later days in the configured time zone are kept regardless of `cutoff`.
-        var lastDayOutside: Int64
+        var lastDayBeforeWindow: Int64
 
         /// Returns true for an order, a pending refund or a click that is due for removal.
         @inline(__always)
         func isExpired(_ entry: Entry) -> Bool {
             switch entry.kind {
-            case .order, .pendingRefund: entry.retentionStart < cutoff && entry.day <= lastDayOutside
+            case .order, .pendingRefund: entry.retentionStart < cutoff && entry.day <= lastDayBeforeWindow
             case .click: now - entry.time >= entry.value
             case .seen, .paid, .orderState, .warning: false
             }
@@ -24,7 +24,7 @@ extension Engine {
         /// Returns whether a refund from `time` may wait for its order. It may not if only the entries that the windows
         /// need are kept and the refund is older than the windows.
         func allowsPendingRefund(_ time: Int64, _ zone: ZoneCalendar) -> Bool {
-            !isWindowsOnly || zone.day(of: time) > lastDayOutside
+            !isWindowsOnly || zone.day(of: time) > lastDayBeforeWindow
         }
 
         @inline(__always) var isWindowsOnly: Bool { cutoff == .max }
@@ -41,14 +41,14 @@ extension Engine {
         // The margin covers two cases. A local date differs from the UTC date by at most one day, and an order can
         // re-enter a window when clocks are set back across midnight.
         let days = max(Limits.orderRetentionDays, rules.longestWindow + 3)
-        return Horizon(now: now, cutoff: Entry.lowerBound(utcDay: today - Int64(days) + 1), lastDayOutside: .max)
+        return Horizon(now: now, cutoff: Entry.lowerBound(utcDay: today - Int64(days) + 1), lastDayBeforeWindow: .max)
     }
 
     /// Returns the horizon that keeps only the orders that a window needs, regardless of the retention period.
     func windowsHorizon(at now: Int64) -> Horizon {
         let today = day(at: now)
-        let lastDayOutside = today.day - Int64(rules.longestWindow) - (today.goesBack ? 1 : 0)
-        return Horizon(now: now, cutoff: .max, lastDayOutside: lastDayOutside)
+        let lastDayBeforeWindow = today.day - Int64(rules.longestWindow) - (today.goesBack ? 1 : 0)
+        return Horizon(now: now, cutoff: .max, lastDayBeforeWindow: lastDayBeforeWindow)
     }
 
     /// Adds an order to the customer's rolled-up orders, which keep only a count, a net sum, and the first and last

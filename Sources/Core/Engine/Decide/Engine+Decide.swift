@@ -129,7 +129,7 @@ extension Engine {
         let constants = rules.constants
         let windows = constants.windows
         for window in windows.indices {
-            windowValues[window] = WindowValues(lastDayOutside: today.day - Int64(windows[window]))
+            windowValues[window] = WindowValues(lastDayBeforeWindow: today.day - Int64(windows[window]))
         }
         addLifetimeFeatures(&features, orderSums(row, today.day), ordinal, row)
         return features
@@ -166,7 +166,7 @@ extension Engine {
     }
 
     /// Returns the sums over all retained orders, and stores each window's sums in `windowValues`. The caller must have
-    /// set each window's `lastDayOutside`.
+    /// set each window's `lastDayBeforeWindow`.
     private func orderSums(_ row: UnsafeMutablePointer<CustomerRow>, _ today: Int64) -> OrderSums {
         var sums = OrderSums()
         if row.pointee.entryCount == 0 { return sums }
@@ -174,7 +174,7 @@ extension Engine {
         let summary = store.summary(of: row)
         if let cached = summary?.sums(today: today, version: version, windowValues, windows) { return cached }
         for window in 0..<windows {
-            windowValues[window] = WindowValues(lastDayOutside: windowValues[window].lastDayOutside)
+            windowValues[window] = WindowValues(lastDayBeforeWindow: windowValues[window].lastDayBeforeWindow)
         }
         for entry in store.entries(of: row) where entry.kind == .order { sums.add(entry, to: windowValues, windows) }
         summary?.cache(sums, today: today, version: version, windowValues, windows)

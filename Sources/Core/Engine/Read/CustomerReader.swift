@@ -32,9 +32,9 @@ package final class CustomerReader {
         hasDifferentZone = query.rules !== engine.rules && query.rules.zone != engine.rules.zone
         windowCount = constants.windows.count
         windows = .allocate(capacity: windowCount)
-        windows.initialize(repeating: WindowValues(lastDayOutside: 0), count: windowCount)
+        windows.initialize(repeating: WindowValues(lastDayBeforeWindow: 0), count: windowCount)
         emptyWindows = .allocate(capacity: windowCount)
-        emptyWindows.initialize(repeating: WindowValues(lastDayOutside: 0), count: windowCount)
+        emptyWindows.initialize(repeating: WindowValues(lastDayBeforeWindow: 0), count: windowCount)
         ladderTexts = .allocate(capacity: Limits.ladders)
         ladderTexts.initialize(repeating: -1, count: Limits.ladders)
         rungs = RungStringIDs(query.rules, of: engine.rules)
@@ -46,7 +46,9 @@ package final class CustomerReader {
     func setTime(at timestamp: Int64) {
         self.timestamp = timestamp
         day = constants.zone.day(of: timestamp)
-        for (window, days) in constants.windows.enumerated() { emptyWindows[window].lastDayOutside = day - Int64(days) }
+        for (window, days) in constants.windows.enumerated() {
+            emptyWindows[window].lastDayBeforeWindow = day - Int64(days)
+        }
     }
 
     deinit {

@@ -30,7 +30,7 @@ struct OrderSums: BitwiseCopyable {
         let net = order.net
         guard add(order, net: net) else { return }
         let day = order.day
-        for window in 0..<windowCount where day > windows[window].lastDayOutside {
+        for window in 0..<windowCount where day > windows[window].lastDayBeforeWindow {
             windows[window].orders += 1
             windows[window].spend += net
             windows[window].oldestDay = min(windows[window].oldestDay, day)
@@ -155,7 +155,7 @@ struct OrderSummary {
     }
 
     /// Returns the cached sums as of `today`, and stores those of `count` windows in `values`. The caller must have set
-    /// each window's `lastDayOutside`. Returns nil if the cache is invalid.
+    /// each window's `lastDayBeforeWindow`. Returns nil if the cache is invalid.
     func sums(
         today: Int64, version: UInt32, _ values: UnsafeMutablePointer<WindowValues>, _ count: Int
     ) -> OrderSums? {
@@ -167,7 +167,7 @@ struct OrderSummary {
             let cached = windows[window]
             let oldest = cached.orders == 0 ? .max : Int64(cached.oldestDay)
             // A window's sums are valid until its oldest order leaves it.
-            if oldest <= values[window].lastDayOutside { return nil }
+            if oldest <= values[window].lastDayBeforeWindow { return nil }
             values[window].orders = Int64(cached.orders)
             values[window].spend = cached.spend
             values[window].oldestDay = oldest

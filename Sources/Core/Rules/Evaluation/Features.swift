@@ -55,12 +55,12 @@ package struct WindowValues {
     /// The day of the oldest order in the window, or Int64.max if the window is empty.
     package var oldestDay: Int64 = .max
     /// The most recent day that is outside the window.
-    package var lastDayOutside: Int64
+    package var lastDayBeforeWindow: Int64
     /// Caches the time, in ms, at which the oldest order leaves the window. It is .min until NextChange.swift computes
     /// it.
     var oldestExpiresAt: Int64 = .min
 
-    package init(lastDayOutside: Int64) { self.lastDayOutside = lastDayOutside }
+    package init(lastDayBeforeWindow: Int64) { self.lastDayBeforeWindow = lastDayBeforeWindow }
 }
 
 /// Owns the constants that all rules of one rules version share. Evaluation reads them through `constants`.
