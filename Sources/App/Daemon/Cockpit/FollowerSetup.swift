@@ -21,7 +21,7 @@ struct FollowerSetup {
         let clock = TrustedClock()
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, evidence: reportFolder)
-        // Follows the intake's watermark, in case there is an intake now or later.
+        // Always follow the intake's watermark, because a daemon without an intake may get one later.
         let intake = IntakeInput(
             topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)

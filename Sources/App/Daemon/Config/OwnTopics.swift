@@ -9,8 +9,8 @@ struct OwnTopics {
     /// Whether any input goes through the intake.
     let hasIntake: Bool
 
-    /// Returns the topics to create. The settings that `TopicPreparation.ownTopicProblem` checks are explicit, so they do not
-    /// depend on the brokers' defaults.
+    /// Returns the topics to create. The settings that `TopicPreparation.ownTopicProblem` checks are explicit, so they
+    /// do not depend on the brokers' defaults.
     func specifications(
         partitions: Int32, largestInput: Int, _ brokers: [String: String]
     ) -> [TopicSpecification] {

@@ -24,7 +24,8 @@ enum ZoneLoader {
             if let previousZone { setenv("TZ", previousZone, 1) } else { unsetenv("TZ") }
             tzset()
         }
-        // Sample the offset once a day. Where two days differ, a binary search finds the transition to the second.
+        // Sample the offset once a day. Where two samples differ, a binary search finds the exact second of the
+        // transition.
         var transitions: [Int64] = []
         var offsets = [offset(at: Limits.earliestTime / 1_000)]
         var second = Limits.earliestTime / 1_000
@@ -56,7 +57,7 @@ enum ZoneLoader {
         return fread(&magic, 1, 4, file) == 4 && magic == Array("TZif".utf8)
     }
 
-    /// Returns the UTC offset at a Unix time, in milliseconds.
+    /// Returns the UTC offset in milliseconds at a Unix time in seconds.
     private static func offset(at second: Int64) -> Int64 {
         var time = time_t(second)
         var parts = tm()

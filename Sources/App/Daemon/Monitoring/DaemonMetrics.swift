@@ -26,7 +26,7 @@ struct DaemonMetrics {
     var intake: WorkerStatus?
     var isReady: Bool
     var settings: Settings
-    /// The wall-clock time in milliseconds since the Unix epoch. `elapsed` is the monotonic time, for intervals.
+    /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var elapsed = TrustedClock.monotonic()
 

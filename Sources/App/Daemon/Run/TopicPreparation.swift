@@ -35,7 +35,8 @@ struct TopicPreparation: Sendable {
         var largestBatch = Int.max
         var warnings: [Warning] = []
 
-        /// Raises `largestInput` for a topic whose records may become dead letters. `configuration` is that topic's.
+        /// Raises `largestInput` to the limit in an input topic's `configuration`, because its records may become dead
+        /// letters.
         mutating func updateLargestInput(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
             largestInput = min(max(largestInput, largest), ClientOptions.maxMessageBytes - Limits.deadLetterMarginBytes)
@@ -99,8 +100,8 @@ struct TopicPreparation: Sendable {
             result.updateLargestInput(try admin.configuration(of: source))
         }
         if inputs.isEmpty {
-            // If state already exists because these inputs used to be read directly, the partition count stays the
-            // same. Subscribers' topics outlive the state.
+            // Keep the partition count of existing topics. The journal exists if these inputs used to be read directly,
+            // and the output topics remain even after the state is deleted.
             result.partitions =
                 existing[outputs.events] ?? eventPartitions ?? existing[outputs.journal]
                 ?? existing[outputs.deadLetters] ?? TopicPreparation.defaultPartitions

@@ -51,7 +51,7 @@ package enum DeadLetterText {
         buffer.append(contentsOf: "\n")
     }
 
-    /// Appends a dead letter as one line of JSON. If `whole` is set, it includes the headers and the value.
+    /// Appends a dead letter as one line of JSON. The headers and the value are included only on request.
     package static func appendJSON(_ deadLetter: StoredDeadLetter, whole: Bool, to buffer: ByteBuffer) {
         buffer.append(text: "{\"letter\":\"\(deadLetter.id)\",\"topic\":")
         buffer.appendJSON(deadLetter.source.topic)

@@ -153,8 +153,8 @@ enum ImportCommand {
 }
 
 extension Configuration {
-    /// Passes the time zone and the currency to the import if the configuration sets them explicitly. Their defaults
-    /// say nothing about a shop's files.
+    /// Passes the time zone and the currency to the import if the configuration sets them explicitly. The default
+    /// values are not passed, because they may not match the shop's files.
     fileprivate func applyDefaults(_ surroundings: inout ImportEnvironment) {
         let isExplicit = { (location: FileLocation) in location != FileLocation(line: 1, column: 1) }
         if isExplicit(settings.time.zone.location) { surroundings.zone = version.zone }

@@ -1,4 +1,4 @@
-// A configured input, whose mapping commands apply to the records of a file or topic.
+// A configured input. Commands apply its mapping to the records of a file or topic.
 import Codec
 import Glibc
 import Intake
