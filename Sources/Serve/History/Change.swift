@@ -48,7 +48,7 @@ package struct HistoryBatch: Sendable {
     package struct Hour: Hashable, Sendable {
         /// The number of hours since 1970.
         package var number: Int64
-        /// The name of an output topic, or a dead letter reason if `isReason` is true.
+        /// The name of an output topic, or a dead letter reason if `isDeadLetterReason` is true.
         package var name: String
         package var isReason: Bool
     }

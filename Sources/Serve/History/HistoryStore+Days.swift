@@ -167,8 +167,8 @@ extension HistoryStore {
         package var last: Int64
     }
 
-    /// Returns record counts by output topic, or dead letter counts by reason if `areReasons` is true. Times are in
-    /// milliseconds, and the whole hour that contains `time` is included.
+    /// Returns record counts by output topic, or dead letter counts by reason if `byDeadLetterReason` is true. Times
+    /// are in milliseconds, and the whole hour that contains `time` is included.
     package func traffic(
         areReasons: Bool, since time: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Traffic] {

@@ -15,7 +15,7 @@ package struct YAMLNode: Sendable {
     /// file spells the text differently, for example with escapes.
     package var locations: [FileLocation] = []
 
-    /// Returns a copy whose locations refer to the file with index `number` instead of the configuration file.
+    /// Returns a copy whose locations refer to the file at `fileIndex` instead of the configuration file.
     func inFile(_ number: Int) -> YAMLNode {
         var node = self
         node.location.file = number

@@ -123,7 +123,7 @@ extension Problem {
         Problem(404, "unknown path \(path)", "the API is described in /v1/openapi.json")
     }
 
-    /// The member `people` tells the page whether to show the sign-in form.
+    /// Returns the 401 error. Its JSON member `people` tells the page whether to show the sign-in form.
     static func authenticationRequired(hasUsers: Bool) -> Problem {
         let advice =
             hasUsers

@@ -187,7 +187,7 @@ private struct Page {
     func write(total: Int, _ rows: [[UInt8]], to json: JSONWriter) {
         json.number("page", Int64(number))
         json.number("pages", Int64((total + limit - 1) / limit))
-        // Later pages are only available with a different sort order or in an export.
+        // Pages beyond `pages_kept` are only available with a different sort order or in an export.
         json.number("pages_kept", Int64((rows.count + limit - 1) / limit))
         let (first, overflows) = (number - 1).multipliedReportingOverflow(by: limit)
         json.array("rows") { if !overflows { for row in rows.dropFirst(first).prefix(limit) { json.raw(nil, row) } } }

@@ -9,7 +9,7 @@ import Worker
 
 /// Values that are reported for a customer in addition to their row. The rule language computes them.
 struct CustomerMetrics {
-    /// The expressions that the query must have as its first values, in this order.
+    /// The expressions that must come first in the query's `values`, in this order.
     static let values = ["typical_gap", "activity_trend"]
 
     /// The typical gap is in milliseconds, and the activity trend in millionths.

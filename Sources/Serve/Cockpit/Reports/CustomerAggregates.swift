@@ -136,7 +136,7 @@ struct OrderDays: Sendable {
         let dayCount = orders.count
         func index(_ day: Int64) -> Int { Int(min(max(day - first, 0), Int64(dayCount))) }
         for (period, length) in CustomerAggregates.periods.enumerated() {
-            // An order belongs to every period that ends within `length` days, starting with the day of the order.
+            // An order counts in the periods that end on the day of the order or on one of the next `length - 1` days.
             var (buyerUntil, repeaterUntil) = (Int64.min, Int64.min)
             for (orderIndex, day) in days.enumerated() {
                 let end = day + Int64(length)
