@@ -4,7 +4,7 @@ import Worker
 
 extension FileSnapshotStorage {
     /// Opens `folder` without creating or changing it. The folder need not exist yet. Replay mismatch reports are
-    /// written to `evidence` instead.
+    /// written to `diagnosticsFolder` instead.
     package convenience init(
         following folder: String, evidence: String, calls: FileCalls = .system,
         executors: any ExecutorFactory = ThreadExecutorFactory()

@@ -10,7 +10,8 @@ package final class FileSnapshotStorage: SnapshotStorage {
     private let evidence: String
 
     /// Creates the folder if it is missing. `instance` is unique among the running processes of a group, and `writer`
-    /// also changes with each restart. Replay mismatch reports go to the same folder, unless `evidence` names another.
+    /// also changes with each restart. Replay mismatch reports go to the same folder, unless `diagnosticsFolder` names
+    /// another.
     package init(
         folder: String, evidence: String? = nil, instance: String, writer: String = FileSnapshotStorage.processToken,
         calls: FileCalls = .system,

@@ -255,8 +255,8 @@ private final class SnapshotOutput: @unchecked Sendable {
         self.digest = SnapshotFormat.chain(self.digest, digest)
     }
 
-    /// Writes the footer, syncs the file and verifies it by reading it back, because older snapshots may be deleted on
-    /// the strength of this one.
+    /// Writes the footer, syncs the file and verifies it by reading it back, because older snapshots may be deleted
+    /// once this one is published.
     func complete() throws(SnapshotFailure) {
         let total = UInt64(fileBytes + SnapshotFormat.footerBytes)
         let footer = SnapshotFooter(chunks: chunks, fileBytes: total, contentBytes: contentBytes, digest: digest)

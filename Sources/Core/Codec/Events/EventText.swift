@@ -2,7 +2,7 @@
 import Model
 import Rules
 
-/// The writer of a single event. It is valid only while the bytes behind `fixed` are.
+/// Writes a single event. It must not outlive the bytes that `fixed` points to.
 struct EventText {
     let encoder: EventEncoder
     let fixed: FixedBytes

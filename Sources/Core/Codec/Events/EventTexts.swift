@@ -10,7 +10,7 @@ struct LadderText {
     var type: String
     /// The JSON between the event id and the customer id, in structured mode.
     var head: FixedTexts.Piece
-    /// The index of the ladder's first rung in `EventTexts.rungs`.
+    /// The index of the ladder's first rung in `EventTemplates.rungs`.
     var firstRung: Int
     /// For each rung, its name as it appears in effects and its rule as JSON.
     var rules: [(rung: [UInt8], rule: FixedTexts.Piece)]
@@ -21,7 +21,7 @@ struct LadderText {
 struct RungText {
     /// The rule, and the start of the distance to the rung above, up to its first value.
     var rule = FixedTexts.Piece.none
-    /// The conditions of the rung above, as indexes into `EventTexts.conditions`.
+    /// The conditions of the rung above, as indexes into `EventTemplates.conditions`.
     var next = 0..<0
     /// The JSON between those conditions and the first value of the distance to the rung below.
     var between = FixedTexts.Piece.none
@@ -84,7 +84,8 @@ struct EventTexts {
         for warning in rules.warnings { addWarning(warning.source.name, warning.source.rule) }
     }
 
-    /// Creates the texts for a warning that a new rules version has removed. Its open episodes must still be resolved.
+    /// Creates the templates for a warning that a new rules version has removed. Its open episodes must still be
+    /// resolved.
     init(removed name: String, of other: EventTexts) {
         self = other
         warnings = []

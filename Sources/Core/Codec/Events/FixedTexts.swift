@@ -27,7 +27,7 @@ struct FixedTexts {
     }
 }
 
-/// A borrowed view of the bytes of `FixedTexts`, used while an event is written.
+/// A borrowed view of the bytes of `JSONFragments`, used while an event is written.
 struct FixedBytes {
     private let base: UnsafeRawBufferPointer
 

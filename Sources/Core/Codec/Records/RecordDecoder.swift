@@ -385,8 +385,8 @@ package final class RecordDecoder {
         return text
     }
 
-    /// Returns the first customer id that is not a placeholder, given that the preferred one is. For example,
-    /// RudderStack writes an empty `userId` for visitors who are not identified yet.
+    /// Returns the first customer id that is not a placeholder. It is called when the preferred id is a placeholder.
+    /// For example, RudderStack writes an empty `userId` for visitors who are not identified yet.
     private func fallbackCustomerID(_ placeholder: UnsafeRawBufferPointer) throws(Rejection) -> UnsafeRawBufferPointer {
         let range = fieldSlots[Field.customerID.rawValue]
         for index in range.first..<range.end {

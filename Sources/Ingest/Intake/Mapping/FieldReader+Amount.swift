@@ -117,7 +117,8 @@ extension FieldReader {
             let shown = String(decoding: bytes.prefix(32), as: UTF8.self)
             switch error {
             case .noAmount:
-                // Connectors encode decimals as base64, which only a schema could confirm.
+                // Connectors encode decimals as base64. Without a schema we cannot tell whether this is one, so we only
+                // add a hint.
                 let hint =
                     EmbeddedDocument.bytes(ofBase64: bytes) == nil
                     ? "" : "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }"

@@ -106,8 +106,8 @@ final class FieldReader {
                 // With several payments, one may have failed before another succeeded.
                 if !path.isSingle, let name = strongest(path, options.statuses) { return (name, path) }
                 let text = scalar.bytes.withoutZeroFraction
-                // A different value at another path does not resolve the unmatched one. The same value may, because an
-                // input can list some statuses and leave the rest to its format.
+                // After an unmatched value, a later source is consulted only if it finds the same value. That case is
+                // allowed because an input can list some statuses and leave the rest to its format.
                 if let unmatched, !unmatched.text.elementsEqual(text) { continue }
                 if let name = options.statuses.name(of: text) { return (name, path) }
                 unmatched = (text, path)
@@ -127,8 +127,8 @@ final class FieldReader {
         return (defaultStatus, nil)
     }
 
-    /// Returns the strongest status among the values at a path: counts, then pending, then gone. Returns nil if any
-    /// value is unknown.
+    /// Returns the status with the highest precedence among the values at a path: counts, then pending, then gone.
+    /// Returns nil if any value is unknown.
     private func strongest(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
         let names = view.all(path, in: item).compactMap(nonBlankScalar).map {
             statuses.name(of: $0.bytes.withoutZeroFraction)
@@ -231,7 +231,7 @@ final class FieldReader {
     /// Returns a time in ms since 1970, or nil if there is none. A date without a time of day takes it from a later
     /// path that has a time on the same date.
     func time(_ rule: MappingRule, _ field: Field) throws(Rejection) -> Int64? {
-        // The date-only value found so far, before its shift is subtracted.
+        // The date-only value found so far, with its zone and the milliseconds still to be subtracted from it.
         var day: (instant: Int64, zone: ZoneTable, earlier: Int64)?
         for source in rule.sources(field) {
             switch source {

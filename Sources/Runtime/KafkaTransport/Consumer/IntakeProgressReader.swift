@@ -43,8 +43,8 @@ package final class IntakeProgressReader: Sendable {
         }
     }
 
-    /// Every record that the sources held at this time has been mapped to the events topic. It is nil if no such time
-    /// was received recently.
+    /// The time up to which the intake has read its sources: every record that they held then has been mapped to the
+    /// events topic. It is nil if no such time was received recently.
     var readUntil: Int64? {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
