@@ -98,8 +98,9 @@ extension ColumnFinder {
         return "may be the product, because each value has its own price"
     }
 
-    /// Returns the rival that identifies most orders for which the chosen columns are empty, with the number of such
-    /// orders and of all orders. Returns nil unless that covers more than half of all orders.
+    /// Returns the column of `rivals` that identifies the most orders whose chosen customer columns are empty. Also
+    /// returns how many such orders it identifies, and the total number of orders. Returns nil unless it identifies at
+    /// least three of them, and more than half of the total.
     private func bestFallback(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, all: Int)? {
         let days = table.parsed.days(columns.times[0])
         let rows = table.sample.indices.filter { days[$0] != nil }

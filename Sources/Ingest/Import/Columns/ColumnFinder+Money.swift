@@ -83,8 +83,8 @@ extension ColumnFinder {
         return suggestions(numbers.filter(isLikely) + numbers.filter { !isLikely($0) })
     }
 
-    /// Refuses the table if the `rivals` have different values. Judging by name, each of them is equally likely to be
-    /// the amount.
+    /// Refuses the table if the given columns have different values. Judging by name, each of them is equally likely to
+    /// be the amount.
     private func refuseIfTheyDiffer(_ rivals: [Int]) throws(Refusal) {
         guard let first = rivals.first else { return }
         for other in rivals.dropFirst() {

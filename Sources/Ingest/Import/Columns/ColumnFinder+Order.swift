@@ -136,7 +136,7 @@ extension ColumnFinder {
         if score == 0, name.has(.number), !name.has(.name), !spansSeveralDays(column, time) { score = 10 }
         // "Orden" may mean a rank or the buyer's own reference, but is still a better candidate than a house number.
         if score == 10 && name.normalised.hasSuffix("orden") { score = 15 }
-        // Words instead of numbers are the title of a deal or the name of the other party.
+        // A column of words rather than numbers holds the title of a deal or the name of the other party.
         let isWords = profile.isName || profile.isPhrase || profile.isWord && !profile.isCode
         return isWords || name.has(.company) && !name.has(.number) || name.has(.name) && name.normalised != "name"
             ? 0 : score

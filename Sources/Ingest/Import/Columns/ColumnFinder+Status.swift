@@ -155,8 +155,8 @@ extension ColumnFinder {
         }
     }
 
-    /// Returns true for a payment status under an unrecognised name. All of its values must be known statuses, some
-    /// that mean "paid" and some that do not count.
+    /// Returns true for a payment status under an unrecognised name. All of its values must be known statuses. At least
+    /// one must mean "paid", and at least one must mean unpaid, cancelled or refunded.
     private func looksLikePaymentStatus(_ column: Int) -> Bool {
         let profile = profiles[column]
         guard names[column].concepts.isSubset(of: [.order, .invoice]), profile.values.count <= 10,
@@ -336,8 +336,8 @@ extension ColumnFinder {
     /// Returns the refusal for unknown statuses. `values` are taken from the column, and at least one of them is
     /// unknown.
     static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
-        // List all statuses at once, because a user who copies the suggested option also decides the statuses that it
-        // omits.
+        // List all statuses at once. A user may copy the suggested option, and that also affects every status that the
+        // option omits.
         let all = Set(values + table.profiles[column].values.keys.sorted().prefix(maxStatuses))
         let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
         let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()

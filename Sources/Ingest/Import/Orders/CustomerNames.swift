@@ -73,8 +73,8 @@ package enum CustomerNames {
             $0.value.count * 100 >= matched.count
         }
         for kind in inLive.sorted where (inLive.isCommon(kind) || proven[kind] != nil) && !inFiles.has(kind) {
-            // Live records may identify guests by e-mail address or telephone, and other customers by number. It proves
-            // nothing that the files have no such guests.
+            // Live records may identify guests by e-mail address or telephone, and other customers by number. The
+            // absence of such guests from the files is not evidence of a mismatch.
             if inLive.isCommon(dominant) && (kind == .address || kind == .telephone) { continue }
             guard let same = proven[kind]?.min(by: { $0.key < $1.key }) else {
                 return (inFiles.naming(dominant), inLive.naming(kind))

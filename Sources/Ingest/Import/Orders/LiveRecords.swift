@@ -32,8 +32,8 @@ package final class LiveRecords {
 
     /// The refunded orders from files with an unknown export time, each with the latest time in its file.
     private var refundedAsOf: [Int32: Int64] = [:]
-    /// For those orders, the time of the latest live refund after that time. `lastUpdates` holds the time of the latest
-    /// live order update.
+    /// For each order in `refundedAsOf`, the time of the latest live refund that is newer than the order's file.
+    /// `lastUpdates` holds the time of the latest live order update.
     private var laterRefunds: [Int32: Int64] = [:]
     private var lastUpdates: [Int32: Int64] = [:]
     /// The imported orders whose id is used by a different live order, each with that live order's customer.

@@ -116,7 +116,7 @@ extension OrderReader {
     /// returned.
     private func terminalStatus(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
         let plain = ColumnName.normalised(text)
-        // If the table has no other status column, a row that is still in progress keeps its order counting.
+        // If the table has no other status column, an order that is still in progress counts as a sale.
         let ongoing: OrderStatus? = columns.hasStatus ? nil : .sale
         if saleStatuses.contains(plain) { return ongoing }
         if nonSaleStatuses.contains(plain) { return .gone }

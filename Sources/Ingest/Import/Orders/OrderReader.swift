@@ -104,7 +104,7 @@ final class OrderReader {
         let time = parsedTime?.timestamp
         var currency = moneyParser.currency(row)
         var amount = try units(row, &currency)
-        // Text that a footer has in the status column must not fail as an unknown status.
+        // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
         let isFooter = time == nil && amount == nil
         let reported = try isReturnsTable ? returnStatus(row) : isFooter ? try? status(row) : status(row)
         let status = reported == .partlyReturned ? .sale : reported
