@@ -62,7 +62,7 @@ package final class Worker: Sendable {
     }
 
     /// Switches to another rules version without interrupting processing. The effect is the same as restarting with
-    /// that version. It must read the same topics and be compatible with the previous one (see `VersionSuccession`).
+    /// that version. It must read the same topics and be compatible with the previous one (see `VersionCompatibility`).
     package func reload(_ version: Version) {
         options.withLock { $0.version = version }
         control.nextVersion.put(version)

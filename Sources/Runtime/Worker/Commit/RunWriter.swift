@@ -20,7 +20,7 @@ package final class RunWriter {
 
     private static func makeBuffer() -> ByteBuffer { ByteBuffer(capacity: 2 * flushBytes) }
 
-    /// `shared` contains the header lists that messages of any run may refer to. Their indexes start at 1, because
+    /// `sharedHeaders` has the header lists that messages of any run may refer to. Their indexes start at 1, because
     /// index 0 is the empty list.
     package init(_ sink: any TransactionSink, shared: [[RecordHeader]] = []) {
         self.sink = sink

@@ -19,7 +19,7 @@ final class FollowedShard {
     private(set) var shard: Shard?
     /// The journal records that have been read but not yet scheduled for replay.
     private var pendingRecords: [JournalRecord] = []
-    /// The last journal record that was read. `journalPosition` is the next offset to read.
+    /// The last journal record that was read. `nextJournalOffset` is the next offset to read.
     private var last: JournalRecord?
     private var journalPosition: Int64 = 0
     /// The journal offsets of the batches that are not in the state yet.
@@ -30,7 +30,7 @@ final class FollowedShard {
     private(set) var problem: String? = FollowerStatus.Shard.notLoadedYet
     private var nextAttemptAt: Int64 = 0
     private var delay = FollowedShard.shortestDelay
-    /// When there was last nothing left to replay, in monotonic ms.
+    /// When replay last caught up with the journal, in monotonic ms.
     private(set) var caughtUpAt: Int64 = .min
     private(set) var verifiedBatches: UInt64 = 0
     /// Set when the consumer's assignment must be updated for this shard.

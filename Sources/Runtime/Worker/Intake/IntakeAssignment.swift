@@ -15,7 +15,7 @@ final class IntakeAssignment {
     private let partitioner: KeyPartitioner
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
-    /// The next offset to read in each partition, by source topic. `savePositions` updates it from `records`.
+    /// The next offset to read in each partition, by source topic. `updateSourceOffsets` copies them from `records`.
     private var positions: [String: [Int64]] = [:]
     /// The sources whose current offsets have not been written to the state topic yet.
     private var unsavedSources: Set<String> = []

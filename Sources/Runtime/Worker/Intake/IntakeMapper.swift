@@ -45,8 +45,8 @@ final class IntakeMapper {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source has a mapping") }
         for (count, record) in records.enumerated() {
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.reading)
-            // Wait, as shards do. Either the producer's clock or ours may be wrong, and no record should be rejected
-            // for that.
+            // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
+            // one may be wrong, and that should not cause a rejection.
             if usesWallClock && !now.isSteady && timestamp > now.reading + RecordApplier.clockTolerance {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }

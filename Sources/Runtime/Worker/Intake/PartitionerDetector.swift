@@ -15,8 +15,8 @@ struct PartitionerDetector {
         (self.reader, self.progress, self.pause) = (reader, progress, pause)
     }
 
-    /// Returns the partitioner for the intake's events, and throws if a direct input does not match it. `fixed` is the
-    /// partitioner that was stored with the first event, if any. It cannot change afterwards.
+    /// Returns the partitioner for the intake's events, and throws if a direct input does not match it. `stored` is the
+    /// partitioner that was saved with the first event, if any. It cannot change afterwards.
     func partitioner(
         in inputs: [String], partitions: Int32, fixed: KeyPartitioner?
     ) throws(WorkerFailure) -> KeyPartitioner {

@@ -73,7 +73,7 @@ final class ActiveShard {
         isCleanupDue = true
     }
 
-    /// Returns true once after each published snapshot. The worker asks after a commit, so it only cleans up once a
+    /// Returns true once after each published snapshot. The worker calls this after a commit, so cleanup waits until a
     /// later commit has succeeded in the same group generation.
     func takeCleanupDue() -> Bool {
         defer { isCleanupDue = false }

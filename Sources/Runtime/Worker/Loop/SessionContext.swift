@@ -57,8 +57,9 @@ struct SessionContext {
 
     func journal(of shard: Int32) -> TopicPartition { TopicPartition(topic: options.topics.journal, partition: shard) }
 
-    /// Closes the clients, whatever they are doing. It waits at most 5 s for the committer's current call and then
-    /// abandons it. It also waits up to 2 s for a request of the end prober, and up to 3 s for each client to close.
+    /// Closes the clients, even if they are busy. It waits at most 5 s for the committer's current call and then
+    /// abandons it. It also waits up to 2 s for a background end offset request, and up to 3 s for each client to
+    /// close.
     func close() {
         committer.stop()
         let until = ports.clock.elapsed() + 5_000

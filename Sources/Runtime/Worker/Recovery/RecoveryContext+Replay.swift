@@ -11,7 +11,7 @@ extension RecoveryContext {
         _ shard: Shard, _ records: ArraySlice<JournalRecord>, upTo last: JournalRecord
     ) throws(RecoveryError) -> [String: Int64] {
         try checkEngine(of: records, upTo: last)
-        // The offsets from which replay reads the inputs that are added by rules versions along the way.
+        // The start offsets of the inputs of the rules versions that these batches install.
         var added: [String: Int64] = [:]
         for record in records {
             for (sliceIndex, slice) in record.slices.enumerated() where slice.installsVersion {

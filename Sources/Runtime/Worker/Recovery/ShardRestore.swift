@@ -17,7 +17,7 @@ struct ShardRestore {
     /// not count as lost.
     private(set) var unreadable: SnapshotFailure?
 
-    /// `found` is the listing of this shard's snapshot directory.
+    /// `listing` holds the contents of this shard's snapshot directory.
     init(
         _ context: RecoveryContext, shard index: Int32, _ journal: JournalHistory,
         _ found: (usable: [SnapshotIdentity], damaged: [SnapshotFailure])
@@ -69,8 +69,8 @@ struct ShardRestore {
         try checkRetained(added, after: shard.sealed.batch, to: last)
     }
 
-    /// Throws if an incompatible engine left work unfinished, such as timers that were due. That work has to finish
-    /// before a new rules version can be installed, so this engine would do it under the other engine's rules version.
+    /// Throws if an incompatible engine left work unfinished, such as timers that were due. That work must finish
+    /// before a new rules version can be installed, and this engine cannot run the old version.
     private func checkSettled(_ shard: Shard) throws(RecoveryError) {
         guard let other = context.versions[shard.versionDigest]?.version, !other.hasCompatibleEngine,
             !shard.engine.isSettled

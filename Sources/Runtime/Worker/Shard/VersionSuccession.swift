@@ -1,5 +1,5 @@
-// Checks whether one rules version can replace another in a shard that has customers. Their stored history only has
-// what the old version needed.
+// Checks whether one rules version can replace another in a shard that has customers. The shard stores only as much of
+// their history as the old version needed.
 import Codec
 import Engine
 import Rules

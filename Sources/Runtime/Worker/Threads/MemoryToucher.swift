@@ -1,5 +1,5 @@
-// Pre-faults the memory that a shard's state will grow into on a background executor, so that the worker does not stall
-// on page faults.
+// Uses a background executor to pre-fault the memory that a shard's state will grow into, so that the worker does not
+// stall on page faults.
 import Engine
 
 /// Only one thread may call this class. The executor is created on first use, so a small state never needs one.
