@@ -89,7 +89,7 @@ package final class Engine {
         var oldNames: RuleNames
     }
 
-    /// Creates an empty engine. `rules` and `limits` come from a rules version. `key`, `emitFrom` and `rebuiltUpTo`
+    /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
     /// come from the shard's genesis. An `emitFrom` of Int64.min mutes nothing.
     package init(
         rules: Ruleset, limits: StateLimits = StateLimits(), key: UInt64, emitFrom: Int64 = .min,

@@ -242,7 +242,7 @@ package struct Decimal: Sendable, Equatable {
     }
 
     /// The number without the noise of binary floating point. A number with 16 or 17 digits is rounded half to even to
-    /// 15. Shorter numbers are always as intended.
+    /// 15 digits. Shorter numbers have no such noise and are returned unchanged.
     package var withoutFloatNoise: Decimal {
         let fifteen: UInt64 = 1_000_000_000_000_000
         guard coefficient.magnitude >= fifteen, coefficient.magnitude < fifteen * 100 else { return self }

@@ -98,9 +98,9 @@ package enum Limits {
     /// The size of the buffered keys and values of one partition, in bytes. A partition that has reached it is not read
     /// further, except during journal replay.
     package static let recordBytesWaiting = 8 << 20
-    /// The greatest age, in ms, at which an input's end offset still lets the records of other inputs proceed without
-    /// waiting for that input. End offsets are requested a few times a second, and a leader that does not respond
-    /// stalls the shard.
+    /// How long an input's end offset stays fresh, in ms. While it is fresh, the records of other inputs proceed
+    /// without waiting for that input. End offsets are requested a few times a second, and a leader that does not
+    /// respond stalls the shard.
     package static let endOffsetMaxAgeMilliseconds: Int64 = 3_000
     /// The most slices of one shard in one batch.
     package static let slicesPerBatch = 256
@@ -124,9 +124,9 @@ package enum Limits {
 
     // Memory and messages outside the state.
 
-    /// The records that one worker's consumer prefetches, over all partitions that it may be assigned. If it has all of
-    /// them, this lasts for the 150 ms that librdkafka 2.0.2 sleeps when no partition needs fetching
-    /// (docs/development/performance.md).
+    /// The most records that one worker's consumer prefetches, over all partitions that it may be assigned. With all of
+    /// those partitions assigned, the records last for the 150 ms that librdkafka 2.0.2 sleeps when no partition needs
+    /// fetching (docs/development/performance.md).
     package static let waitingRecords = 160_000
     /// The size of the records that are queued in one worker's consumer, over all of its partitions, in kilobytes
     /// (1,024 bytes).

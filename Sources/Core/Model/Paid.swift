@@ -51,8 +51,8 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
 public struct Paid: BitwiseCopyable, Equatable, Sendable {
     /// The amount in minor units of its currency. If the record names no currency, `digits` gives the scale.
     package var units: Int64
-    /// The number of decimal places in `units` when the currency is that of the order. The value `minor` means that
-    /// they are already minor units.
+    /// The number of decimal places in `units` when the currency is that of the order. The value `alreadyMinorUnits`
+    /// means that they need no scaling.
     package var digits: Int32
     package var rate: PaidRate
 

@@ -346,10 +346,11 @@ extension Engine {
     /// Returns true if the event pays a fully refunded order again. It must be a different event that occurred after
     /// all of the order's refunds.
     ///
-    /// If the input adds up lines, the event is just another line, unless the order was voided. Otherwise event ids are
-    /// not stored, so an event counts as the original purchase if it has the order's id or is no later than the order.
-    /// The time check is needed because a refund may be dated before its order, if it has only a date or comes from
-    /// another clock.
+    /// With `addsToOrder`, only a voided order is reopened. For any other order, the event is just another line.
+    ///
+    /// Without `addsToOrder`, event ids are not stored. An event then counts as the original purchase if it has the
+    /// order's id or is no later than the order. The time check is needed because a refund may be dated before its
+    /// order, if it has only a date or comes from another clock.
     private func isReopened(
         _ order: Entry, by input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> Bool {

@@ -2,8 +2,8 @@
 // takes three cache misses.
 import CMemory
 
-/// The most recently announced customers, in groups. Cache lines that are prefetched back to back are fetched in
-/// parallel, so a group pays the latency (mostly the page table walk) only once.
+/// The customers most recently passed to `Engine.prefetchCustomer`, in groups. Cache lines that are prefetched back to
+/// back are fetched in parallel, so a group pays the latency (mostly the page table walk) only once.
 struct Lookahead {
     /// The number of customers in a group. Must be a power of two.
     static let groupSize = 8
@@ -65,8 +65,8 @@ struct Lookahead {
 }
 
 extension Engine {
-    /// How many events in advance a customer should be announced: one group for each step, plus a few events to give
-    /// the last cache lines time to arrive.
+    /// How many events in advance `prefetchCustomer` should be called: one group for each step, plus a few events to
+    /// give the last cache lines time to arrive.
     package static var lookahead: Int { Lookahead.steps * Lookahead.groupSize + 4 }
 
     /// Hints that an event for this customer will be applied soon. It does not change the state, and a wrong hint is

@@ -9,7 +9,7 @@ extension Engine {
 
     /// The reason why a rules version cannot replace the current one.
     package enum VersionRefusal: Error, Equatable, Sendable {
-        /// The state is only sure to hold `kept` days of orders, and the named rules need more.
+        /// The named rules have windows longer than the `kept` days of orders that the state is guaranteed to hold.
         case longerWindow(kept: Int, rules: [String])
         case otherHalfLives
     }

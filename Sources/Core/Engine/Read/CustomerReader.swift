@@ -219,8 +219,8 @@ package final class CustomerReader {
 
 /// Maps the rung indexes stored in rows to the string ids that the query's rules use for those rungs.
 private struct RungStringIDs {
-    /// For each ladder of the query's rules: its index in the rows' rules, and the string id of each of its rungs
-    /// there. The id is -1 for a rung that only the rows' rules have.
+    /// One element for each ladder of the query's rules. It holds the ladder's index in the rules that wrote the rows,
+    /// and the string id of each rung of that ladder. The id is -1 for a rung that the query's rules lack.
     private let ladders: [(index: Int, texts: [Int32])]
 
     init(_ queried: Ruleset, of rows: Ruleset) {

@@ -328,8 +328,8 @@ extension Engine {
         deinit { placed.deallocate() }
 
         /// Rows are allocated only below this ordinal. A snapshot starts with the customers who changed while it was
-        /// written, who may have any ordinal, and the others follow in order. So the limit runs ahead of the number
-        /// placed, but by a bounded amount.
+        /// written, who may have any ordinal, and the others follow in order. The limit therefore runs ahead of the
+        /// number of customers placed so far, but by a bounded amount.
         var ordinalLimit: Int { isComplete ? expected : placed.count * 16 + 1 << 18 }
 
         /// True once enough customers have been placed to justify allocating an index for the expected number.

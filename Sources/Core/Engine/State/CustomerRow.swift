@@ -16,8 +16,7 @@ struct CustomerRow: BitwiseCopyable {
     private var packedDue: PackedTimestamp
     var entryCount: UInt16
     private var packedQueued: PackedTimestamp
-    /// The size of the entry block as a power of two (see EntryStore). Valid if `entryCount` > 0, or while the entries
-    /// are open.
+    /// The size class of the entry block (see EntryStore). Valid if `entryCount` > 0, or while the entries are open.
     var entryOrder: UInt8
     var idLength: UInt8
     private var packedFirstSeen: PackedTimestamp
@@ -25,7 +24,8 @@ struct CustomerRow: BitwiseCopyable {
     var version: UInt8
     var contents: Contents
     private var packedLastEvent: PackedTimestamp
-    /// True if no in-order click (`Engine.countClick`) can change a decision about this customer before `due`.
+    /// True if no in-order click (`Engine.countClickWithoutDeciding`) can change a decision about this customer before
+    /// `due`.
     var ignoresClicks: Bool
     /// The epoch that the times of packed entries are relative to (see PackedEntry). Valid if the entries are packed.
     var entryEpoch: UInt8

@@ -8,7 +8,7 @@ struct CustomerTable {
     private(set) var count = 0
     private(set) var rows: SegmentedArray<CustomerRow>
     // These are also indexed by ordinal. Pages that no customer uses take no memory, except that activity pages are
-    // prefaulted in a large shard (`takePages`).
+    // prefaulted in a large shard (`takePagesToPrefault`).
     private var activities: SegmentedArray<Activity>
     private var rolledUp: SegmentedArray<RolledUpOrders>
     /// True once any customer has clicked. From then on, activity is prefetched for every customer, because many are

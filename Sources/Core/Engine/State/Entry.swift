@@ -4,8 +4,8 @@ import Model
 /// One item of a customer's state, in 24 bytes. The meaning of `key`, `value` and `time` depends on `kind`.
 struct Entry: BitwiseCopyable {
     enum Kind: UInt8 {
-        /// An order. `key` is the order key, `value` holds `sum` and a part of `delay`, and `time` is that of the
-        /// earliest line.
+        /// An order. `key` is the order key, `value` holds `sum` and a part of `readDelayDays`, and `time` is that of
+        /// the earliest line.
         case order
         /// A refund that waits for its order. `key` is the order key, `value` is a `PendingAmount`, and `time` is the
         /// clock when the refund was applied.
@@ -60,10 +60,10 @@ struct Entry: BitwiseCopyable {
     static let firstDayBit: UInt64 = 3
     static let firstOrderFlag: UInt64 = 5
     static let firstWarningFlag: UInt64 = 7
-    /// The position at which an order stores the low bits of its `delay`.
+    /// The position at which an order stores the low bits of its `readDelayDays`.
     static let firstDelayBit: Int64 = 7
     static let delayBits: Int64 = 9
-    /// The width of an order's sum in `value`. The high bits of `delay` are stored above it.
+    /// The width of an order's sum in `value`. The high bits of `readDelayDays` are stored above it.
     static let sumBits: Int64 = 56
     static let maxDelay: Int64 = 1 << (delayBits + 64 - sumBits) - 1
     private static let lowDelayMask: Int64 = 1 << delayBits - 1

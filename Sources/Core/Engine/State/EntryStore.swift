@@ -2,9 +2,9 @@
 // reused.
 import CMemory
 
-/// Allocates blocks of 1, 2, 4 ... 32,768 slots of 16 bytes. In this file, the "order" of a block is its size as a
-/// power of two, and a block is identified by the index of its first slot. A block holds either packed entries, one per
-/// slot, or unpacked ones. In a large block, an `OrderSummary` follows the entries.
+/// Allocates blocks of 1, 2, 4 ... 32,768 slots of 16 bytes. A block of size class n has 2^n slots, and is identified
+/// by the index of its first slot. A block holds either packed entries, one per slot, or unpacked ones. In a large
+/// block, an `OrderSummary` follows the entries.
 ///
 /// Entries are modified between `open` and `close`. A few entries are unpacked into a workspace for that, and larger
 /// numbers are modified in place.
@@ -12,10 +12,10 @@ struct EntryStore {
     /// Each segment is a whole number of huge pages.
     private static let segmentShift = 18
     static let largestOrder = 15
-    /// Blocks of at least this order have a summary.
+    /// Blocks of at least this size class have a summary.
     static let summarizedOrder = 6
-    /// Blocks of at least this order are modified in place. They are used for more than eight packed entries or more
-    /// than five unpacked ones. This is independent of `summarizedOrder`.
+    /// Blocks of at least this size class are modified in place. They are used for more than eight packed entries or
+    /// more than five unpacked ones. This is independent of `summarizedSizeClass`.
     private static let inPlaceOrder = 4
     /// The entry count at which in-place entries move back to a small block. It is well below the count at which they
     /// left it, because otherwise every event might move them back and forth.
@@ -27,7 +27,7 @@ struct EntryStore {
     private var slots: SegmentedArray<PackedEntry>
     /// One bit for each slot, set if a free block starts there.
     private var freeStarts: SegmentedArray<UInt64>
-    /// The head of the free list of each order. The links are stored in the free blocks themselves.
+    /// The head of the free list of each size class. The links are stored in the free blocks themselves.
     private let free: UnsafeMutablePointer<UInt32>
     /// The buffer for open entries. It has the capacity of the smallest in-place block, and entries that outgrow it
     /// move to a block of their own.
@@ -36,7 +36,7 @@ struct EntryStore {
 
     init() {
         slots = SegmentedArray(shift: EntryStore.segmentShift)
-        // Each segment covers just one block of the largest order, so that a small shard uses little memory.
+        // Each segment covers just one block of the largest size class, so that a small shard uses little memory.
         freeStarts = SegmentedArray(shift: EntryStore.largestOrder - 6)
         free = .allocate(capacity: EntryStore.largestOrder + 1)
         free.initialize(repeating: EntryStore.none, count: EntryStore.largestOrder + 1)
@@ -236,7 +236,7 @@ struct EntryStore {
         }
     }
 
-    /// Moves the entries to a block of this order, or to the workspace if the order is below `inPlaceOrder`.
+    /// Moves the entries to a block of this size class, or to the workspace if the class is below `inPlaceSizeClass`.
     private mutating func move(_ row: UnsafeMutablePointer<CustomerRow>, toOrder order: Int) {
         let entries = entries(of: row)
         let (block, before) = (row.pointee.entries, Int(row.pointee.entryOrder))
@@ -274,8 +274,8 @@ struct EntryStore {
         summary(of: row) == nil ? nil : unpacked(row.pointee.entries) + Int(row.pointee.entryCount)
     }
 
-    /// Returns the memory that an event will read of entries that are not open. If there is a summary, that is read
-    /// instead of the entries.
+    /// Returns the memory that an event will read for this customer: the summary if there is one, and otherwise the
+    /// entries. The entries must not be open.
     @inline(__always)
     func bytes(of row: UnsafeMutablePointer<CustomerRow>) -> UnsafeRawBufferPointer {
         let count = Int(row.pointee.entryCount)
@@ -294,7 +294,7 @@ struct EntryStore {
         UnsafeMutableRawPointer(slots.pointer(Int(block))).assumingMemoryBound(to: Entry.self)
     }
 
-    /// Returns how many unpacked entries fit in a block of this order.
+    /// Returns how many unpacked entries fit in a block of this size class.
     @inline(__always)
     static func capacity(order: Int) -> Int {
         let bytes = MemoryLayout<PackedEntry>.stride << order
@@ -303,7 +303,7 @@ struct EntryStore {
             / (MemoryLayout<Entry>.stride + OrderSummary.tagBytes)
     }
 
-    /// Returns the order of the smallest block that holds `count` unpacked entries.
+    /// Returns the smallest size class that holds `count` unpacked entries.
     static func order(for count: Int) -> Int {
         var order = Int.bitWidth - max(0, count - 1).leadingZeroBitCount
         while capacity(order: order) < count { order += 1 }
@@ -317,7 +317,7 @@ struct EntryStore {
 
     static func canPack(_ count: Int) -> Bool { packedOrder(for: count) < inPlaceOrder }
 
-    /// Returns the order of the smallest block that holds `count` packed entries.
+    /// Returns the smallest size class that holds `count` packed entries.
     private static func packedOrder(for count: Int) -> Int { Int.bitWidth - max(0, count - 1).leadingZeroBitCount }
 
     /// Returns the epoch to pack the entries with, or nil if they cannot be packed.

@@ -6,8 +6,8 @@ import Rules
 /// The counts are derived from the rows and are not part of the state.
 struct Headcount {
     private static let rungsPerLadder = Int(UInt8.max) + 1
-    /// The count for each ladder and rung, of the customers that the current rules version has evaluated. Values that
-    /// are not rungs of that version have counters too, which are never read.
+    /// The number of customers on each rung of each ladder, counting only those that the current rules version has
+    /// evaluated. Values that are not rungs of that version have counters too, which are never read.
     private let rungs = UnsafeMutableBufferPointer<Int>.allocate(capacity: Limits.ladders * rungsPerLadder)
     private(set) var deadlines = 0
 

@@ -18,7 +18,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     private var directoryCapacity = 64
     /// The largest count that was passed to `grow(toHold:)`.
     private(set) var reservedCount = 0
-    /// The byte offset up to which `takePages` has handed out pages.
+    /// The byte offset up to which `takePagesToPrefault` has handed out pages.
     private var prefaultedBytes = 0
 
     init(shift: Int) {

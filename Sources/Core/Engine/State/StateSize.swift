@@ -14,13 +14,13 @@ package enum StateSize {
     /// The bytes per entry slot: an unpacked entry (24) and one byte in a summary. Packed entries take less, and blocks
     /// of unpacked ones up to a quarter more.
     package static let slot = 25
-    /// Only refunds and updates of known orders may exceed the budget, by at most the budget divided by this.
+    /// The budget divided by this is the allowed overrun. Only refunds and updates of known orders may use it.
     static let refundOverrunDivisor = 8
     /// More bytes than one event can ever add. While at least this much is free, the exact check is skipped. The factor
     /// 2 allows for an attached entry for each order.
     static let maxGrowthPerEvent = 2 * slot * Limits.entriesPerCustomer + customer + Limits.customerIDBytes
-    /// The state is low on space when less than the budget divided by this is free. Orders that no window needs are
-    /// then rolled up, so they are all gone before the budget is used up.
+    /// The budget divided by this is the free space below which the state is low on space. Orders that no window needs
+    /// are then rolled up, so they are all gone before the budget is used up.
     static let lowSpaceDivisor = 8
 
     package static func customer(idLength: Int) -> Int { customer + (idLength > shortID ? idLength : 0) }
