@@ -90,8 +90,8 @@ final class DelimitedRows: RowSource {
         }
     }
 
-    /// Reads a quoted cell, in which a literal quote is doubled. A single quote character that is not followed by a
-    /// separator is also kept as text, as in `"say "hi" to her"`.
+    /// Reads a quoted cell, in which a literal quote is doubled. An undoubled quote that is not followed by a separator
+    /// is also kept as text, as in `"say "hi" to her"`.
     private func readQuoted() throws(Refusal) {
         let startLine = line
         cursor += 1

@@ -23,7 +23,7 @@ final class Table {
 
     static let sampleRows = 5_000
     private static let retainedRows = 1_000
-    /// How many rows are searched for the header. Titles above a header are shorter than this.
+    /// How many rows are searched for the header. The titles above a header take up fewer rows than this.
     private static let headerSearchRows = 60
 
     /// Returns nil if no row looks like the header of an export. Pass `header` if its row and names are already known.

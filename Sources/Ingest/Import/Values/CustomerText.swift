@@ -23,7 +23,7 @@ enum CustomerText {
         return text.withUTF8 { identifier(UnsafeRawBufferPointer($0)) }
     }
 
-    /// Normalises the text as `ColumnName.plain` does, with a fast path for ASCII because there may be millions of
+    /// Normalises the text as `ColumnName.normalised` does, with a fast path for ASCII because there may be millions of
     /// names.
     private static func words(of text: String) -> String {
         guard text.utf8.allSatisfy({ $0 < 0x80 }) else { return ColumnName.normalised(text) }
