@@ -11,8 +11,8 @@ package struct Outlook {
     /// The bound is exact for a single comparison of a growing or decaying feature. For a comparison of windowed
     /// features it is the time at which the next order leaves a window.
     package var until: Int64
-    /// True if a click may change the result sooner. If false, clicks that arrive in order (see `Engine.countClick`)
-    /// cannot change the result before `until`.
+    /// True if a click may change the result sooner. If false, clicks that arrive in order (see
+    /// `Engine.countClickWithoutDeciding`) cannot change the result before `until`.
     package var dependsOnClicks: Bool
 }
 

@@ -102,7 +102,8 @@ package struct FeatureDescriptor: Sendable {
     package enum Representation: Sendable, Equatable {
         case integer(bits: Int)
         case fraction(numeratorBits: Int, denominatorBits: Int)
-        /// Floating point. Timers support this only for `TimeBehaviour.decaying`, and that only with this.
+        /// Floating point. Timers require that a feature uses this representation if and only if it is
+        /// `TimeBehaviour.decaying`.
         case double
     }
 
