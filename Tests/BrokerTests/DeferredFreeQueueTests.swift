@@ -36,7 +36,8 @@ extension BrokerTests {
         private func expectCleanClose(_ holder: RecordHolder) {
             holder.source.close()
             #expect(holder.source.freeQueue.count == 0)
-            #expect(holder.source.client.hasEnded, "the client took more than 3 s to close, or a record was not freed")
+            #expect(
+                holder.source.client.hasShutDown, "the client took more than 3 s to close, or a record was not freed")
         }
 
         @Test func brokerThreadFreesReleasedRecords() throws {
@@ -64,7 +65,7 @@ extension BrokerTests {
             let holder = try RecordHolder(Kafka.shared.get(), 500)
             // Closing waits 3 s for the held records, and then continues in the background.
             holder.source.close()
-            #expect(!holder.source.client.hasEnded)
+            #expect(!holder.source.client.hasShutDown)
             holder.source.release(holder.held[...])
             #expect(holder.source.freeQueue.count == 0)
         }

@@ -33,10 +33,10 @@ import Testing
         let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
         let followUpStore = try FollowUpStore(folder.url("ticks.db").path)
         let version = Version(
-            engineNumber: Engine.number, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
+            engineNumber: Engine.revision, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
             halfLives: [7 * FollowUpEffectTests.day, 28 * FollowUpEffectTests.day], zone: .utc, clockMode: .event,
             maxFuture: 600_000, money: MoneyRules(currency: "CNY", exponent: 2), mappings: [.native(topic: "shop")])
-        let engine = Engine(rules: try version.ruleset(), key: 1)
+        let engine = Engine(rules: try version.ruleset(), hashKey: 1)
         let warnedAt = FollowUpEffectTests.now - 40 * FollowUpEffectTests.day
         var warnings = HistoryBatch()
         for number in 0..<30 {

@@ -115,11 +115,11 @@ import Testing
         try store.write(historyBatch(walk.changes, next: 1))
         try store.fillInRungCounts("tier", backTo: 0, from: 60, walk.counts(59))
         #expect(try store.prune(today: 60) { $0 * HistoryStoreTests.day })
-        #expect(try store.firstChange().map { $0 / HistoryStoreTests.day } == 40)
+        #expect(try store.oldestChangeTime().map { $0 / HistoryStoreTests.day } == 40)
         #expect(try store.rungCounts(on: "tier", [5]).count == 1)
         let small = try HistoryStore(path, .init(days: 200, bytes: 1))
         #expect(try small.prune(today: 60) { $0 * HistoryStoreTests.day })
-        #expect(try small.firstChange().map { $0 >= 59 * HistoryStoreTests.day } ?? true)
+        #expect(try small.oldestChangeTime().map { $0 >= 59 * HistoryStoreTests.day } ?? true)
     }
 
     @Test func aDamagedFileIsMovedAside() throws {

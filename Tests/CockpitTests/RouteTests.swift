@@ -58,7 +58,7 @@ import Testing
         let authenticator = Authenticator(hostNames: [])
         let failure = Cockpit.Options.Failure(text: "not available in this test")
         let options = Cockpit.Options(
-            version: "test", startedAt: 0, rules: { _ in .failure(failure) },
+            version: "test", startedAt: 0, compileRules: { _ in .failure(failure) },
             fetchEndOffsets: { _ in .failure(failure) })
         let users = try UserStore(folder.url("people").path)
         self.folder = folder

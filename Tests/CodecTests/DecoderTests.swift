@@ -15,7 +15,7 @@ private func orderState(_ orderState: OrderState) -> String {
     let (updated, returned) = (
         orderState.updatedAt.map(String.init) ?? "-", orderState.returned.map(String.init) ?? "-"
     )
-    return " \(orderState.isGone ? "gone" : "counts") \(updated) \(returned)"
+    return " \(orderState.isVoided ? "gone" : "counts") \(updated) \(returned)"
 }
 
 func read(

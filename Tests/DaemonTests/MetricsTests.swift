@@ -38,8 +38,9 @@ import Testing
         intake.intake = sources
         let metrics = DaemonMetrics(
             workers: [worker], intake: intake, isReady: true,
-            settings: .init(memory: 1 << 30, bytesPerShard: 1 << 29, snapshotEvery: 300_000), now: 1_796_083_200_000,
-            elapsed: 1_000_000)
+            settings: .init(memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotEvery: 300_000),
+            now: 1_796_083_200_000,
+            monotonicNow: 1_000_000)
         return metrics.text
     }
 

@@ -82,10 +82,11 @@ import Worker
         ("workers: 1", "warnings: [{ name: w, when: \"orders(200d) < 2\" }]", "needs a window longer than the 90 days"),
     ]) func incompatibleRulesVersionIsReported(old: String, new: String, reason: String) throws {
         let (before, next) = (try load([]), try load([(old, new)]))
-        let problem = VersionSuccession.problem(
+        let problem = VersionCompatibility.problem(
             of: (next.version, next.rules), after: (before.version, before.rules))
         #expect(problem?.contains(reason) == true, "\(problem ?? "no problem was reported")")
         #expect(
-            VersionSuccession.problem(of: (before.version, before.rules), after: (before.version, before.rules)) == nil)
+            VersionCompatibility.problem(of: (before.version, before.rules), after: (before.version, before.rules))
+                == nil)
     }
 }

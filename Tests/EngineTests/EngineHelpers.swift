@@ -73,7 +73,7 @@ extension Engine {
         }
         endSnapshot()
         let copy = Engine(
-            rules: rules, limits: limits ?? self.limits, key: key, emitFrom: emitFrom, rebuiltUpTo: rebuiltUpTo)
+            rules: rules, limits: limits ?? self.limits, hashKey: hashKey, emitFrom: emitFrom, rebuiltUpTo: rebuiltUpTo)
         try copy.restoreHeader(header.bytes, oldRules: oldRules)
         for chunk in chunks.reversed() { try chunk.withUnsafeBytes { try copy.restoreCustomers($0) } }
         try copy.finishRestore()
@@ -95,7 +95,7 @@ struct Event {
     var isBackfill = false
     var isReimported = false
     /// Used only by events of kind `order`.
-    var orderState = OrderState(isGone: false)
+    var orderState = OrderState(isVoided: false)
 
     @discardableResult
     func apply(to engine: Engine, at time: Int64? = nil) -> Outcome {

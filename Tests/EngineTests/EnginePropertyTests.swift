@@ -77,15 +77,15 @@ import Testing
             uniqueKeysWithValues: ids.map {
                 ($0, ReferenceCustomer($0, zone: zone, rules: EnginePropertyTests.referenceRules))
             })
-        let engine = Engine(rules: rules, key: UInt64(seed))
-        var copy = Engine(rules: rules, key: UInt64(seed))
+        let engine = Engine(rules: rules, hashKey: UInt64(seed))
+        var copy = Engine(rules: rules, hashKey: UInt64(seed))
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
         var sent: [Event] = []
         // Only the copy gets prefetch announcements. They must change nothing, whichever customer comes next.
         var announcing = RandomSource(seed: UInt64(seed) + 1_000)
         for step in 0..<60 {
             for _ in 0..<announcing.int(0...40) {
-                Array(announcing.pick(ids + ["nobody"]).utf8).withUnsafeBytes { copy.announce($0) }
+                Array(announcing.pick(ids + ["nobody"]).utf8).withUnsafeBytes { copy.prefetchCustomer($0) }
             }
             clock += random.pick([
                 0, 1, 60_000, random.int64(0...EnginePropertyTests.day), random.int64(0...40 * EnginePropertyTests.day),
@@ -158,7 +158,7 @@ import Testing
         case .order:
             event.amount = random.pick([0, 40_00, 100_00, 160_00])
             event.orderState = OrderState(
-                isGone: random.one(in: 5),
+                isVoided: random.one(in: 5),
                 updatedAt: random.pick([nil, clock, event.occurredAt, clock - random.int64(0...20 * day)]),
                 returned: random.pick([nil, nil, 0, 10_00, 100_00]))
             let others = sent.filter { $0.kind != .click }

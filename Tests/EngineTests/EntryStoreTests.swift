@@ -150,10 +150,10 @@ import Testing
             if row.pointee.contents.contains(.packed) { packed += 1 }
             if lists[customer].count > 40 { many += 1 }
             let other = random.int(0...customers - 1)
-            let block = (rows[other].entries, rows[other].entryOrder, rows[other].contents)
+            let block = (rows[other].entries, rows[other].entrySizeClass, rows[other].contents)
             let read = store.withOpenEntries(rows + other) { Array(store.entries(of: rows + other)) }
             #expect(EntryStoreTests.areSame(read, lists[other]), "seed \(seed), step \(step)")
-            #expect(block == (rows[other].entries, rows[other].entryOrder, rows[other].contents))
+            #expect(block == (rows[other].entries, rows[other].entrySizeClass, rows[other].contents))
             if step % 8 == 0 { EntryStoreTests.expectCanonicalEncoding(rows + other, in: store, lists[other]) }
             var contents: CustomerRow.Contents = []
             for entry in lists[customer] { contents.insert(entry.kind.content) }
@@ -169,8 +169,8 @@ import Testing
             store.close(row, savedBlock)
         }
         let bytes = store.bytes
-        for _ in 0..<(bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder {
-            _ = store.allocate(order: EntryStore.largestOrder)
+        for _ in 0..<(bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestSizeClass {
+            _ = store.allocate(sizeClass: EntryStore.largestSizeClass)
         }
         #expect(store.bytes == bytes, "blocks were lost")
     }

@@ -19,7 +19,7 @@ import Testing
             try rules([("gold", "orders(90d) >= 2"), ("warm", "recency < 30"), ("plain", nil)]),
             try rules([("warm", "idle < 10d"), ("plain", nil)]),
         ]
-        var engine = Engine(rules: versions[0], key: 1)
+        var engine = Engine(rules: versions[0], hashKey: 1)
         var clock: Int64 = 1_772_000_000_000
         for step in 0..<300 {
             let before = engine.rules

@@ -15,7 +15,7 @@ import Testing
         let day = CivilTime.millisecondsPerDay
         let rules = try Ruleset(
             ladders: [ladder], warnings: [], zone: .utc, currencyExponent: 2, halfLives: [7 * day, 28 * day])
-        return Engine(rules: rules, limits: StateLimits(bytes: bytes), key: 7)
+        return Engine(rules: rules, limits: StateLimits(bytes: bytes), hashKey: 7)
     }
 
     private func purchase(_ id: String, at time: Int64, customer: String = "c1") -> Event {
@@ -63,12 +63,14 @@ import Testing
     /// The sum and the delay share 64 bits, and setting one must not change the other.
     @Test func ordersKeepTheirSumAndTheirDelay() {
         for sum in [0, 1, -1, 123_456, -99_999, Limits.orderMinorUnits, -Limits.orderMinorUnits] {
-            for delay in [0, 1, 511, 512, 4_711, Entry.maxDelay] {
+            for delay in [0, 1, 511, 512, 4_711, Entry.maxReadDelayDays] {
                 var entry = Entry(.order, key: 1, time: 1_770_000_000_000, value: 0, flags: .refunded)
-                (entry.sum, entry.delay) = (sum, delay)
-                #expect(entry.sum == sum && entry.delay == delay && entry.flags.contains(.refunded) && entry.isValid)
+                (entry.sum, entry.readDelayDays) = (sum, delay)
+                #expect(
+                    entry.sum == sum && entry.readDelayDays == delay && entry.flags.contains(.refunded) && entry.isValid
+                )
                 entry.sum = 7
-                #expect(entry.sum == 7 && entry.delay == delay && entry.time == 1_770_000_000_000)
+                #expect(entry.sum == 7 && entry.readDelayDays == delay && entry.time == 1_770_000_000_000)
                 if delay == 0 { #expect(entry.value == 7) }
             }
         }

@@ -32,13 +32,13 @@ import Testing
         let source = Query.Source(
             condition: random.pick(["recency > 10", "spend(60d) > 100 || activity_trend < 0.7", "idle < typical_gap"]),
             order: random.pick(["spend(30d)", "tier"]), sum: "spend_total", values: ["typical_gap", "activity_trend"])
-        let query = random.one(in: 2) ? Query(to: random.pick(versions)) : try Query(source, to: engine.rules)
+        let query = random.one(in: 2) ? Query(against: random.pick(versions)) : try Query(source, against: engine.rules)
         let reader = CustomerReader(engine, query, at: time)
         _ = reader.refusal
         for ordinal in reader.sortedByID() where random.one(in: 2) {
             #expect(reader.withID(ordinal) { reader.ordinal(of: $0) } == ordinal)
             let features = reader.features(ordinal)
-            _ = query.selects(features)
+            _ = query.matches(features)
             for value in query.values + [query.order, query.sum].compactMap({ $0 }) {
                 _ = value.measure(features, query.constants)
             }
@@ -47,7 +47,7 @@ import Testing
                 _ = reader.rung(of: ordinal, on: ladder)
             }
             reader.withCustomer(ordinal) { _ in }
-            _ = (reader.orders(of: ordinal), reader.episodes(of: ordinal), reader.due(ordinal))
+            _ = (reader.orders(of: ordinal), reader.raiseTimes(of: ordinal), reader.due(ordinal))
             _ = reader.change(of: ordinal)
             let isolated = engine.isolatedCopy(ordinal)
             for _ in 0..<random.int(0...10) where isolated.advanceToNextChange(before: time + 1_100 * day) {}
@@ -58,7 +58,7 @@ import Testing
         var (random, queryRandom) = (RandomSource(seed: UInt64(seed)), RandomSource(seed: UInt64(seed) + 1_000))
         let versions = try QueryIsolationTests.versions(&random)
         let ids = (0..<8).map { "customer \($0)" } + ["客户", "a customer whose id has more than sixteen bytes"]
-        let engines = (0...1).map { _ in Engine(rules: versions[0], key: UInt64(seed)) }
+        let engines = (0...1).map { _ in Engine(rules: versions[0], hashKey: UInt64(seed)) }
         var (clock, version, sent): (Int64, Int, [Event]) = (1_772_000_000_000, 0, [])
         // The chunk size of the snapshot that both engines write while they keep running, or nil if none is in
         // progress.
@@ -117,11 +117,11 @@ import Testing
         let quiet = WarningSource(name: "quiet", severity: .low, rule: "recency >= 10")
         let start: Int64 = 1_772_000_000_000
         for (emitFrom, expected) in [(Int64.min, 1), (start + 50 * QueryIsolationTests.day, 0)] {
-            let engine = Engine(rules: try rules([quiet]), key: 1, emitFrom: emitFrom)
+            let engine = Engine(rules: try rules([quiet]), hashKey: 1, emitFrom: emitFrom)
             Event(kind: .purchase, customer: "ann", id: "e1", occurredAt: start, amount: 100).apply(to: engine)
             engine.finishSlice(advancingTo: start + 20 * QueryIsolationTests.day)
             #expect(try engine.takeChanges().count { $0.summary.hasPrefix("raised") } == expected)
-            let reader = CustomerReader(engine, Query(to: try rules([])), at: start + 20 * QueryIsolationTests.day)
+            let reader = CustomerReader(engine, Query(against: try rules([])), at: start + 20 * QueryIsolationTests.day)
             #expect(reader.change(of: 0).warnings == expected)
         }
     }

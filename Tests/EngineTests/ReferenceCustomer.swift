@@ -151,7 +151,7 @@ struct ReferenceCustomer {
         let before = order.latest?.updatedAt ?? .min
         let updatedAt = event.orderState.updatedAt ?? max(now, before)
         if updatedAt < before { return .duplicate }
-        order.latest = (updatedAt, event.amount ?? 0, event.orderState.isGone)
+        order.latest = (updatedAt, event.amount ?? 0, event.orderState.isVoided)
         if let returned = event.orderState.returned { order.lastReturned = (updatedAt, returned) }
         order.time = event.occurredAt
         if index == nil { _ = takePendingRefunds(for: event.order, in: &ledger) }

@@ -17,7 +17,7 @@ import Testing
     }()
 
     private static func engine(customers: Int) -> Engine {
-        let engine = Engine(rules: rules, key: 7)
+        let engine = Engine(rules: rules, hashKey: 7)
         for number in 0..<customers {
             Event(kind: .click, customer: "c\(number)", id: "e", occurredAt: 1_770_000_000_000).apply(to: engine)
         }
@@ -50,7 +50,7 @@ import Testing
         var (header, chunks) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         RestoreTests.replace(&header, at: 21, with: UInt64(Limits.customersPerShard))
         RestoreTests.replace(&chunks[0], at: 0, with: UInt32(Limits.customersPerShard - 1))
-        let engine = Engine(rules: RestoreTests.rules, key: 7)
+        let engine = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }
         #expect(engine.stateBytes < 1 << 20, "\(engine.stateBytes) bytes after the header alone")
         try chunks[0].withUnsafeBytes { try engine.restoreCustomers($0) }
@@ -63,13 +63,13 @@ import Testing
         let engine = RestoreTests.engine(customers: 270_000)
         let (header, chunks) = RestoreTests.snapshot(engine, limit: 1 << 20)
         #expect(chunks.count > 5)
-        let restored = Engine(rules: RestoreTests.rules, key: 7)
+        let restored = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
         for chunk in chunks.reversed() { try chunk.withUnsafeBytes { try restored.restoreCustomers($0) } }
         try restored.finishRestore()
         #expect(restored.stateDigest() == engine.stateDigest())
         // A duplicate customer is detected even if the first copy was deferred.
-        let twice = Engine(rules: RestoreTests.rules, key: 7)
+        let twice = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try twice.restoreHeader($0, oldRules: nil) }
         let last = try #require(chunks.last)
         #expect(throws: Engine.DamagedState.self) {
@@ -97,7 +97,7 @@ import Testing
             chunk.replaceSubrange(range, with: one)
             chunks[index] = [UInt8](chunk)
         }
-        let restored = Engine(rules: RestoreTests.rules, key: 7)
+        let restored = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
         let (thread, all) = (DispatchQueue(label: "index"), DispatchGroup())
         var taskCount = 0
@@ -129,12 +129,12 @@ import Testing
     @Test func indexIsNotAllocatedUntilEnoughCustomersArrive() throws {
         var (header, chunks) = RestoreTests.snapshot(RestoreTests.engine(customers: 30_000))
         RestoreTests.replace(&header, at: 21, with: UInt64(500_000))
-        let restored = Engine(rules: RestoreTests.rules, key: 7)
+        let restored = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
         try chunks[0].withUnsafeBytes { try restored.restoreCustomers($0) }
         #expect(restored.takeIndexingTask() == nil)
         RestoreTests.replace(&header, at: 21, with: UInt64(400_000))
-        let other = Engine(rules: RestoreTests.rules, key: 7)
+        let other = Engine(rules: RestoreTests.rules, hashKey: 7)
         try header.withUnsafeBytes { try other.restoreHeader($0, oldRules: nil) }
         try chunks[0].withUnsafeBytes { try other.restoreCustomers($0) }
         #expect(other.takeIndexingTask() != nil)
@@ -143,7 +143,7 @@ import Testing
     /// Each state has exactly one encoding. Packable entries must be packed, packed entries must not use an earlier
     /// epoch, and unused fields must be 0.
     @Test func nonCanonicalCustomerEncodingIsRejected() throws {
-        let engine = Engine(rules: RestoreTests.rules, key: 7)
+        let engine = Engine(rules: RestoreTests.rules, hashKey: 7)
         let time: Int64 = 1_770_000_000_000
         Event(kind: .purchase, customer: "c", id: "e", order: "o", occurredAt: time, amount: 500).apply(to: engine)
         let (header, chunks) = RestoreTests.snapshot(engine)
@@ -151,7 +151,7 @@ import Testing
         let (partsOffset, epochOffset, payloadOffset) = (36, 37, bytes.count - 8)
         try #require(bytes[partsOffset] & 0b1110 == 0b1000, "one packed order, and nothing else")
         func restore(_ bytes: [UInt8]) throws {
-            let restored = Engine(rules: RestoreTests.rules, key: 7)
+            let restored = Engine(rules: RestoreTests.rules, hashKey: 7)
             try header.withUnsafeBytes { try restored.restoreHeader($0, oldRules: nil) }
             try bytes.withUnsafeBytes { try restored.restoreCustomers($0) }
             try restored.finishRestore()
@@ -206,7 +206,7 @@ import Testing
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         func restore(_ header: [UInt8]) throws {
             try header.withUnsafeBytes {
-                try Engine(rules: RestoreTests.rules, key: 7).restoreHeader($0, oldRules: RestoreTests.rules)
+                try Engine(rules: RestoreTests.rules, hashKey: 7).restoreHeader($0, oldRules: RestoreTests.rules)
             }
         }
         try restore(header)
@@ -225,10 +225,10 @@ import Testing
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
         let buffer = ByteBuffer()
         func startAndAbandon() throws {
-            let restoring = Engine(rules: RestoreTests.rules, key: 7)
+            let restoring = Engine(rules: RestoreTests.rules, hashKey: 7)
             try header.withUnsafeBytes { try restoring.restoreHeader($0, oldRules: nil) }
             buffer.removeAll()
-            Engine(rules: RestoreTests.rules, key: 7).beginSnapshot(into: buffer)
+            Engine(rules: RestoreTests.rules, hashKey: 7).beginSnapshot(into: buffer)
         }
         for _ in 0..<100 { try startAndAbandon() }
         let before = try RestoreTests.residentBytes()

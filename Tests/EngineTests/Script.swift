@@ -82,7 +82,7 @@ final class Script {
         let rules = try ruleset()
         self.rules = rules
         engine = Engine(
-            rules: rules, limits: limits, key: 42, emitFrom: try option("emit_from"),
+            rules: rules, limits: limits, hashKey: 42, emitFrom: try option("emit_from"),
             rebuiltUpTo: try option("rebuilt"))
     }
 
@@ -251,7 +251,7 @@ extension Script {
             case "add": event.addsToOrder = true
             case "mute": event.mute = .backfill
             case "rebuild": event.mute = .rebuild
-            case "gone": event.orderState.isGone = true
+            case "gone": event.orderState.isVoided = true
             default:
                 if word.hasPrefix("@") {
                     at = try time(String(word.dropFirst()))

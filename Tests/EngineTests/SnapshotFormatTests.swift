@@ -23,7 +23,7 @@ import Testing
         let rules = try Ruleset(
             ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings, zone: .utc, currencyExponent: 2,
             halfLives: [7 * 86_400_000, 28 * 86_400_000])
-        let engine = Engine(rules: rules, key: 1)
+        let engine = Engine(rules: rules, hashKey: 1)
         // Each customer places one order, and the second customer also clicks.
         let ids = ["ann", "a customer with a longer id"]
         for (number, id) in ids.enumerated() {

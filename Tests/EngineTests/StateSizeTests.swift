@@ -60,7 +60,7 @@ import Testing
         let warnings = seed % 3
         var rules = try StateSizeTests.rules(warnings, zone)
         var engine = Engine(
-            rules: rules, limits: StateLimits(bytes: random.pick([nil, 700, 1_500, 4_000])), key: UInt64(seed))
+            rules: rules, limits: StateLimits(bytes: random.pick([nil, 700, 1_500, 4_000])), hashKey: UInt64(seed))
         var clock: Int64 = 1_772_000_000_000
         var sent: [Event] = []
         var refused = 0
@@ -135,7 +135,7 @@ import Testing
             event.amount = 40_00
             event.order = "shared\(random.int(0...2))"
             event.orderState = OrderState(
-                isGone: random.one(in: 5), updatedAt: random.pick([nil, clock, clock - day]),
+                isVoided: random.one(in: 5), updatedAt: random.pick([nil, clock, clock - day]),
                 returned: random.pick([nil, 10_00]))
         case .refund:
             event.amount = random.pick([nil, 10_00, 500_00])
@@ -150,7 +150,7 @@ import Testing
     /// A state that exceeds a new, lower limit is still restored in full.
     @Test func stateAboveALowerLimitIsStillRestored() throws {
         let rules = try StateSizeTests.rules(0, .utc)
-        let engine = Engine(rules: rules, key: 7)
+        let engine = Engine(rules: rules, hashKey: 7)
         for id in StateSizeTests.ids { Event(kind: .click, customer: id, id: "k", occurredAt: 1_000).apply(to: engine) }
         let copy = try engine.restored(rules: rules, limits: StateLimits(customers: 2, bytes: 1 << 20))
         #expect(copy.stateDigest() == engine.stateDigest() && copy.size == engine.size)

@@ -18,8 +18,8 @@ import Testing
         var owner: [UInt32: UInt32] = [:]
         for step in 0..<4_000 {
             if allocated.isEmpty || random.int(0...99) < 55 {
-                let order = random.one(in: 20) ? random.int(0...EntryStore.largestOrder) : random.int(0...4)
-                let block = store.allocate(order: order)
+                let order = random.one(in: 20) ? random.int(0...EntryStore.largestSizeClass) : random.int(0...4)
+                let block = store.allocate(sizeClass: order)
                 #expect(block % (1 << UInt32(order)) == 0, "seed \(seed), step \(step)")
                 for index in block..<block + (1 << UInt32(order)) {
                     if let other = owner.updateValue(block, forKey: index) {
@@ -34,13 +34,13 @@ import Testing
                 let (block, order) = allocated.remove(at: random.int(0...allocated.count - 1))
                 #expect(store.isIntact(block, order: order), "seed \(seed), step \(step): a block was overwritten")
                 for index in block..<block + (1 << UInt32(order)) { owner[index] = nil }
-                store.release(block, order: order)
+                store.release(block, sizeClass: order)
             }
         }
-        for (block, order) in allocated { store.release(block, order: order) }
+        for (block, order) in allocated { store.release(block, sizeClass: order) }
         let bytes = store.bytes
-        let largestBlockCount = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestOrder
-        for _ in 0..<largestBlockCount { _ = store.allocate(order: EntryStore.largestOrder) }
+        let largestBlockCount = (bytes / MemoryLayout<PackedEntry>.stride) >> EntryStore.largestSizeClass
+        for _ in 0..<largestBlockCount { _ = store.allocate(sizeClass: EntryStore.largestSizeClass) }
         #expect(store.bytes == bytes, "seed \(seed): blocks did not coalesce")
     }
 
@@ -81,9 +81,9 @@ import Testing
 
     @Test func blockOrderIsTheSmallestThatFits() {
         for count in 1...Limits.entriesPerCustomer + Limits.warnings {
-            let order = EntryStore.order(for: count)
-            #expect(EntryStore.capacity(order: order) >= count)
-            #expect(order == 0 || EntryStore.capacity(order: order - 1) < count)
+            let order = EntryStore.sizeClass(for: count)
+            #expect(EntryStore.capacity(sizeClass: order) >= count)
+            #expect(order == 0 || EntryStore.capacity(sizeClass: order - 1) < count)
         }
     }
 
@@ -194,7 +194,7 @@ import Testing
         table.reserve(customers)
         func takePrefaultBytes() -> Int {
             var pages: [UnsafeRawBufferPointer] = []
-            table.takePages(.normal, into: &pages)
+            table.takePagesToPrefault(.normal, into: &pages)
             return pages.reduce(0) { $0 + $1.count }
         }
         #expect(takePrefaultBytes() >= customers * MemoryLayout<CustomerRow>.stride)
@@ -211,7 +211,7 @@ import Testing
         var array = SegmentedArray<Entry>(shift: 18)
         defer { array.deallocate() }
         var taken: [UnsafeRawBufferPointer] = []
-        array.takePages(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
+        array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
         #expect(taken.isEmpty, "a small array must not prefault pages")
         var count = 0
         while array.bytes < 200 << 20 {
@@ -219,7 +219,7 @@ import Testing
             array.grow(toHold: count)
             array[count - 1] = Entry(.order, key: UInt64(count), time: 0, value: 0)
             let before = taken.count
-            array.takePages(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
+            array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
             for pages in taken[before...] {
                 #expect(pages.count > 0 && pages.count % huge == 0)
                 #expect(UInt(bitPattern: pages.baseAddress) % UInt(huge) == 0)

@@ -13,7 +13,7 @@ import Testing
             name: "tier", rungs: [.init(name: "some", rule: "orders(90d) >= 1"), .init(name: "none", rule: nil)])
         let rules = try Ruleset(
             ladders: [ladder], warnings: [], zone: .utc, currencyExponent: 2, halfLives: [7 * day, 28 * day])
-        return Engine(rules: rules, key: 7)
+        return Engine(rules: rules, hashKey: 7)
     }
 
     private static func purchase(_ id: String, at time: Int64, customer: String = "c1") -> Event {
@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test func customersOverTheLimitAreRefusedAndLeaveNoTrace() throws {
-        let engine = Engine(rules: try StateTests.engine().rules, limits: StateLimits(customers: 2), key: 7)
+        let engine = Engine(rules: try StateTests.engine().rules, limits: StateLimits(customers: 2), hashKey: 7)
         let now: Int64 = 1_770_000_000_000
         for customer in ["c1", "c2"] {
             #expect(StateTests.purchase("o1", at: now, customer: customer).apply(to: engine) == .accepted)
@@ -118,7 +118,7 @@ import Testing
     @Test func lineAndRefundOfOneOrderAreNotMistakenForEachOther() throws {
         let now: Int64 = 1_770_000_000_000
         for key in 0..<64 {
-            let engine = Engine(rules: try StateTests.engine().rules, key: UInt64(key))
+            let engine = Engine(rules: try StateTests.engine().rules, hashKey: UInt64(key))
             for id in ["e50", "1000", "123450", "12345670"] {
                 var line = StateTests.purchase(id, at: now)
                 (line.order, line.addsToOrder) = ("o\(id)", true)
@@ -161,14 +161,14 @@ import Testing
         while engine.continueSnapshot(into: part, limit: 1 << 20) {}
         let bytes = part.array
         for length in stride(from: 0, to: bytes.count, by: 7) {
-            let copy = Engine(rules: engine.rules, key: 7)
+            let copy = Engine(rules: engine.rules, hashKey: 7)
             try copy.restoreHeader(header.bytes, oldRules: nil)
             #expect(throws: Engine.DamagedState.self, "truncated at \(length)") {
                 try Array(bytes[..<length]).withUnsafeBytes { try copy.restoreCustomers($0) }
                 try copy.finishRestore()
             }
         }
-        let copy = Engine(rules: engine.rules, key: 7)
+        let copy = Engine(rules: engine.rules, hashKey: 7)
         try copy.restoreHeader(header.bytes, oldRules: nil)
         try bytes.withUnsafeBytes { try copy.restoreCustomers($0) }
         #expect(throws: Engine.DamagedState.self) { try bytes.withUnsafeBytes { try copy.restoreCustomers($0) } }

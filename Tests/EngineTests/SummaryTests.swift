@@ -76,8 +76,8 @@ import Testing
         var random = RandomSource(seed: UInt64(seed))
         let zone = random.pick(TestZones.all)
         var rules = try SummaryTests.rules(zone, windows: [7, 90])
-        let cached = Engine(rules: rules, key: 5)
-        var uncached = Engine(rules: rules, key: 5)
+        let cached = Engine(rules: rules, hashKey: 5)
+        var uncached = Engine(rules: rules, hashKey: 5)
         var shoppers = ShopperEvents(random: RandomSource(seed: UInt64(seed) + 100))
         var maxEntries = 0
         for step in 0..<1_200 {
@@ -106,12 +106,12 @@ import Testing
     }
 
     /// A block is large enough for its entries, the summary and a two-byte tag for each entry.
-    @Test(arguments: 1...EntryStore.largestOrder)
+    @Test(arguments: 1...EntryStore.largestSizeClass)
     func blockFitsItsStatedCapacity(order: Int) {
-        let (entries, bytes) = (EntryStore.capacity(order: order), MemoryLayout<PackedEntry>.stride << order)
+        let (entries, bytes) = (EntryStore.capacity(sizeClass: order), MemoryLayout<PackedEntry>.stride << order)
         #expect(entries > 0)
         // Tags are read eight at a time.
-        let summary = order < EntryStore.summarizedOrder ? 0 : OrderSummary.bytes + (entries + 7) / 8 * 16
+        let summary = order < EntryStore.summarizedSizeClass ? 0 : OrderSummary.bytes + (entries + 7) / 8 * 16
         #expect(entries * MemoryLayout<Entry>.stride + summary <= bytes)
     }
 }

@@ -53,7 +53,7 @@ private enum DeadLettersCheck {
         try checkTerminalSafe(buffer, lines: 1)
         for whole in [false, true] {
             buffer.removeAll()
-            DeadLetterText.appendJSON(deadLetter, whole: whole, to: buffer)
+            DeadLetterText.appendJSON(deadLetter, includesContents: whole, to: buffer)
             try Finding.require(
                 StrictJSON.isObject(buffer.bytes, depth: 8) && buffer.bytes.dropLast().allSatisfy { $0 >= 0x20 },
                 "not a single line of JSON: \(String(decoding: buffer.bytes, as: UTF8.self))")

@@ -155,7 +155,7 @@ private struct DecoderCheck {
             try Finding.require(
                 updated >= Limits.earliestTime && updated < Limits.latestTime, "the time \(updated) is out of range")
         }
-        return "\(orderState.isGone) \(orderState.updatedAt ?? -1) \(orderState.returned ?? -1)"
+        return "\(orderState.isVoided) \(orderState.updatedAt ?? -1) \(orderState.returned ?? -1)"
     }
 
     private func text(_ bytes: UnsafeRawBufferPointer, _ lengths: ClosedRange<Int>) throws(Finding) -> String {

@@ -32,7 +32,7 @@ struct StateCheck {
         } catch { preconditionFailure("the preset does not compile: \(error)") }
     }
 
-    static func engine() -> Engine { Engine(rules: rules, key: 7) }
+    static func engine() -> Engine { Engine(rules: rules, hashKey: 7) }
 
     func run(_ bytes: UnsafeRawBufferPointer) throws(Finding) {
         let header = UnsafeRawBufferPointer(rebasing: bytes.prefix(StateCheck.headerBytes))
@@ -68,7 +68,7 @@ struct StateCheck {
         try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs at the end")
         // The resulting state must also survive a snapshot and a restore.
         let later = StateCheck.snapshot(engine)
-        let last = Engine(rules: rules.now, key: 7)
+        let last = Engine(rules: rules.now, hashKey: 7)
         do throws(Engine.DamagedState) {
             try last.restoreHeader(later.header.bytes, oldRules: rules.before)
             try last.restoreCustomers(later.customers.bytes)
@@ -127,7 +127,7 @@ struct StateCheck {
         let begin = min(max(engine.clock ?? 0, 0), Limits.latestTime - 5_000 * 86_400_000)
         let ids: [[UInt8]] = [Array("c0".utf8), Array("c1".utf8), Array("somebody new".utf8)]
         for (number, id) in ids.enumerated() {
-            let orderState = OrderState(isGone: number == 1, updatedAt: begin, returned: number == 0 ? nil : 10)
+            let orderState = OrderState(isVoided: number == 1, updatedAt: begin, returned: number == 0 ? nil : 10)
             for kind in [EngineInput.Kind.purchase, .click, .refund, .order] {
                 id.withUnsafeBytes { id in
                     withUnsafePointer(to: orderState) { orderState in

@@ -31,7 +31,7 @@ import Worker
     static func customers(_ topic: TopicCase) throws -> [String] {
         let configuration = try Configuration.load(
             text: Array(EngineTopicTests.text.utf8), file: "test", isForKafka: false)
-        let engine = Engine(rules: configuration.rules, limits: configuration.version.limits, key: 0)
+        let engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: 0)
         let applier = RecordApplier(engine: engine, version: configuration.version)
         let mapper = RecordMapper(topic.mapping, owners: TestOwners(), schemas: topic.schemas)
         var found: [String] = []

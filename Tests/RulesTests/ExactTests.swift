@@ -41,7 +41,7 @@ import Testing
         var features = Features(
             time: Limits.latestTime, day: 84_005, dayEndsAt: Limits.latestTime + 86_400_000, dayGoesBack: false,
             windows: windows,
-            ladderTexts: texts)
+            rungStringIDs: texts)
         features.ordersTotal = 1 << 32
         features.spendTotal = Limits.spendMinorUnits + Int64(Limits.entriesPerCustomer) * Limits.amountMinorUnits
         features.firstOrder = Limits.earliestTime

@@ -67,7 +67,7 @@ package struct Customer {
         var features = Features(
             time: now, day: zone.day(of: now), dayEndsAt: end,
             dayGoesBack: zone.day(of: end) < zone.day(of: now),
-            windows: windows, ladderTexts: texts)
+            windows: windows, rungStringIDs: texts)
         features.ordersTotal = Int64(orders.count)
         features.spendTotal = orders.reduce(0) { $0 + $1.amount }
         features.firstOrder = firstOrderTime ?? 0

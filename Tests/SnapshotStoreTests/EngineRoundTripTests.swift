@@ -93,7 +93,7 @@ import Worker
     @Test(arguments: [(1, 5_000), (2, 5_000), (3, 20_000), (4, 40_000)] as [(UInt64, Int)])
     func restoredEngineBehavesLikeTheOriginal(seed: UInt64, limit: Int) throws {
         let script = EventScript(seed: seed, customers: 2_500, slices: 450, eventsPerSlice: 30)
-        let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
+        let engine = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
         let snapshotSlice = 200
         for slice in script.slices[..<snapshotSlice] { _ = apply(slice, to: engine) }
         let digest = engine.stateDigest()
@@ -103,7 +103,7 @@ import Worker
         #expect(expected.parts > 5, "the state changes while it is written")
         #expect(expected.effects.contains { !$0.isEmpty })
 
-        let restored = Engine(rules: EngineRoundTripTests.rules, key: seed)
+        let restored = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
         try restore(identity, into: restored)
         #expect(restored.customerCount == customers)
         #expect(restored.stateDigest() == digest)
@@ -119,7 +119,7 @@ import Worker
     @Test(arguments: [11] as [UInt64])
     func snapshotDuringATimerBacklogIsRestored(seed: UInt64) throws {
         let script = EventScript(seed: seed, customers: 30_000, slices: 25, eventsPerSlice: 1_000)
-        let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
+        let engine = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
         for slice in script.slices[..<20] { _ = apply(slice, to: engine) }
         let later = try #require(engine.clock) + 400 * EventScript.day
         _ = apply(EventScript.Slice(events: [], advancingTo: later), to: engine)
@@ -131,13 +131,13 @@ import Worker
     @Test(arguments: [21] as [UInt64])
     func snapshotDuringARulesChangeIsRestored(seed: UInt64) throws {
         let script = EventScript(seed: seed, customers: 200_000, slices: 25, eventsPerSlice: 1_150)
-        let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
+        let engine = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
         for slice in script.slices[..<20] { _ = apply(slice, to: engine) }
         while !engine.isSettled { engine.finishSlice(advancingTo: nil) }
         engine.install(EngineRoundTripTests.laterRules, limits: engine.limits)
         _ = apply(EventScript.Slice(events: [], advancingTo: nil), to: engine)
         #expect(!engine.isSettled, "the new rules version should be only partly applied")
-        let withoutOldRules = Engine(rules: EngineRoundTripTests.laterRules, key: seed)
+        let withoutOldRules = Engine(rules: EngineRoundTripTests.laterRules, hashKey: seed)
         let header = ByteBuffer()
         engine.beginSnapshot(into: header)
         engine.endSnapshot()
@@ -152,7 +152,7 @@ import Worker
         let identity = identity(batch: 20)
         let rest = script.slices[20...] + Array(repeating: EventScript.Slice(events: [], advancingTo: nil), count: 40)
         let expected = try snapshot(engine, as: identity, limit: 1 << 20, while: Array(rest))
-        let restored = Engine(rules: rules, key: seed)
+        let restored = Engine(rules: rules, hashKey: seed)
         try restore(identity, into: restored, oldRules: oldRules)
         #expect(restored.stateDigest() == digest)
         for (index, slice) in rest.enumerated() {
@@ -179,14 +179,14 @@ import Worker
             return
         }
         let script = EventScript(seed: 41, customers: 20, slices: 20, eventsPerSlice: 10)
-        let engine = Engine(rules: rules, key: 41)
+        let engine = Engine(rules: rules, hashKey: 41)
         for slice in script.slices { _ = apply(slice, to: engine) }
         let later = try #require(engine.clock) + 1_000 * EventScript.day
         let end = EventScript.Slice(events: [], advancingTo: later)
         let emptySlice = EventScript.Slice(events: [], advancingTo: nil)
         let expected = try snapshot(
             engine, as: identity(batch: 1), limit: 1 << 20, while: [end, emptySlice, emptySlice, emptySlice])
-        let restored = Engine(rules: rules, key: 41)
+        let restored = Engine(rules: rules, hashKey: 41)
         try restore(identity(batch: 1), into: restored)
         #expect(apply(end, to: restored) == expected.effects[0])
         #expect(restored.isSettled && restored.stateDigest() == engine.stateDigest())
@@ -197,7 +197,7 @@ import Worker
     @Test(arguments: [31] as [UInt64])
     func corruptStateNeverCrashesTheEngine(seed: UInt64) throws {
         let script = EventScript(seed: seed, customers: 40, slices: 60, eventsPerSlice: 12)
-        let engine = Engine(rules: EngineRoundTripTests.rules, key: seed)
+        let engine = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
         for slice in script.slices[..<40] { _ = apply(slice, to: engine) }
         let (header, customers) = (ByteBuffer(), ByteBuffer())
         engine.beginSnapshot(into: header)
@@ -219,7 +219,7 @@ import Worker
                     }
                 }
             }
-            let restored = Engine(rules: EngineRoundTripTests.rules, key: seed)
+            let restored = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
             do throws(Engine.DamagedState) {
                 let (header, customers) = (chunk(changed.header), chunk(changed.customers))
                 try restored.restoreHeader(header.bytes, oldRules: EngineRoundTripTests.rules)
@@ -235,10 +235,10 @@ import Worker
     }
 
     @Test func emptyEngineIsRestored() throws {
-        let engine = Engine(rules: EngineRoundTripTests.rules, key: 1)
+        let engine = Engine(rules: EngineRoundTripTests.rules, hashKey: 1)
         _ = try snapshot(
             engine, as: identity(batch: 0), limit: 100, while: [EventScript.Slice(events: [], advancingTo: nil)])
-        let restored = Engine(rules: EngineRoundTripTests.rules, key: 1)
+        let restored = Engine(rules: EngineRoundTripTests.rules, hashKey: 1)
         try restore(identity(batch: 0), into: restored)
         #expect(restored.customerCount == 0 && restored.clock == nil)
     }

@@ -29,7 +29,7 @@ import Testing
             shard = Shard(
                 index: 0, genesis: genesis,
                 applier: RecordApplier(
-                    engine: Engine(rules: try version.ruleset(), key: genesis.id.low), version: version),
+                    engine: Engine(rules: try version.ruleset(), hashKey: genesis.id.low), version: version),
                 bounds: BatchBounds(), versionDigest: version.digest, previousVersion: nil, offsets: ["t": 0],
                 sealed: JournalPosition(batch: 0, chain: record.chain, record: journal[0]))
         }
@@ -99,7 +99,7 @@ import Testing
     /// Runs `body` with a follower of a daemon that has committed two batches. Returns the events that the follower
     /// reported about snapshots.
     private func follow(
-        engine: UInt32 = Engine.number, snapshots: Int = .max,
+        engine: UInt32 = Engine.revision, snapshots: Int = .max,
         _ body: (FollowedShard, CountingStorage) throws -> Void
     ) throws -> [WorkerEvent] {
         let folder = try TestFolder()
@@ -133,7 +133,7 @@ import Testing
     /// Only one of the daemon and the follower has been upgraded. The follower retries repeatedly, so it must fail
     /// without loading a snapshot.
     @Test func batchesOfAnotherEngineFailWithoutLoading() throws {
-        _ = try follow(engine: Engine.number - 1, snapshots: 1) { shard, storage in
+        _ = try follow(engine: Engine.revision - 1, snapshots: 1) { shard, storage in
             do throws(FollowedShard.FollowError) {
                 _ = try shard.load()
                 Issue.record("the follower accepted batches of another engine")
@@ -143,7 +143,7 @@ import Testing
             #expect(storage.loads.withLock { $0 } == 0)
         }
         // A snapshot of the other engine's last batch is usable, because nothing has to be replayed.
-        _ = try follow(engine: Engine.number - 1) { shard, _ in
+        _ = try follow(engine: Engine.revision - 1) { shard, _ in
             let point = try shard.load()
             #expect(point == .snapshot(batch: 2))
         }

@@ -128,7 +128,7 @@ import Testing
     /// Batches committed after the newest snapshot can only be replayed by the engine that wrote them.
     @Test func batchesOfAnOlderEngineAreNotReplayed() throws {
         let fixture = try StateFixture("engine-6", snapshots: 1)
-        guard Engine.number != 6 else { return }
+        guard Engine.revision != 6 else { return }
         do {
             _ = try fixture.recover()
             Issue.record("recovery succeeded, but should have been refused")
@@ -179,7 +179,7 @@ private final class StateFixture: LogReader {
         let versions = try versions()
         let last = try #require(history.last?.record)
         var version = try #require(versions[last.version]?.withUnsafeBytes { Version(encoded: $0) })
-        (version.engineNumber, version.programLimits) = (Engine.number, Version.builtInLimits)
+        (version.engineNumber, version.programLimits) = (Engine.revision, Version.builtInLimits)
         let cache = VersionCache(source: "/rfmd/test")
         cache.stored = versions
         try cache.setConfigured(version)

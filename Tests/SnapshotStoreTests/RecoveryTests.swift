@@ -83,7 +83,7 @@ import Testing
         cache.stored = [old.digest: old.encoded]
         let genesis = Genesis(
             id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
-        let engine = Engine(rules: try old.ruleset(), key: genesis.id.low)
+        let engine = Engine(rules: try old.ruleset(), hashKey: genesis.id.low)
         RecoveryTests.createTimerBacklog(engine)
         while isSettled && !engine.isSettled { engine.finishSlice(advancingTo: nil) }
         try #require(engine.isSettled == isSettled)
@@ -113,7 +113,7 @@ import Testing
     @Test(arguments: [false, true]) func batchesOfTwoEnginesAreALoss(newEngineHasCommitted: Bool) throws {
         let folder = try TestFolder()
         let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
-        let (old, new) = (RecoveryTests.version(["t"], engine: Engine.number - 1), RecoveryTests.version(["t"]))
+        let (old, new) = (RecoveryTests.version(["t"], engine: Engine.revision - 1), RecoveryTests.version(["t"]))
         let genesis = Genesis(
             id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
         var (records, chain) = ([[UInt8]](), Digest.zero)
@@ -244,7 +244,7 @@ import Testing
         }
     }
 
-    static func version(_ topics: [String], engine: UInt32 = Engine.number) -> Version {
+    static func version(_ topics: [String], engine: UInt32 = Engine.revision) -> Version {
         Version(
             engineNumber: engine, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
             halfLives: [7 * 86_400_000, 28 * 86_400_000], zone: .utc, clockMode: .event, maxFuture: 600_000,
@@ -267,15 +267,15 @@ import Testing
         let options = WorkerOptions(
             number: 0, group: "rfmd", partitions: 1,
             topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "journal", versions: "v"),
-            format: .structured, source: "/rfmd/test", version: version, emitFrom: .min, snapshotEvery: 60_000,
-            snapshotsKept: 2, rebuilds: false)
+            format: .structured, source: "/rfmd/test", version: version, emitFrom: .min, snapshotInterval: 60_000,
+            snapshotsKept: 2, allowsRebuild: false)
         let context = RecoveryContext(
             group: options.group, topics: options.topics, bounds: options.bounds,
             inputs: Set(version.mappings.map(\.topic)), clock: TrustedClock(), storage: storage,
             executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             tick: {})
-        let facts = ShardFacts(index: 0, committed: [:], journal: journal, retained: nil)
+        let facts = ShardRecoveryInputs(index: 0, committed: [:], journal: journal, retained: nil)
         return ShardRecovery(context, options, facts, randomID: { Digest(high: 3, low: 4) })
     }
 }

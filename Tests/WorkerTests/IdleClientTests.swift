@@ -65,7 +65,8 @@ import Testing
         let (noOp, scratch) = (NoOpObserver(), try ScratchStorage())
         let options = WorkerOptions(
             number: 0, group: "g", partitions: 1, topics: MemoryCluster.outputs, format: .structured, source: "s",
-            version: WorkerRun.version, emitFrom: nil, snapshotEvery: 3_600_000, snapshotsKept: 1, rebuilds: false)
+            version: WorkerRun.version, emitFrom: nil, snapshotInterval: 3_600_000, snapshotsKept: 1,
+            allowsRebuild: false)
         let worker = Worker(
             options,
             WorkerPorts(

@@ -7,7 +7,7 @@ import Testing
     private let partition = TopicPartition(topic: "orders", partition: 0)
 
     @Test func unresponsiveInputIsReportedOnce() {
-        var silence = InputSilence()
+        var silence = UnresponsiveInputDetector()
         var sample: EndOffsetSample?
         func event(_ now: Int64) -> WorkerEvent? {
             silence.event(of: [partition], at: now, wallTime: 1_000_000 + now) { _ in sample }

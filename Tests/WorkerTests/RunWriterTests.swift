@@ -37,7 +37,7 @@ import Worker
     @Test func messagesArriveInOrderWithBoundedMemory() throws {
         let sink = RecordingSink()
         sink.outcomes = [.committed(offsets: [1]), .committed(offsets: [2])]
-        let run = RunWriter(sink, shared: [[RunWriterTests.shared]])
+        let run = RunWriter(sink, sharedHeaders: [[RunWriterTests.shared]])
         try RunWriterTests.write(0..<2_000, to: run)
         #expect(sink.recorded.count > 1_900, "full runs are flushed before the commit")
         #expect(try run.commit(.none) == .committed(offsets: [1]))
@@ -55,7 +55,7 @@ import Worker
     @Test func resetDiscardsUnflushedMessages() throws {
         let sink = RecordingSink()
         sink.outcomes = [.committed(offsets: [])]
-        let run = RunWriter(sink, shared: [[RunWriterTests.shared]])
+        let run = RunWriter(sink, sharedHeaders: [[RunWriterTests.shared]])
         try RunWriterTests.write(1..<4, to: run)
         run.reset()
         #expect(try run.commit(.none) == .committed(offsets: []))

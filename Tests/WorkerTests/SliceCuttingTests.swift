@@ -13,7 +13,7 @@ import Testing
     /// Returns a shard that reads these inputs from offset 0.
     private static func shard(_ topics: [String], _ change: (inout BatchBounds) -> Void = { _ in }) throws -> Shard {
         let version = Version(
-            engineNumber: Engine.number, ladders: [], warnings: [], halfLives: [1, 2], zone: .utc, clockMode: .wall,
+            engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: [1, 2], zone: .utc, clockMode: .wall,
             maxFuture: 0, money: MoneyRules(currency: "EUR", exponent: 2), mappings: topics.map { .native(topic: $0) })
         let offsets = Dictionary(uniqueKeysWithValues: topics.map { ($0, Int64(0)) })
         let genesis = Genesis(id: .zero, group: "g", createdAt: 0, emitFrom: .min, startOffsets: offsets)
@@ -21,7 +21,7 @@ import Testing
         change(&bounds)
         return Shard(
             index: 0, genesis: genesis,
-            applier: RecordApplier(engine: Engine(rules: try version.ruleset(), key: 1), version: version),
+            applier: RecordApplier(engine: Engine(rules: try version.ruleset(), hashKey: 1), version: version),
             bounds: bounds, versionDigest: version.digest, previousVersion: nil, offsets: offsets,
             sealed: JournalPosition(batch: 0, chain: .zero, record: []))
     }
@@ -68,7 +68,7 @@ import Testing
             SliceCuttingTests.read(shard, 0, 10)
             let endOffsets = topics.map { _ in SliceCuttingTests.endOffset(0) }
             #expect(SliceCuttingTests.ranges(shard, endOffsets)?[0] == 0..<3)
-            #expect(shard.inputs[0].waitingBytes == 1_000)
+            #expect(shard.inputs[0].bufferedBytes == 1_000)
         }
     }
 

@@ -14,9 +14,9 @@ import Testing
 
     private static func applier() throws -> RecordApplier {
         let version = Version(
-            engineNumber: Engine.number, ladders: [], warnings: [], halfLives: [1, 2], zone: .utc, clockMode: .wall,
+            engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: [1, 2], zone: .utc, clockMode: .wall,
             maxFuture: 600_000, money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: "a")])
-        return RecordApplier(engine: Engine(rules: try version.ruleset(), key: 1), version: version)
+        return RecordApplier(engine: Engine(rules: try version.ruleset(), hashKey: 1), version: version)
     }
 
     /// Applies an event (a click by default) with the given event time, Kafka timestamp and system clock time.

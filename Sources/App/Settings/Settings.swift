@@ -123,6 +123,6 @@ package struct SnapshotSettings: Sendable {
     package var folder = Located(
         "/var/lib/rfmd/snapshots", location: FileLocation(line: 1, column: 1), key: "snapshots.folder")
     /// The interval between snapshots, in milliseconds.
-    package var every: Int64 = 300_000
+    package var interval: Int64 = 300_000
     package var keep = 2
 }

@@ -17,7 +17,7 @@ import Rules
 package final class Engine {
     /// The engine's revision, which is part of the digest of every rules version. Increment it with any code change
     /// that alters an effect or a rejection.
-    package static let number: UInt32 = 8
+    package static let revision: UInt32 = 8
 
     var table: CustomerTable
     var store = EntryStore()
@@ -42,7 +42,7 @@ package final class Engine {
     var pruneCursor = 0
 
     /// The key for hashing order and event ids. It comes from the genesis.
-    package let key: UInt64
+    package let hashKey: UInt64
     /// Timers that are due before this time emit no events.
     package let emitFrom: Int64
     /// Timers that are due at or before this time already emitted their events before a rebuild.
@@ -64,7 +64,7 @@ package final class Engine {
     private var otherDay = DaySpan.none
     /// Scratch buffers that every decision reuses.
     let windowValues: UnsafeMutablePointer<WindowValues>
-    let ladderTexts: UnsafeMutablePointer<Int32>
+    let rungStringIDs: UnsafeMutablePointer<Int32>
 
     var snapshot: SnapshotCursor?
     /// Customers with a lower ordinal belong to the snapshot in progress. It is 0 if there is none.
@@ -73,11 +73,11 @@ package final class Engine {
 
     struct DaySpan {
         var day: Int64
-        var from: Int64
-        var ends: Int64
+        var startsAt: Int64
+        var endsAt: Int64
         var goesBack: Bool
 
-        static let none = DaySpan(day: 0, from: 0, ends: 0, goesBack: false)
+        static let none = DaySpan(day: 0, startsAt: 0, endsAt: 0, goesBack: false)
     }
 
     /// The progress of re-evaluating all customers under a new rules version.
@@ -92,20 +92,20 @@ package final class Engine {
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
     /// come from the shard's genesis. An `emitFrom` of Int64.min mutes nothing.
     package init(
-        rules: Ruleset, limits: StateLimits = StateLimits(), key: UInt64, emitFrom: Int64 = .min,
+        rules: Ruleset, limits: StateLimits = StateLimits(), hashKey: UInt64, emitFrom: Int64 = .min,
         rebuiltUpTo: Int64 = .min
     ) {
         self.rules = rules
         self.limits = limits
-        self.key = key
+        self.hashKey = hashKey
         self.emitFrom = emitFrom
         self.rebuiltUpTo = rebuiltUpTo
         names = RuleNames(rules)
-        table = CustomerTable(seed: key)
+        table = CustomerTable(seed: hashKey)
         windowValues = .allocate(capacity: Limits.windows)
         windowValues.initialize(repeating: WindowValues(lastDayBeforeWindow: .max), count: Limits.windows)
-        ladderTexts = .allocate(capacity: Limits.ladders)
-        ladderTexts.initialize(repeating: -1, count: Limits.ladders)
+        rungStringIDs = .allocate(capacity: Limits.ladders)
+        rungStringIDs.initialize(repeating: -1, count: Limits.ladders)
     }
 
     deinit {
@@ -116,7 +116,7 @@ package final class Engine {
         prefetchQueue.deallocate()
         headcount.deallocate()
         windowValues.deallocate()
-        ladderTexts.deallocate()
+        rungStringIDs.deallocate()
     }
 
     package var customerCount: Int { table.count }
@@ -153,11 +153,11 @@ package final class Engine {
         continueSweep(&budget)
         if budget > 0 {
             wheel.collect(upTo: clock, table.rows)
-            fire(upTo: clock, &budget)
+            fireDueDeadlines(upTo: clock, &budget)
         }
     }
 
-    private func fire(upTo clock: Int64, _ budget: inout Int) {
+    private func fireDueDeadlines(upTo clock: Int64, _ budget: inout Int) {
         var at = fireCursor
         // Customers below this ordinal have been prefetched.
         var prefetchedTo = 0
@@ -173,7 +173,7 @@ package final class Engine {
             at = ordinal + 1
             let row = table.row(ordinal)
             if row.pointee.due > clock { continue }
-            preserve(ordinal)
+            preserveForSnapshot(ordinal)
             while row.pointee.due <= clock && budget > 0 {
                 fireDeadline(ordinal, row)
                 budget -= 1
@@ -201,7 +201,7 @@ package final class Engine {
     /// Returns the local day of `timestamp` and the time at which it ends, from the cache if possible.
     @inline(__always)
     func day(at timestamp: Int64) -> DaySpan {
-        if timestamp >= today.from && timestamp < today.ends { return today }
+        if timestamp >= today.startsAt && timestamp < today.endsAt { return today }
         return lookUpDay(at: timestamp)
     }
 
@@ -210,12 +210,12 @@ package final class Engine {
     @inline(never)
     private func lookUpDay(at timestamp: Int64) -> DaySpan {
         swap(&today, &otherDay)
-        if timestamp >= today.from && timestamp < today.ends { return today }
+        if timestamp >= today.startsAt && timestamp < today.endsAt { return today }
         let zone = rules.constants.zone
         let day = zone.day(of: timestamp)
         let next = zone.nextChange(reaching: day + 1, after: timestamp) ?? .max
         let back = zone.nextChange(reaching: day, after: timestamp) ?? .max
-        today = DaySpan(day: day, from: timestamp, ends: min(next, back), goesBack: back < next)
+        today = DaySpan(day: day, startsAt: timestamp, endsAt: min(next, back), goesBack: back < next)
         return today
     }
 }

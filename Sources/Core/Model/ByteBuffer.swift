@@ -38,12 +38,12 @@ public final class ByteBuffer {
 
     @inline(never)
     @usableFromInline func grow(_ more: Int) {
-        let wanted = max(capacity * 2, count + more)
-        let larger = UnsafeMutableRawPointer.allocate(byteCount: wanted, alignment: 16)
+        let newCapacity = max(capacity * 2, count + more)
+        let larger = UnsafeMutableRawPointer.allocate(byteCount: newCapacity, alignment: 16)
         larger.copyMemory(from: start, byteCount: count)
         start.deallocate()
         start = larger
-        capacity = wanted
+        capacity = newCapacity
     }
 
     @inlinable @inline(__always)
@@ -105,10 +105,10 @@ public final class ByteBuffer {
     public func appendDecimal(_ value: Int64, digits: Int = 1) {
         // Most numbers have a single digit.
         if value >= 0 && value < 10 && digits == 1 { return append(0x30 + UInt8(truncatingIfNeeded: value)) }
-        appendLong(value, digits)
+        appendMultipleDigits(value, digits)
     }
 
-    @usableFromInline func appendLong(_ value: Int64, _ digits: Int) {
+    @usableFromInline func appendMultipleDigits(_ value: Int64, _ digits: Int) {
         if value < 0 { append(UInt8(0x2D)) }
         let count = max(digits, ByteBuffer.digits(value.magnitude))
         ByteBuffer.write(value.magnitude, digits: count, to: extend(count))

@@ -47,9 +47,9 @@ public enum CivilTime {
     ///
     /// It also accepts the ISO 8601 offsets that many programs write: `+0800` (Java) and `+08` (PostgreSQL). Fractions
     /// are truncated to three digits, and second 60 is the first second of the next minute.
-    public static func parse(_ text: UnsafeRawBufferPointer, isUTC: Bool = false) -> Int64? {
-        guard text.count != 24 else { return parseCommonForm(text) ?? parseAny(text, isUTC) }
-        return parseAny(text, isUTC)
+    public static func parse(_ text: UnsafeRawBufferPointer, assumingUTC: Bool = false) -> Int64? {
+        guard text.count != 24 else { return parseCommonForm(text) ?? parseAny(text, assumingUTC) }
+        return parseAny(text, assumingUTC)
     }
 
     /// The fast path for the most common form, which is UTC with three fractional digits. Returns nil for any other
@@ -87,7 +87,7 @@ public enum CivilTime {
         return days * millisecondsPerDay + ((hour * 60 + minute) * 60 + second) * 1_000 + milliseconds
     }
 
-    private static func parseAny(_ text: UnsafeRawBufferPointer, _ isUTC: Bool) -> Int64? {
+    private static func parseAny(_ text: UnsafeRawBufferPointer, _ assumingUTC: Bool) -> Int64? {
         guard text.count >= 19 else { return nil }
         var at = 0
         func digit(_ index: Int) -> Int64? {
@@ -125,7 +125,7 @@ public enum CivilTime {
             guard at > start else { return nil }
         }
         var offset: Int64 = 0
-        if !(isUTC && at == text.count || take(0x5A) || take(0x7A)) {
+        if !(assumingUTC && at == text.count || take(0x5A) || take(0x7A)) {
             let sign: Int64
             if take(0x2B) { sign = 1 } else if take(0x2D) { sign = -1 } else { return nil }
             guard let hours = number(2) else { return nil }

@@ -156,7 +156,7 @@ package struct Decimal: Sendable, Equatable {
 
     /// Parses a number of any length, for callers that truncate it anyway. It keeps the first 17 significant digits,
     /// plus one digit that records whether any non-zero digit followed.
-    package static func shortened(_ text: UnsafeRawBufferPointer) throws(Failure) -> Decimal {
+    package static func parseTruncating(_ text: UnsafeRawBufferPointer) throws(Failure) -> Decimal {
         do throws(Failure) { return try Decimal(text) } catch { if error != .tooLarge { throw error } }
         var bytes = Array(text)
         var digits = 0
@@ -244,9 +244,9 @@ package struct Decimal: Sendable, Equatable {
     /// The number without the noise of binary floating point. A number with 16 or 17 digits is rounded half to even to
     /// 15 digits. Shorter numbers have no such noise and are returned unchanged.
     package var withoutFloatNoise: Decimal {
-        let fifteen: UInt64 = 1_000_000_000_000_000
-        guard coefficient.magnitude >= fifteen, coefficient.magnitude < fifteen * 100 else { return self }
-        let places = coefficient.magnitude < fifteen * 10 ? 1 : 2
+        let tenToThe15: UInt64 = 1_000_000_000_000_000
+        guard coefficient.magnitude >= tenToThe15, coefficient.magnitude < tenToThe15 * 100 else { return self }
+        let places = coefficient.magnitude < tenToThe15 * 10 ? 1 : 2
         let rounded = Int64(Int128(coefficient).dividedHalfToEven(by: places == 1 ? 10 : 100))
         return Decimal(coefficient: rounded, scale: scale - places).withoutTrailingZeros
     }
@@ -262,8 +262,8 @@ package struct Decimal: Sendable, Equatable {
         let places = max(scale, other.scale)
         guard let ownFactor = Int128.power(ofTen: places - scale),
             let otherFactor = Int128.power(ofTen: places - other.scale),
-            let one = Int128(coefficient).timesExactly(ownFactor),
-            let two = Int128(other.coefficient).timesExactly(otherFactor),
+            let one = Int128(coefficient).multipliedExactly(ownFactor),
+            let two = Int128(other.coefficient).multipliedExactly(otherFactor),
             one.magnitude < 1 << 120, two.magnitude < 1 << 120, let coefficient = Int64(exactly: one + two)
         else { return nil }
         return Decimal(coefficient: coefficient, scale: places).withoutTrailingZeros

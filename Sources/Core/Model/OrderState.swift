@@ -2,7 +2,7 @@
 
 public struct OrderState: BitwiseCopyable, Equatable, Sendable {
     /// True if the order no longer counts because it was cancelled or fully refunded.
-    public var isGone: Bool
+    public var isVoided: Bool
     /// The time of the update in ms UTC. If it is nil, the update is as new as its record.
     public var updatedAt: Int64?
     /// The refunded amount that still has to be deducted from the order's amount, in minor units of that amount's
@@ -10,7 +10,7 @@ public struct OrderState: BitwiseCopyable, Equatable, Sendable {
     public var returned: Int64?
 
     @inlinable
-    public init(isGone: Bool, updatedAt: Int64? = nil, returned: Int64? = nil) {
-        (self.isGone, self.updatedAt, self.returned) = (isGone, updatedAt, returned)
+    public init(isVoided: Bool, updatedAt: Int64? = nil, returned: Int64? = nil) {
+        (self.isVoided, self.updatedAt, self.returned) = (isVoided, updatedAt, returned)
     }
 }

@@ -29,8 +29,9 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
     /// half to even.
     package func toBase(_ units: Int64, places: Int) -> Int64 {
         let amount = Decimal(coefficient: units, scale: Int(exponent))
-        let worth = try? amount.converted(rate: Decimal(coefficient: coefficient, scale: Int(scale)), exponent: places)
-        return (worth ?? (units < 0 ? .min : .max)).clampedToOrderLimit
+        let baseAmount = try? amount.converted(
+            rate: Decimal(coefficient: coefficient, scale: Int(scale)), exponent: places)
+        return (baseAmount ?? (units < 0 ? .min : .max)).clampedToOrderLimit
     }
 
     /// Converts minor units of the base currency to minor units of this currency, rounded half to even.
@@ -39,8 +40,9 @@ public struct PaidRate: BitwiseCopyable, Equatable, Sendable {
         let (numeratorFactor, denominatorFactor) = (
             Int128.power(ofTen: max(0, shift)), Int128.power(ofTen: max(0, -shift))
         )
-        guard let numeratorFactor, let denominatorFactor, let product = Int128(amount).timesExactly(numeratorFactor),
-            let divisor = Int128(coefficient).timesExactly(denominatorFactor),
+        guard let numeratorFactor, let denominatorFactor,
+            let product = Int128(amount).multipliedExactly(numeratorFactor),
+            let divisor = Int128(coefficient).multipliedExactly(denominatorFactor),
             let units = Int64(exactly: product.dividedHalfToEven(by: divisor))
         else { return Limits.orderMinorUnits }
         return units.clampedToOrderLimit
@@ -56,15 +58,15 @@ public struct Paid: BitwiseCopyable, Equatable, Sendable {
     package var digits: Int32
     package var rate: PaidRate
 
-    package static let minor: Int32 = 7
+    package static let alreadyMinorUnits: Int32 = 7
 
-    package init(units: Int64, digits: Int32 = Paid.minor, rate: PaidRate = .orderCurrency) {
+    package init(units: Int64, digits: Int32 = Paid.alreadyMinorUnits, rate: PaidRate = .orderCurrency) {
         (self.units, self.digits, self.rate) = (units, digits, rate)
     }
 
     /// Returns the amount in minor units of a currency with `places` decimal places, rounded half to even.
     package func minorUnits(places: Int) -> Int64 {
-        if digits == Paid.minor { return units }
+        if digits == Paid.alreadyMinorUnits { return units }
         let shift = places - Int(digits)
         guard let factor = Int128.power(ofTen: abs(shift)) else { return Limits.orderMinorUnits }
         let exact = shift >= 0 ? Int128(units) * factor : Int128(units).dividedHalfToEven(by: factor)
@@ -97,7 +99,7 @@ extension Int128 {
     }
 
     /// Returns the product, or nil on overflow.
-    func timesExactly(_ factor: Int128) -> Int128? {
+    func multipliedExactly(_ factor: Int128) -> Int128? {
         let (product, overflow) = multipliedReportingOverflow(by: factor)
         return overflow ? nil : product
     }

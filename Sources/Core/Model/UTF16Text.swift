@@ -10,10 +10,10 @@ package struct UTF16Text {
     private var incomplete: [UInt8] = []
 
     /// Returns nil if `beginning` does not start with a UTF-16 byte order mark.
-    package init?(_ beginning: UnsafeRawBufferPointer) {
-        if beginning.starts(with: [0xFE, 0xFF]) {
+    package init?(_ firstBytes: UnsafeRawBufferPointer) {
+        if firstBytes.starts(with: [0xFE, 0xFF]) {
             isBigEndian = true
-        } else if beginning.starts(with: [0xFF, 0xFE]), !beginning.starts(with: [0xFF, 0xFE, 0, 0]) {
+        } else if firstBytes.starts(with: [0xFF, 0xFE]), !firstBytes.starts(with: [0xFF, 0xFE, 0, 0]) {
             isBigEndian = false
         } else {
             return nil
@@ -24,7 +24,7 @@ package struct UTF16Text {
     package static func utf8(of file: [UInt8]) -> [UInt8]? {
         file.withUnsafeBytes { bytes in
             guard var text = UTF16Text(bytes) else { return nil }
-            return text.utf8(of: bytes) + text.end()
+            return text.utf8(of: bytes) + text.finish()
         }
     }
 
@@ -50,7 +50,7 @@ package struct UTF16Text {
     }
 
     /// Ends the input. Returns a replacement character if the last character was incomplete.
-    package mutating func end() -> [UInt8] {
+    package mutating func finish() -> [UInt8] {
         defer { incomplete = [] }
         return incomplete.isEmpty ? [] : Array("\u{FFFD}".utf8)
     }

@@ -49,7 +49,7 @@ package final class Query: Sendable {
         /// Returns the customer's value, or nil if it is absent or out of range.
         package func measure(_ features: Features, _ constants: RuleConstants) -> Int64? {
             let code = rule.code
-            if unit == .text { return rungIndexes[code.text(code.root, features)] }
+            if unit == .text { return rungIndexes[code.stringID(code.root, features)] }
             return code.rounded(code.root, scale: unit == .number ? Condition.numberScale : 1, features, constants)
         }
     }
@@ -63,7 +63,7 @@ package final class Query: Sendable {
     package let values: [Value]
     private let shared: SharedConstants
 
-    package init(_ source: Source, to rules: Ruleset) throws(Problem) {
+    package init(_ source: Source, against rules: Ruleset) throws(Problem) {
         self.source = source
         self.rules = rules
         var scope = RuleScope(
@@ -85,8 +85,8 @@ package final class Query: Sendable {
     }
 
     /// Creates a query that selects all customers.
-    package convenience init(to rules: Ruleset) {
-        do throws(Problem) { try self.init(Source(), to: rules) } catch {
+    package convenience init(against rules: Ruleset) {
+        do throws(Problem) { try self.init(Source(), against: rules) } catch {
             preconditionFailure("an empty query cannot be invalid")
         }
     }
@@ -102,5 +102,5 @@ package final class Query: Sendable {
 
     package var constants: RuleConstants { shared.constants }
 
-    package func selects(_ features: Features) -> Bool { condition?.holds(features, shared.constants) ?? true }
+    package func matches(_ features: Features) -> Bool { condition?.holds(features, shared.constants) ?? true }
 }

@@ -202,9 +202,9 @@ extension Importer {
         let orders = settlement.orders.count {
             unmatched.contains(ledger.customers[Int(ledger.orders[Int($0.ledgerIndex)].customer)])
         }
-        let some = unmatched.sorted().prefix(3).map { "'\($0)'" }.joined(separator: ", ")
+        let examples = unmatched.sorted().prefix(3).map { "'\($0)'" }.joined(separator: ", ")
         return
-            "  \(unmatched.count) customers with \(orders) orders are not in \(knownCustomers.file), and keep their original ids, such as \(some).\n"
+            "  \(unmatched.count) customers with \(orders) orders are not in \(knownCustomers.file), and keep their original ids, such as \(examples).\n"
             + "    Anyone who has a customer number would become two customers: export all customers again. Guests have no number\n"
     }
 
@@ -244,9 +244,9 @@ extension Importer {
 
     private var leftOutSection: String {
         var text = ""
-        for (parsed, left) in zip(tables, settlement.leftOut) {
-            for reason in LeftOut.allCases {
-                let rows = left.filter { $0.reason == reason }.map(\.row)
+        for (parsed, excluded) in zip(tables, settlement.leftOut) {
+            for reason in ExclusionReason.allCases {
+                let rows = excluded.filter { $0.reason == reason }.map(\.row)
                 if rows.isEmpty { continue }
                 let hint =
                     reason == .nobody && !choices.isNamedOnce ? "    If it is the customer above: --named-once\n" : ""
@@ -259,9 +259,9 @@ extension Importer {
                 "  \(duplicates) order\(duplicates > 1 ? "s appear" : " appears") in several tables, and count\(duplicates > 1 ? "" : "s") once\n"
         }
         if let (kept, other) = ledger.conflicts.first.map({ (ledger.orders[$0.kept], ledger.orders[$0.other]) }) {
-            let currency = ledger.currencies[max(0, Int(kept.currency))].exponent
+            let exponent = ledger.currencies[max(0, Int(kept.currency))].exponent
             func sum(_ order: Order) -> String {
-                "\(money(order.amount.sum, currency)) in \(tables[Int(order.table)].table.name)"
+                "\(money(order.amount.sum, exponent)) in \(tables[Int(order.table)].table.name)"
             }
             text +=
                 "    \(ledger.conflicts.count) of them with different amounts: '\(kept.id)' counts with \(sum(kept)), and not with \(sum(other))\n"

@@ -36,7 +36,7 @@ struct SkippedTable {
 struct ParsedTable {
     var table: Table
     var columns: Columns
-    var leftOut: [(reason: LeftOut, row: Int)]
+    var leftOut: [(reason: ExclusionReason, row: Int)]
     var rows: Int
     /// When the table was exported or, if that is unknown, the latest time in it.
     var exportTime: Int64
@@ -92,7 +92,7 @@ package final class Importer {
                 tables.filter { $0.table.file == tables[index].table.file }.map(\.exportTime).max()
                 ?? tables[index].exportTime
         }
-        ledger.joinCustomers(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
+        ledger.resolveAliases(tables.map { !$0.table.columns[$0.columns.customers[0]].has(.number) })
         ledger.resolveDuplicates(tables.map(\.exportTime), layouts)
         for (index, other) in skippedTables.enumerated() {
             if case .returns(let key) = other.kind {
@@ -109,7 +109,7 @@ package final class Importer {
         // bought.
         let buyers = Set(settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
-        try refuseMisread()
+        try refuseIfMostlyUnreadable()
         try refuseOverlap()
         try refuseWithoutCurrency()
         for index in skippedTables.indices where skippedTables[index].kind == .customers && knownCustomers.file.isEmpty
@@ -162,7 +162,7 @@ package final class Importer {
     private struct OpenedTable {
         var table: Table
         var columns: Columns
-        var proof: TableProof
+        var evidence: TableEvidence
     }
 
     /// Returns the tables that contain orders, with the roles of their columns. Other tables go to `skippedTables`.
@@ -201,7 +201,8 @@ package final class Importer {
             if let columns {
                 all.append(
                     OpenedTable(
-                        table: table, columns: columns, proof: try TableProof(table, columns, environment.progress)))
+                        table: table, columns: columns,
+                        evidence: try TableEvidence(table, columns, environment.progress)))
             } else if let other {
                 // A table that may contain unreadable orders is an error, unless another table of the same file has
                 // orders.
@@ -214,36 +215,36 @@ package final class Importer {
         }
         for index in all.indices {
             for other in all where other.table.hasSameColumns(all[index].table) {
-                all[index].proof.learn(from: other.proof)
+                all[index].evidence.learn(from: other.evidence)
             }
         }
         return all
     }
 
     private func read(_ found: OpenedTable) throws(Refusal) {
-        let (table, columns, proof) = (found.table, found.columns, found.proof)
-        let dates = try proof.dateOrder(choices)
+        let (table, columns, evidence) = (found.table, found.columns, found.evidence)
+        let dates = try evidence.dateOrder(choices)
         let currency = choices.currency ?? currencyInHeader(table, columns) ?? environment.currency
-        let decimalSigns = try proof.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
+        let decimalSeparators = try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
         let timeParser = TimeParser(table, dates, zone: zone, now: environment.now, zones: environment.zones)
         let moneyParser = MoneyParser(
             ledger, table, column: columns.currency, fallback: currency,
             preferred: [choices.currency, environment.currency].compactMap { $0 })
         let reader = OrderReader(
-            table, tableIndex: ledgerTableIndex(of: table), columns, ledger, proof, timeParser, moneyParser,
-            decimalSigns: decimalSigns, choices,
+            table, tableIndex: ledgerTableIndex(of: table), columns, ledger, evidence, timeParser, moneyParser,
+            decimalSeparators: decimalSeparators, choices,
             knownCustomers: knownCustomers)
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(
-            of: table, reader.latestTime, fileZone, choices.dateOrder ?? dates ?? proof.dates.order)
+            of: table, reader.latestTime, fileZone, choices.dateOrder ?? dates ?? evidence.dates.order)
         tables.append(
             ParsedTable(
                 table: table, columns: columns, leftOut: reader.leftOut, rows: reader.rowCount,
                 exportTime: exportTime.time, isExportTimeKnown: exportTime.isKnown,
                 utcOffset: fileZone.offset(at: exportTime.time),
                 lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dates: dates,
-                reportsRefunds: proof.hasReturns || columns.refunded != nil || columns.refundList != nil))
+                reportsRefunds: evidence.hasReturns || columns.refunded != nil || columns.refundList != nil))
     }
 
     /// Returns the table index under which the ledger records the rows. All parts of a sheet share one index, so that
@@ -292,13 +293,15 @@ package final class Importer {
                 return CurrencySymbols.currencies(sign) ?? []
             }
         }
-        func areWhole(_ codes: [String]) -> Bool { !codes.isEmpty && codes.allSatisfy { Currencies.exponent($0) == 0 } }
-        return !areWhole(codes) && !areWhole(symbolCodes)
+        func haveNoMinorUnits(_ codes: [String]) -> Bool {
+            !codes.isEmpty && codes.allSatisfy { Currencies.exponent($0) == 0 }
+        }
+        return !haveNoMinorUnits(codes) && !haveNoMinorUnits(symbolCodes)
     }
 
     /// Throws if some rows of a table are orders but most are unreadable, which suggests that the wrong columns were
     /// chosen. The check is skipped if the user chose the amount or the time column.
-    private func refuseMisread() throws(Refusal) {
+    private func refuseIfMostlyUnreadable() throws(Refusal) {
         guard choices.columns[.amount] ?? choices.columns[.time] == nil else { return }
         let counted = Set(settlement.orders.lazy.map { Int(self.ledger.orders[Int($0.ledgerIndex)].table) })
         for (index, parsed) in tables.enumerated() where counted.contains(index) {

@@ -28,19 +28,19 @@ final class Compressor {
     /// Returns the compressed chunk with its header, and its digest, or nil if zstd fails. The bytes are valid until
     /// the next call.
     func chunk(_ content: UnsafeRawBufferPointer, index: UInt64) -> (bytes: UnsafeRawBufferPointer, digest: Digest)? {
-        let head = SnapshotFormat.chunkHeaderBytes
+        let headerBytes = SnapshotFormat.chunkHeaderBytes
         let bound = ZSTD_compressBound(content.count)
-        if head + bound > buffer.count {
+        if headerBytes + bound > buffer.count {
             buffer.deallocate()
-            buffer = .allocate(byteCount: head + bound, alignment: 16)
+            buffer = .allocate(byteCount: headerBytes + bound, alignment: 16)
         }
-        let target = UnsafeMutableRawBufferPointer(rebasing: buffer[head...])
+        let target = UnsafeMutableRawBufferPointer(rebasing: buffer[headerBytes...])
         let stored = ZSTD_compressCCtx(
             context, target.baseAddress, target.count, content.baseAddress, content.count, Compressor.level)
         guard ZSTD_isError(stored) == 0 else { return nil }
         buffer.storeBytes(of: UInt32(stored).littleEndian, toByteOffset: 16, as: UInt32.self)
         buffer.storeBytes(of: UInt32(content.count).littleEndian, toByteOffset: 20, as: UInt32.self)
-        let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<(head + stored)])
+        let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<(headerBytes + stored)])
         let digest = SnapshotFormat.chunkDigest(bytes, index: index)
         buffer.storeBytes(of: digest.high.littleEndian, toByteOffset: 0, as: UInt64.self)
         buffer.storeBytes(of: digest.low.littleEndian, toByteOffset: 8, as: UInt64.self)

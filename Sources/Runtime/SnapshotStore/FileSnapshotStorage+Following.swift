@@ -6,7 +6,7 @@ extension FileSnapshotStorage {
     /// Opens `folder` without creating or changing it. The folder need not exist yet. Replay mismatch reports are
     /// written to `diagnosticsFolder` instead.
     package convenience init(
-        following folder: String, evidence: String, calls: FileCalls = .system,
+        following folder: String, diagnosticsFolder: String, calls: FileCalls = .system,
         executors: any ExecutorFactory = ThreadExecutorFactory()
     ) throws(SnapshotFailure) {
         var calls = calls
@@ -15,6 +15,8 @@ extension FileSnapshotStorage {
             return -1
         }
         calls.checkFolder = { _ in 0 }
-        try self.init(folder: folder, evidence: evidence, instance: "follower", calls: calls, executors: executors)
+        try self.init(
+            folder: folder, diagnosticsFolder: diagnosticsFolder, instance: "follower", calls: calls,
+            executors: executors)
     }
 }

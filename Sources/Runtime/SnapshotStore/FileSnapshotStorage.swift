@@ -7,13 +7,14 @@ import Worker
 package final class FileSnapshotStorage: SnapshotStorage {
     private let folder: SnapshotFolder
     /// The folder for replay mismatch reports.
-    private let evidence: String
+    private let diagnosticsFolder: String
 
     /// Creates the folder if it is missing. `instance` is unique among the running processes of a group, and `writer`
     /// also changes with each restart. Replay mismatch reports go to the same folder, unless `diagnosticsFolder` names
     /// another.
     package init(
-        folder: String, evidence: String? = nil, instance: String, writer: String = FileSnapshotStorage.processToken,
+        folder: String, diagnosticsFolder: String? = nil, instance: String,
+        writer: String = FileSnapshotStorage.processToken,
         calls: FileCalls = .system,
         executors: any ExecutorFactory = ThreadExecutorFactory()
     ) throws(SnapshotFailure) {
@@ -21,7 +22,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
             Limits.snapshotChunkBytes >= 2 * Limits.snapshotBufferBytes,
             "a chunk must be able to hold all buffered data")
         self.folder = try SnapshotFolder(folder, instance: instance, writer: writer, calls: calls, executors: executors)
-        self.evidence = evidence ?? folder
+        self.diagnosticsFolder = diagnosticsFolder ?? folder
     }
 
     /// A random id for this process.
@@ -144,7 +145,7 @@ package final class FileSnapshotStorage: SnapshotStorage {
     package func saveDiagnostics(
         group: String, shard: Int32, batch: UInt64, bytes: [UInt8]
     ) throws(SnapshotFailure) -> String {
-        let path = "\(evidence)/evidence-\(SnapshotName.prefix(ofGroup: group))-\(shard)-\(batch)"
+        let path = "\(diagnosticsFolder)/evidence-\(SnapshotName.prefix(ofGroup: group))-\(shard)-\(batch)"
         guard let file = Descriptor(path, O_WRONLY | O_CREAT | O_TRUNC, mode: 0o600, folder.calls) else {
             throw .failed("cannot be created", path)
         }

@@ -14,7 +14,7 @@ final class SnapshotFolder: @unchecked Sendable {
     private let writer: String
 
     private let lock = ConditionLock()
-    private var writers = 0
+    private var activeWriters = 0
     private var number: UInt64 = 0
 
     init(_ path: String, instance: String, writer: String, calls: FileCalls, executors: any ExecutorFactory)
@@ -131,17 +131,17 @@ final class SnapshotFolder: @unchecked Sendable {
 
     // MARK: Writers
 
-    func writerStarted() { lock.withLock { writers += 1 } }
+    func writerStarted() { lock.withLock { activeWriters += 1 } }
 
     func writerFinished() {
         lock.withLock {
-            writers -= 1
+            activeWriters -= 1
             lock.broadcast()
         }
     }
 
     /// Waits until all writers have finished.
     func waitForWriters() {
-        lock.withLock { while writers > 0 { lock.wait() } }
+        lock.withLock { while activeWriters > 0 { lock.wait() } }
     }
 }

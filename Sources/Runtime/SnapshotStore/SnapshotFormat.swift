@@ -40,7 +40,7 @@ enum SnapshotFormat {
         let buffer = ByteBuffer(capacity: 4_096)
         buffer.append(magic)
         buffer.append(version)
-        buffer.append(check(buffer.bytes))
+        buffer.append(checksum(buffer.bytes))
         buffer.append(UInt32(0))
         buffer.append(identity.batch)
         buffer.append(identity.chain)
@@ -56,7 +56,7 @@ enum SnapshotFormat {
         return buffer
     }
 
-    private static func check(_ bytes: UnsafeRawBufferPointer) -> UInt32 {
+    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt32 {
         UInt32(truncatingIfNeeded: Digest(of: UnsafeRawBufferPointer(rebasing: bytes.prefix(12))).low)
     }
 
@@ -66,9 +66,9 @@ enum SnapshotFormat {
             var reader = ByteReader(bytes)
             let found: UInt64 = try reader.read()
             let version: UInt32 = try reader.read()
-            let check: UInt32 = try reader.read()
+            let checksum: UInt32 = try reader.read()
             guard found == magic else { throw ByteReader.Damaged(offset: 0) }
-            guard check == SnapshotFormat.check(bytes), version > 0 else { throw ByteReader.Damaged(offset: 8) }
+            guard checksum == SnapshotFormat.checksum(bytes), version > 0 else { throw ByteReader.Damaged(offset: 8) }
             if version > SnapshotFormat.version { return .newer(version) }
             if version < SnapshotFormat.oldestVersion { return .older(version) }
             return .current

@@ -11,7 +11,7 @@ final class WorkerControl: Sendable {
     /// A reloaded rules version that replaces the configured one. Only workers use it.
     let nextVersion = Mailbox<Version>()
     /// Reloaded options for reading the sources. Only the intake uses them.
-    let nextSources = Mailbox<IntakeOptions>()
+    let nextIntakeOptions = Mailbox<IntakeOptions>()
     let board: StatusBoard
     let ending = Mutex<WorkerEnding?>(nil)
 

@@ -17,21 +17,21 @@ package struct WorkerOptions: Sendable {
     /// The time from which events are emitted, in ms. It is `.min` for "earliest", and nil for the time of the genesis.
     package var emitFrom: Int64?
     /// The interval between snapshots, in ms.
-    package var snapshotEvery: Int64
+    package var snapshotInterval: Int64
     package var snapshotsKept: Int
     /// If true, state that cannot be recovered is discarded and rebuilt from the inputs (`--rebuild`).
-    package var rebuilds: Bool
+    package var allowsRebuild: Bool
     package var bounds = BatchBounds()
     /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
     /// intervals plus one second.
-    package var fencedMilliseconds: Int64 = 7_000
+    package var fencingTimeoutMilliseconds: Int64 = 7_000
     /// The bootstrap servers to show in commands that error messages suggest to the operator.
     package var bootstrap = "BROKER"
 
     package init(
         number: Int, group: String, partitions: Int32, topics: OutputTopics, format: EventEncoder.Format,
         source: String, version: Version,
-        emitFrom: Int64?, snapshotEvery: Int64, snapshotsKept: Int, rebuilds: Bool
+        emitFrom: Int64?, snapshotInterval: Int64, snapshotsKept: Int, allowsRebuild: Bool
     ) {
         self.number = number
         self.group = group
@@ -41,18 +41,18 @@ package struct WorkerOptions: Sendable {
         self.source = source
         self.version = version
         self.emitFrom = emitFrom
-        self.snapshotEvery = snapshotEvery
+        self.snapshotInterval = snapshotInterval
         self.snapshotsKept = snapshotsKept
-        self.rebuilds = rebuilds
+        self.allowsRebuild = allowsRebuild
     }
 }
 
 /// The limits on how much a worker buffers and batches. The defaults come from `Limits`, which documents them.
 package struct BatchBounds: Sendable {
     package var recordsPerSlice = Limits.recordsPerSlice
-    package var recordsWaiting = Limits.recordsWaiting
+    package var maxBufferedRecords = Limits.recordsWaiting
     package var recordBytesPerSlice = Limits.recordBytesPerSlice
-    package var recordBytesWaiting = Limits.recordBytesWaiting
+    package var maxBufferedBytes = Limits.recordBytesWaiting
     package var slices = Limits.slicesPerBatch
     package var records = Limits.recordsPerBatch
     package var effectBytes = Limits.effectBytesPerBatch

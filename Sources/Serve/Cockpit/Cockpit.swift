@@ -10,14 +10,14 @@ package final class Cockpit: Sendable {
         /// The URL of a customer in the shop's own system. `{customer_id}` is a placeholder for the customer's id.
         package var customerLink: String?
         /// The rule that decides who may appear on the follow-up list. If nil, the default rule applies.
-        package var followUp: String?
+        package var followUpRule: String?
         package var version: String
         /// When the cockpit started, in milliseconds.
         package var startedAt: Int64
         /// Returns the wall-clock time in milliseconds.
         package var now: @Sendable () -> Int64 = { TrustedClock.systemClocks().real }
         /// Compiles the rules of a configuration, or returns all of its errors.
-        package var rules: @Sendable ([UInt8]) -> Result<VersionSuccession.CompiledVersion, Failure>
+        package var compileRules: @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, Failure>
         /// Fetches the end offsets of the given ladders' topics, the warnings topic and the journal from the brokers.
         package var fetchEndOffsets: EndOffsetFetcher
 
@@ -30,18 +30,18 @@ package final class Cockpit: Sendable {
         }
 
         /// Returns the status of the daemon on this machine. It is nil if there is no way to get that status.
-        package var daemon: (@Sendable () -> DaemonReport)?
+        package var daemonReport: (@Sendable () -> DaemonReport)?
         /// Called for each exported list with the user's name, the query and the number of customers.
         package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
 
         package init(
-            customerLink: String? = nil, followUp: String? = nil, version: String, startedAt: Int64,
-            rules: @escaping @Sendable ([UInt8]) -> Result<VersionSuccession.CompiledVersion, Failure>,
+            customerLink: String? = nil, followUpRule: String? = nil, version: String, startedAt: Int64,
+            compileRules: @escaping @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, Failure>,
             fetchEndOffsets: @escaping EndOffsetFetcher
         ) {
-            (self.customerLink, self.followUp) = (customerLink, followUp)
-            (self.version, self.startedAt, self.rules, self.fetchEndOffsets) = (
-                version, startedAt, rules, fetchEndOffsets
+            (self.customerLink, self.followUpRule) = (customerLink, followUpRule)
+            (self.version, self.startedAt, self.compileRules, self.fetchEndOffsets) = (
+                version, startedAt, compileRules, fetchEndOffsets
             )
         }
     }
@@ -58,7 +58,7 @@ package final class Cockpit: Sendable {
     package init(_ shards: FollowedShards, _ options: Options, followUpStore: FollowUpStore? = nil) {
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
         let historyHolder = HistoryHolder()
-        aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUp) { aggregates in
+        aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule) { aggregates in
             historyHolder.history.withLock { $0 }?.save(aggregates)
         }
         self.historyHolder = historyHolder

@@ -50,7 +50,7 @@ package struct HistoryBatch: Sendable {
         package var number: Int64
         /// The name of an output topic, or a dead letter reason if `isDeadLetterReason` is true.
         package var name: String
-        package var isReason: Bool
+        package var isDeadLetterReason: Bool
     }
 
     package var changes: [Change] = []
@@ -63,9 +63,9 @@ package struct HistoryBatch: Sendable {
 
     package var isEmpty: Bool { offsets.isEmpty }
 
-    package mutating func count(_ name: String, isReason: Bool, at time: Int64) {
-        let hour = Hour(number: time / 3_600_000, name: name, isReason: isReason)
-        let known = hours[hour] ?? (0, 0)
-        hours[hour] = (known.count + 1, max(known.last, time))
+    package mutating func count(_ name: String, isDeadLetterReason: Bool, at time: Int64) {
+        let hour = Hour(number: time / 3_600_000, name: name, isDeadLetterReason: isDeadLetterReason)
+        let previous = hours[hour] ?? (0, 0)
+        hours[hour] = (previous.count + 1, max(previous.last, time))
     }
 }

@@ -104,7 +104,7 @@ package final class Database {
     }
 
     private func prepared(_ sql: String) throws(DatabaseFailure) -> OpaquePointer {
-        if let known = statements[sql] { return known }
+        if let cached = statements[sql] { return cached }
         var statement: OpaquePointer?
         let code = sqlite3_prepare_v2(pointer, sql, -1, &statement, nil)
         guard let statement, code == SQLITE_OK else { throw failure(code) }

@@ -78,7 +78,7 @@ extension HistoryStore {
     }
 
     /// Returns the time of the oldest stored change, in milliseconds.
-    package func firstChange() throws(DatabaseFailure) -> Int64? {
+    package func oldestChangeTime() throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.number("SELECT at FROM changes ORDER BY at LIMIT 1")
         }
@@ -124,18 +124,18 @@ extension HistoryStore {
         on ladder: String, after: Int64, from: Origin, to: String?
     ) throws(DatabaseFailure) -> [[UInt8]] {
         try state.withLock { state throws(DatabaseFailure) in
-            var first: Int64 = 0
-            if case .rung(let name) = from { first = try state.id(of: name) }
-            let last = try state.id(of: to)
+            var fromRungID: Int64 = 0
+            if case .rung(let name) = from { fromRungID = try state.id(of: name) }
+            let toRungID = try state.id(of: to)
             var found: [[UInt8]] = []
             for (customer, net) in try state.netMoves(ladder, after: after, until: .max) where net.from != net.to {
-                let isFrom =
+                let matchesOrigin =
                     switch from {
                     case .anywhere: true
                     case .somewhere: net.from != 0
-                    case .nowhere, .rung: net.from == first
+                    case .nowhere, .rung: net.from == fromRungID
                     }
-                guard isFrom, to == nil || net.to == last else { continue }
+                guard matchesOrigin, to == nil || net.to == toRungID else { continue }
                 try state.database.run("SELECT name FROM customers WHERE id = ?", .number(customer)) {
                     found.append($0.bytes(0))
                 }

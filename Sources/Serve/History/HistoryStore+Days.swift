@@ -13,16 +13,16 @@ extension HistoryStore {
         try state.withLock { state throws(DatabaseFailure) in
             let subject = try state.id(of: ladder)
             let database = state.database
-            var known: Set<Int64> = []
+            var storedDays: Set<Int64> = []
             try database.run(
                 "SELECT DISTINCT day FROM standing WHERE ladder = ? AND day >= ?", .number(subject), .number(first)
-            ) { known.insert($0.number(0)) }
-            guard first < today, (first..<today).contains(where: { !known.contains($0) }) else { return }
+            ) { storedDays.insert($0.number(0)) }
+            guard first < today, (first..<today).contains(where: { !storedDays.contains($0) }) else { return }
             var countsByRungID: [Int64: Int64] = [:]
             for (rung, count) in counts { countsByRungID[try state.id(of: rung)] = count }
             try database.transaction { () throws(DatabaseFailure) in
                 for day in (first..<today).reversed() {
-                    if known.contains(day) {
+                    if storedDays.contains(day) {
                         countsByRungID = [:]
                         try database.run(
                             "SELECT rung, customers FROM standing WHERE ladder = ? AND day = ?", .number(subject),
@@ -86,7 +86,7 @@ extension HistoryStore {
     }
 
     /// Returns the first day on which a customer changed rung on the ladder.
-    package func firstChange(on ladder: String) throws(DatabaseFailure) -> Int64? {
+    package func firstDayWithChanges(on ladder: String) throws(DatabaseFailure) -> Int64? {
         try first("SELECT min(day) FROM flows WHERE ladder = ?", ladder)
     }
 
@@ -131,13 +131,13 @@ extension HistoryStore {
     }
 
     /// Returns a single named value that belongs to no day.
-    package func fact(_ name: String) throws(DatabaseFailure) -> Int64? {
+    package func metadataValue(_ name: String) throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.number("SELECT value FROM facts WHERE name = ?", .text(name))
         }
     }
 
-    package func setFact(_ name: String, _ value: Int64) throws(DatabaseFailure) {
+    package func setMetadataValue(_ name: String, _ value: Int64) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             try state.database.run("INSERT OR REPLACE INTO facts VALUES (?, ?)", .text(name), .number(value))
         }
@@ -170,7 +170,7 @@ extension HistoryStore {
     /// Returns record counts by output topic, or dead letter counts by reason if `byDeadLetterReason` is true. Times
     /// are in milliseconds, and the whole hour that contains `time` is included.
     package func traffic(
-        areReasons: Bool, since time: Int64, until: Int64 = .max
+        byDeadLetterReason: Bool, since time: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Traffic] {
         try state.withLock { state throws(DatabaseFailure) in
             var found: [Traffic] = []
@@ -178,7 +178,7 @@ extension HistoryStore {
                 """
                 SELECT name, sum(count), max(last) FROM hours WHERE is_reason = ? AND hour >= ? AND hour < ? GROUP BY name
                 ORDER BY sum(count) DESC
-                """, .number(areReasons ? 1 : 0), .number(time / 3_600_000), .number(until / 3_600_000)
+                """, .number(byDeadLetterReason ? 1 : 0), .number(time / 3_600_000), .number(until / 3_600_000)
             ) { found.append(Traffic(name: $0.text(0), count: $0.number(1), last: $0.number(2))) }
             return found
         }

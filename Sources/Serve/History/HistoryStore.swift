@@ -14,7 +14,7 @@ package final class HistoryStore: Sendable {
     /// The database connection and its cached ids.
     struct State {
         let database: Database
-        var words: [String: Int64] = [:]
+        var idsByName: [String: Int64] = [:]
         /// The sequence number of the next change. It distinguishes and orders changes that have the same time.
         var nextSequence: Int64 = 0
     }
@@ -137,10 +137,10 @@ extension HistoryStore.State {
     /// Returns the id that represents a name in the tables, and assigns one if necessary. Returns 0 for nil.
     mutating func id(of word: String?) throws(DatabaseFailure) -> Int64 {
         guard let word else { return 0 }
-        if let known = words[word] { return known }
+        if let known = idsByName[word] { return known }
         try database.run("INSERT OR IGNORE INTO words (word) VALUES (?)", .text(word))
         let id = try database.number("SELECT id FROM words WHERE word = ?", .text(word)) ?? 0
-        words[word] = id
+        idsByName[word] = id
         return id
     }
 
@@ -197,7 +197,8 @@ extension HistoryStore.State {
                 """
                 INSERT INTO hours VALUES (?, ?, ?, ?, ?)
                 ON CONFLICT DO UPDATE SET count = count + excluded.count, last = max(last, excluded.last)
-                """, .number(hour.number), .text(hour.name), .number(hour.isReason ? 1 : 0), .number(seen.count),
+                """, .number(hour.number), .text(hour.name), .number(hour.isDeadLetterReason ? 1 : 0),
+                .number(seen.count),
                 .number(seen.last))
         }
         for (partition, offset) in batch.offsets {

@@ -10,11 +10,11 @@ package enum LocalSocket {
         let socket = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         let previousMask = umask(0o117)
         let isBound = socket >= 0 && withAddress(path) { bind(socket, $0, $1) } == 0
-        let reason = errno
+        let savedErrno = errno
         umask(previousMask)
         guard isBound, Glibc.listen(socket, 16) == 0 else {
             if socket >= 0 { close(socket) }
-            throw HTTPFailure(text: "\(path): \(String(cString: strerror(isBound ? errno : reason)))")
+            throw HTTPFailure(text: "\(path): \(String(cString: strerror(isBound ? errno : savedErrno)))")
         }
         return socket
     }

@@ -37,7 +37,7 @@ package enum LocalDatagram {
 }
 
 /// A bound socket that receives local datagrams.
-package final class LocalMailbox {
+package final class LocalDatagramReceiver {
     private let descriptor: Int32
 
     /// Binds the socket. Returns nil if that fails, for example because the name is in use.

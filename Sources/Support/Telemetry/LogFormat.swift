@@ -58,7 +58,7 @@ package enum LogFormat: Sendable, Equatable {
     }
 
     /// Returns the format for this process's standard error.
-    package static func ofStandardError() -> LogFormat {
+    package static func forStandardError() -> LogFormat {
         var status = stat()
         guard fstat(STDERR_FILENO, &status) == 0 else { return .text }
         let sink = Sink(

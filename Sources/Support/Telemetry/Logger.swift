@@ -45,7 +45,7 @@ package final class Logger: Sendable {
     }
 
     package init(
-        format: LogFormat = .ofStandardError(), minimum: LogLevel = .info, descriptor: Int32 = STDERR_FILENO,
+        format: LogFormat = .forStandardError(), minimum: LogLevel = .info, descriptor: Int32 = STDERR_FILENO,
         clock: LogClock = .system
     ) {
         self.format = format

@@ -192,7 +192,7 @@ private struct ShardAudit {
         self.versions = versions
         let rules = try version.ruleset()
         engine = Engine(
-            rules: rules, limits: version.limits, key: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
+            rules: rules, limits: version.limits, hashKey: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(source: source, rules: rules, version: genesis.version)

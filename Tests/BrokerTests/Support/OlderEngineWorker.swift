@@ -26,18 +26,18 @@ final class OlderEngineWorker {
         guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else {
             throw UnmetExpectation("no stored rules version")
         }
-        version.engineNumber = Engine.number - 1
+        version.engineNumber = Engine.revision - 1
         var client = ClientOptions(
             bootstrap: scene.cluster.bootstrap, group: scene.group, instance: instance,
             properties: Scene.Options().properties.map { ($0.0, $0.1) })
-        client.largestRecord = 1 << 20
+        client.maxRecordBytes = 1 << 20
         let (options, topics) = (client, version.mappings.map(\.topic))
         let clock = TrustedClock()
         worker = Worker(
             WorkerOptions(
                 number: 0, group: scene.group, partitions: scene.partitions, topics: scene.outputs, format: .structured,
-                source: "/rfmd/other", version: version, emitFrom: .min, snapshotEvery: 1_000, snapshotsKept: 2,
-                rebuilds: false),
+                source: "/rfmd/other", version: version, emitFrom: .min, snapshotInterval: 1_000, snapshotsKept: 2,
+                allowsRebuild: false),
             WorkerPorts(
                 source: { () throws(TransportFailure) in
                     try GroupConsumer(

@@ -24,7 +24,7 @@ final class CockpitHealth: Sendable {
             guard let limit = HealthCheck.threshold("behind", request) else {
                 return HTTPResponse(400, "behind must be a number of seconds: /readyz?behind=60\n")
             }
-            return HealthCheck.response(readinessChecks(maxBehind: limit), request)
+            return HealthCheck.response(readinessChecks(maxLagSeconds: limit), request)
         default:
             guard request.path.hasPrefix("/v1/") else { return fallback() }
             let startedAt = TrustedClock.monotonic()
@@ -33,7 +33,7 @@ final class CockpitHealth: Sendable {
         }
     }
 
-    private func readinessChecks(maxBehind: Int64) -> [HealthCheck] {
+    private func readinessChecks(maxLagSeconds: Int64) -> [HealthCheck] {
         let followers = shards.status
         let all = followers.flatMap(\.shards)
         let unavailable = all.filter { $0.problem != nil }
@@ -46,9 +46,9 @@ final class CockpitHealth: Sendable {
                     ? "none is known yet" : reason.map { "\(unavailable.count) of \(all.count) unavailable; \($0)" }
             ),
         ]
-        if maxBehind < .max {
+        if maxLagSeconds < .max {
             let behind = (all.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
-            checks.append(.init("behind", behind <= maxBehind ? nil : "\(behind) s"))
+            checks.append(.init("behind", behind <= maxLagSeconds ? nil : "\(behind) s"))
         }
         return checks
     }

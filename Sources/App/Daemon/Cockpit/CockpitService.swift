@@ -32,7 +32,7 @@ final class CockpitService {
             throw CockpitFailure(text: error.text)
         }
         var options = Cockpit.Options(configuration)
-        options.daemon = { monitor.report }
+        options.daemonReport = { monitor.report }
         options.onExport = { [logger] user, query, rows in
             logger.notice(
                 .customersExported, "customer list exported",

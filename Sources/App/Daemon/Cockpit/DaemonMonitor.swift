@@ -18,7 +18,7 @@ final class DaemonMonitor: Sendable {
     private let address: String
     private let state = Mutex(State())
     /// The sampling interval in milliseconds.
-    private static let minute: Int64 = 60_000
+    private static let sampleIntervalMilliseconds: Int64 = 60_000
     private static let timeoutMilliseconds = 2_000
     private static let maxResponseBytes = 16 << 20
 
@@ -70,7 +70,7 @@ final class DaemonMonitor: Sendable {
     /// Takes a sample if a minute has passed since the previous one. Call it about once a second.
     func sample() {
         let now = TrustedClock.monotonic()
-        guard state.withLock({ now >= $0.sampledAt + DaemonMonitor.minute }) else { return }
+        guard state.withLock({ now >= $0.sampledAt + DaemonMonitor.sampleIntervalMilliseconds }) else { return }
         guard let text = try? fetch("/metrics") else {
             return state.withLock { state in (state.records, state.sampledAt) = (nil, now) }
         }

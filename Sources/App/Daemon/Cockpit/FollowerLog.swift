@@ -7,18 +7,18 @@ struct FollowerLog: Sendable {
 
     func observe(_ event: FollowerEvent) {
         switch event {
-        case .follows(let shard, let point, let batches):
+        case .following(let shard, let point, let batches):
             logger.info(
                 .followerStarted, "following the daemon",
                 [
                     ("shard", String(shard)), ("from", WorkerLog.text(point)),
                     ("batches_to_apply_again", String(batches)),
                 ])
-        case .away(let shard, let reason):
+        case .unavailable(let shard, let reason):
             logger.notice(
                 .followerShardUnavailable, "cannot follow the daemon at the moment",
                 [("shard", String(shard)), ("reason", reason)])
-        case .differs(let shard, let reason):
+        case .mismatch(let shard, let reason):
             logger.log(
                 .error, .followerReplayMismatch, "replay digest mismatch: please report this bug",
                 [("shard", String(shard)), ("reason", reason)],

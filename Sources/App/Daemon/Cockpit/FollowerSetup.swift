@@ -20,7 +20,7 @@ struct FollowerSetup {
         guard let count = partitions[topics.journal], count > 0 else { return nil }
         let clock = TrustedClock()
         let storage = try FileSnapshotStorage(
-            following: configuration.settings.snapshots.folder.value, evidence: reportFolder)
+            following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
         // Always follow the intake's watermark, because a daemon without an intake may get one later.
         let intake = IntakeInput(
             topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
@@ -29,15 +29,15 @@ struct FollowerSetup {
             var options = FollowerOptions(
                 number: Int(number), shards: stride(from: number, to: count, by: Int(threads)).map { $0 },
                 group: client.group, topics: topics)
-            options.bounds.recordBytesWaiting = max(FollowerSetup.maxBufferedBytes / Int(count), 64 << 10)
+            options.bounds.maxBufferedBytes = max(FollowerSetup.maxBufferedBytes / Int(count), 64 << 10)
             let name = "\(client.instance)-\(number)"
-            let fetchAhead = PrefetchLimits(followedPartitions: options.shards.count * 2)
+            let prefetch = PrefetchLimits(followedPartitions: options.shards.count * 2)
             return Follower(
                 options,
                 FollowerPorts(
                     source: { () throws(TransportFailure) in
                         try GroupConsumer(
-                            client, name: name, topics: nil, prefetch: fetchAhead, intake: intake, now: { clock.now() })
+                            client, name: name, topics: nil, prefetch: prefetch, intake: intake, now: { clock.now() })
                     },
                     reader: { () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
                     executors: ThreadExecutorFactory(), storage: storage, clock: clock, observe: observe))

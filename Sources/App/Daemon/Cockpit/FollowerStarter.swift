@@ -7,7 +7,7 @@ import Worker
 
 final class FollowerStarter {
     private let setup: FollowerSetup
-    private let counts: TopicPartitionCounter
+    private let partitionCounter: TopicPartitionCounter
     private var nextAttemptAt: Int64 = 0
     private(set) var hasStarted = false
     /// The partition count of each topic, or nil until the journal exists.
@@ -20,7 +20,7 @@ final class FollowerStarter {
         client.onLog = log.librdkafkaHandler
         setup = FollowerSetup(
             configuration: configuration, client: client, reportFolder: reportFolder, observe: { log.observe($0) })
-        counts = TopicPartitionCounter(client)
+        partitionCounter = TopicPartitionCounter(client)
     }
 
     /// Tries to start the followers. Call it a few times a second. It blocks for several seconds if the brokers are
@@ -29,7 +29,7 @@ final class FollowerStarter {
         guard !hasStarted, TrustedClock.monotonic() >= nextAttemptAt else { return }
         let journal = setup.configuration.outputs.journal
         do throws(TransportFailure) {
-            let partitionCounts = try counts.fetch()
+            let partitionCounts = try partitionCounter.fetch()
             do throws(SnapshotFailure) {
                 if let followers = try setup.makeFollowers(partitionCounts) {
                     shards.start(followers)

@@ -62,7 +62,7 @@ private func run(_ invocation: Invocation) -> Int32 {
     case "whatif": return QueryCommand.whatIf(invocation)
     case "bench": return BenchCommand.run(invocation)
     case "version":
-        printOut("rfmd \(programVersion), engine \(Engine.number)\n")
+        printOut("rfmd \(programVersion), engine \(Engine.revision)\n")
         return ExitCode.success
     case "help":
         if let name = invocation.operands.first { return dispatch([name, "--help"]) }
@@ -91,7 +91,7 @@ func loadConfiguration(
         return try Configuration.load(path, isForKafka: isForKafka, secrets: secrets)
     } catch {
         // The systemd journal reads the priority of a line from its prefix, and <3> means error.
-        let level = [.journal, .priority].contains(LogFormat.ofStandardError()) ? "<3>" : ""
+        let level = [.journal, .priority].contains(LogFormat.forStandardError()) ? "<3>" : ""
         let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
         printError(lines.map { "\(level)\($0)\n" }.joined())
         return nil

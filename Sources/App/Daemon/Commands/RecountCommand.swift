@@ -19,7 +19,7 @@ struct RecountCommand {
     static func run(_ invocation: Invocation) -> Int32 {
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         guard let configuration = loadConfiguration(path) else { return ExitCode.configuration }
-        do throws(FileFailure) {
+        do throws(CommandFailure) {
             try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run()
         } catch {
             printError("rfmd recount: \(error.message)\n")
@@ -34,9 +34,9 @@ struct RecountCommand {
         outputs = configuration.outputs
     }
 
-    private func run() throws(FileFailure) {
+    private func run() throws(CommandFailure) {
         if configuration.emitFrom != nil {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
@@ -61,7 +61,7 @@ struct RecountCommand {
 
     // MARK: Checking the inputs
 
-    private func checkInputs() throws(FileFailure) {
+    private func checkInputs() throws(CommandFailure) {
         let live = try LiveTopics(configuration)
         defer { live.close() }
         var lost: [String] = []
@@ -80,7 +80,7 @@ struct RecountCommand {
         }
         if lost.isEmpty { return }
         if !acceptsLoss {
-            throw FileFailure(
+            throw CommandFailure(
                 message: "\(lost.joined(separator: "; ")): the customer state from the deleted records would be lost. "
                     + "Use --accept-loss to continue anyway")
         }
@@ -128,13 +128,13 @@ struct RecountCommand {
         for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
     }
 
-    private func deleteSnapshots() throws(FileFailure) {
+    private func deleteSnapshots() throws(CommandFailure) {
         let folder = configuration.settings.snapshots.folder.value
         if access(folder, F_OK) != 0 { return }
         do throws(SnapshotFailure) {
             let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).removeAll(
                 group: client.group)
             printOut("deleted: \(count) \(count == 1 ? "snapshot" : "snapshots") in \(folder)\n")
-        } catch { throw FileFailure(message: error.text) }
+        } catch { throw CommandFailure(message: error.text) }
     }
 }

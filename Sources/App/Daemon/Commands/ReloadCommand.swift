@@ -31,7 +31,7 @@ enum ReloadCommand {
         if let name = MemoryLimit.contents(of: "/proc/\(process)/comm"), name != "rfmd\n" {
             return fail("process \(process) is not rfmd")
         }
-        guard let mailbox = LocalMailbox(at: ReloadResponse.address(of: getpid())) else {
+        guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {
             return fail("cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
         }
         // Use sigqueue, so that the daemon can distinguish this signal from a terminal hangup.

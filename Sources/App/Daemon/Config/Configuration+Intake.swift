@@ -24,7 +24,7 @@ extension Configuration {
         // becomes a separate shop, because their order ids may overlap.
         var standaloneTopics: Set<String> = []
         for (index, input) in settings.inputs.enumerated() {
-            guard let intake = input.intake, (intake.own.shop ?? intake.format?.shop) == nil,
+            guard let intake = input.intake, (intake.inlineMapping.shop ?? intake.format?.shop) == nil,
                 let shop = sources.first(where: { $0.topic == input.topic.value })?.shop,
                 shopsTrackingOwners.contains(shop)
             else { continue }

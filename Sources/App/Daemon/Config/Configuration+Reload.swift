@@ -33,7 +33,7 @@ extension Configuration {
         compare("outputs.format") { $0.settings.outputs.format }
         compare("snapshots") { configuration in
             let snapshots = configuration.settings.snapshots
-            return [snapshots.folder.value, String(snapshots.every), String(snapshots.keep)]
+            return [snapshots.folder.value, String(snapshots.interval), String(snapshots.keep)]
         }
         compare("workers") { $0.settings.workers }
         compare("partitions") { $0.settings.partitions }

@@ -88,7 +88,7 @@ package struct Configuration {
         if isForKafka {
             let environment = EnvironmentCheck(problems: problems)
             environment.properties(settings.kafka)
-            if let registry = settings.schemaRegistry { environment.registry(registry) }
+            if let registry = settings.schemaRegistry { environment.checkRegistry(registry) }
             environment.folder(settings.snapshots.folder)
         }
         validator.names(settings, merged.ladders.count, merged.warnings.count)
@@ -96,7 +96,7 @@ package struct Configuration {
         let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }
         let version = Version(
-            engineNumber: Engine.number, ladders: merged.ladders, warnings: merged.warnings,
+            engineNumber: Engine.revision, ladders: merged.ladders, warnings: merged.warnings,
             halfLives: settings.halfLives,
             zone: zone, clockMode: settings.time.usesEventClock ? .event : .wall, maxFuture: settings.time.maxFuture,
             limits: StateLimits(
@@ -118,7 +118,7 @@ package struct Configuration {
     private static func validateQueries(_ cockpit: CockpitSettings, by rules: Ruleset, _ problems: Problems) -> Bool {
         func check(_ text: Located<String>?, _ source: (String) -> Query.Source) {
             guard let text else { return }
-            do throws(Query.Problem) { _ = try Query(source(text.value), to: rules) } catch {
+            do throws(Query.Problem) { _ = try Query(source(text.value), against: rules) } catch {
                 problems.add(
                     text.location(atByte: error.problem.offset, of: text.value), text.key, error.problem.message)
             }
@@ -314,11 +314,11 @@ private struct ConfigurationValidator {
         var kinds: [String: String] = [:]
         for name in Mapping.Kind.allCases.map(\.name) {
             for value in input.kinds[name] ?? [] {
-                let plain = mapping.normalisedKind(value.value)
-                if let other = kinds[plain], other != name {
+                let normalised = mapping.normalisedKind(value.value)
+                if let other = kinds[normalised], other != name {
                     add(value.location, "\(key).kind.\(name)", "'\(value.value)' already stands for a \(other)")
                 }
-                kinds[plain] = kinds[plain] ?? name
+                kinds[normalised] = kinds[normalised] ?? name
             }
         }
         if case .constant(let kind)? = input.kindAt, mapping.kinds[mapping.normalisedKind(kind.value)] == nil {

@@ -36,7 +36,7 @@ struct EnvironmentCheck {
         problems.add(named?.value.location ?? FileLocation(line: 1, column: 1), "kafka.properties", message)
     }
 
-    func registry(_ settings: RegistrySettings) {
+    func checkRegistry(_ settings: RegistrySettings) {
         if let problem = RegistryOptions.problem(settings.url.value) {
             problems.add(settings.url.location, settings.url.key, problem)
         }

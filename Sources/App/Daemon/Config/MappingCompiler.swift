@@ -29,25 +29,25 @@ final class MappingCompiler {
         let events = compiler.events()
         if events.isEmpty && problems.list.count == problemsBefore {
             problems.add(
-                intake.own.location, "\(key).events",
+                intake.inlineMapping.location, "\(key).events",
                 "is required for this format: the events that a record contains, such as [{ type: order, fields: { … } }]"
             )
         }
         let formatName = intake.formatName == InputSettings.Format.mapped.rawValue ? nil : intake.formatName
-        let shop = (intake.own.shop ?? intake.format?.shop)?.value ?? formatName ?? input.topic.value
+        let shop = (intake.inlineMapping.shop ?? intake.format?.shop)?.value ?? formatName ?? input.topic.value
         var mapping = SourceMapping(topic: input.topic.value, shop: shop, events: events, money: money)
-        let layers = [intake.own, intake.format].compactMap { $0 }
+        let layers = [intake.inlineMapping, intake.format].compactMap { $0 }
         mapping.each = compiler.paths(layers.first { !$0.each.isEmpty }?.each ?? [])
         mapping.namesAreLoose = layers.lazy.compactMap(\.namesAreLoose).first ?? false
-        mapping.tests = (layers.lazy.compactMap(\.tests).first ?? []).map(compiler.conditions)
-        mapping.backfills = (layers.lazy.compactMap(\.backfills).first ?? []).map(compiler.conditions)
+        mapping.tests = (layers.lazy.compactMap(\.testConditions).first ?? []).map(compiler.conditions)
+        mapping.backfills = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
         mapping.calendar = calendar
         compiler.checkMoney(mapping)
         return problems.list.count == problemsBefore ? mapping : nil
     }
 
     private init(_ intake: IntakeSettings, _ key: String, _ problems: Problems) {
-        (own, format, self.key, self.problems) = (intake.own, intake.format, key, problems)
+        (own, format, self.key, self.problems) = (intake.inlineMapping, intake.format, key, problems)
     }
 
     /// Reports a problem unless it has already been reported, which happens if several events share a field.
@@ -179,33 +179,33 @@ final class MappingCompiler {
     }
 
     private func source(_ written: Written.Source, _ field: Field) -> SourceMapping.Source? {
-        var reading = SourceMapping.ReadOptions()
-        reading.scale = written.unit.flatMap(TimeScale.init(rawValue:))
-        reading.infersScale = written.unit == "any"
+        var options = SourceMapping.ReadOptions()
+        options.scale = written.unit.flatMap(TimeScale.init(rawValue:))
+        options.infersScale = written.unit == "any"
         let usesInputZone = written.zone?.value == MappingCompiler.inputZoneKeyword
-        reading.zone = written.unit == "utc" ? .utc : usesInputZone ? zone : written.zone.flatMap(zone) ?? zone
-        reading.isLocal = written.zone != nil && !usesInputZone
-        reading.isLocalUnlessTyped = usesInputZone && zone != nil
-        reading.earlier = written.earlier ?? 0
-        reading.decimalScale = written.scale
-        reading.decimalSeparator = written.decimal?.utf8.first
-        reading.isMinor = written.unit == "minor"
-        reading.digits = written.digits
-        reading.isLowercased = written.isLowercased
-        reading.idSeparator = written.after?.utf8.first
+        options.zone = written.unit == "utc" ? .utc : usesInputZone ? zone : written.zone.flatMap(zone) ?? zone
+        options.isLocal = written.zone != nil && !usesInputZone
+        options.isLocalUnlessTyped = usesInputZone && zone != nil
+        options.subtractedMilliseconds = written.earlier ?? 0
+        options.decimalScale = written.scale
+        options.decimalSeparator = written.decimal?.utf8.first
+        options.isMinor = written.unit == "minor"
+        options.digits = written.digits
+        options.isLowercased = written.isLowercased
+        options.idSeparator = written.after?.utf8.first
         // A lower-cased customer id is an email address, which identifies the same person in every shop, so it does not
         // get the shop's prefix.
         let usesShopPrefix = field == .orderID || field == .customerID && !written.isLowercased
-        reading.prefix = (written.prefix ?? (usesShopPrefix ? own.prefix ?? format?.prefix : nil))?.value ?? ""
+        options.prefix = (written.prefix ?? (usesShopPrefix ? own.prefix ?? format?.prefix : nil))?.value ?? ""
         if !written.statuses.isEmpty {
             func names(_ kind: String) -> [TextPattern] { patterns(written.statuses[kind] ?? []) }
-            reading.statuses = .init(counts: names("counts"), gone: names("gone"), pending: names("pending"))
-            reading.statuses.fallsThrough = written.fallsThrough
+            options.statuses = .init(counts: names("counts"), gone: names("gone"), pending: names("pending"))
+            options.statuses.fallsThrough = written.fallsThrough
         }
         switch written.origin {
         case .at(let writtenPaths):
             let paths = paths(writtenPaths)
-            return paths.isEmpty ? nil : .at(paths, reading)
+            return paths.isEmpty ? nil : .at(paths, options)
         case .constant(let text): return .constant(text.value)
         case .sum(let writtenPaths, let times):
             let paths = paths(writtenPaths)
@@ -214,7 +214,7 @@ final class MappingCompiler {
                     writtenPath.location, writtenPath.key,
                     "with 'times', the path must end in a member name, such as /products/*/price")
             }
-            return paths.isEmpty ? nil : .sum(paths, times: times.map { MemberName($0.value.utf8) }, reading)
+            return paths.isEmpty ? nil : .sum(paths, times: times.map { MemberName($0.value.utf8) }, options)
         case .join(let writtenPaths): return .join(paths(writtenPaths))
         case .owner: return .owner
         case .nobody: return .anonymous

@@ -11,7 +11,7 @@ struct DaemonMetrics {
     /// Values from the active configuration. Most are limits that other metrics are compared with.
     struct Settings: Sendable {
         /// The memory limit of this process, in bytes.
-        var memory: Int
+        var memoryLimit: Int
         /// `limits.bytes_per_shard`, or nil if it is not set.
         var bytesPerShard: Int?
         /// The snapshot interval in milliseconds.
@@ -28,13 +28,13 @@ struct DaemonMetrics {
     var settings: Settings
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
-    var elapsed = TrustedClock.monotonic()
+    var monotonicNow = TrustedClock.monotonic()
 
     var text: String {
         var metrics = MetricsText()
         metrics.add(
             "rfmd_build_info", .gauge, "The version of this program, and the number of its engine.",
-            [([("version", programVersion), ("engine", String(Engine.number))], 1)])
+            [([("version", programVersion), ("engine", String(Engine.revision))], 1)])
         metrics.add("rfmd_ready", .gauge, "1 if /readyz reports that records are being processed.", isReady ? 1 : 0)
         metrics.add(
             "rfmd_config_last_reload_successful", .gauge, "0 if the last configuration reload was rejected.",
@@ -49,7 +49,7 @@ struct DaemonMetrics {
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
         if let intake { addIntake(intake, to: &metrics) }
-        metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory limit of this process.", Double(settings.memory))
+        metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory limit of this process.", Double(settings.memoryLimit))
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }
@@ -161,7 +161,7 @@ struct DaemonMetrics {
         add(
             "rfmd_snapshot_last_success_timestamp_seconds",
             "When this process wrote the last snapshot of a shard; absent before the first.", to: &metrics
-        ) { $0.snapshot.map { Double(now - (elapsed - $0.writtenAt)) / 1_000 } }
+        ) { $0.snapshot.map { Double(now - (monotonicNow - $0.writtenAt)) / 1_000 } }
         add("rfmd_snapshot_size_bytes", "Size of a shard's last snapshot.", to: &metrics) {
             $0.snapshot.map { Double($0.bytes) }
         }
@@ -172,7 +172,7 @@ struct DaemonMetrics {
             "rfmd_snapshot_unsaved_seconds",
             "Age of a shard's oldest commit that is not in a snapshot; 0 if the newest snapshot is up to date.",
             to: &metrics
-        ) { Double($0.unsavedSince.map { max(0, elapsed - $0) } ?? 0) / 1_000 }
+        ) { Double($0.unsavedSince.map { max(0, monotonicNow - $0) } ?? 0) / 1_000 }
         metrics.add(
             "rfmd_snapshot_interval_seconds", .gauge, "How often snapshots are written (snapshots.every).",
             Double(settings.snapshotEvery) / 1_000)
@@ -220,7 +220,7 @@ struct DaemonMetrics {
 extension DaemonMetrics.Settings {
     init(_ configuration: Configuration) {
         self.init(
-            memory: MemoryLimit.bytes(), bytesPerShard: configuration.version.limits.bytes,
-            snapshotEvery: configuration.settings.snapshots.every)
+            memoryLimit: MemoryLimit.bytes(), bytesPerShard: configuration.version.limits.bytes,
+            snapshotEvery: configuration.settings.snapshots.interval)
     }
 }

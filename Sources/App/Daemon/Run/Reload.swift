@@ -84,7 +84,7 @@ final class Reload {
                 "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
             ])
         }
-        let problem = VersionSuccession.problem(
+        let problem = VersionCompatibility.problem(
             of: (next.version, next.rules), after: (running.version, running.rules))
         if let problem {
             return reject([problem + ". If there are no customers yet, a restart applies the change"])

@@ -24,7 +24,7 @@ struct RunCommand {
 
     /// A loop that has not completed an iteration for this many milliseconds counts as stalled.
     static let stallLimit: Int64 = 20_000
-    static let extensionSeconds: UInt64 = 60
+    static let timeoutExtensionSeconds: UInt64 = 60
 
     static func run(_ invocation: Invocation) -> Int32 {
         let path = invocation.value("config") ?? OptionTable.defaultConfig
@@ -53,7 +53,7 @@ struct RunCommand {
         logger.notice(
             .starting, "rfmd is starting",
             [
-                ("version", programVersion), ("engine", String(Engine.number)), ("instance", client.instance),
+                ("version", programVersion), ("engine", String(Engine.revision)), ("instance", client.instance),
                 ("group", client.group),
                 ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
             ])
@@ -67,8 +67,8 @@ struct RunCommand {
             let storage = try makeSnapshotStorage(client.instance)
             let (topics, cluster) = try prepareTopics(client)
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
-            client.largestRecord = topics.largestInput
-            client.largestBatch = topics.largestBatch
+            client.maxRecordBytes = topics.largestInput
+            client.maxBatchBytes = topics.largestBatch
             MemoryLimit.logBudget(configuration.version.limits, partitions: Int(topics.partitions), logger)
             let environment = Service.Environment(
                 client: client, outputs: configuration.outputs, cluster: cluster, partitions: topics.partitions,
@@ -220,7 +220,7 @@ struct RunCommand {
             }
             if isStopping && isAlive && TrustedClock.monotonic() >= nextExtensionAt {
                 nextExtensionAt = TrustedClock.monotonic() + 5_000
-                notifier.extendTimeout(microseconds: RunCommand.extensionSeconds * 1_000_000)
+                notifier.extendTimeout(microseconds: RunCommand.timeoutExtensionSeconds * 1_000_000)
             }
             if let endings = service.endings {
                 service.close()

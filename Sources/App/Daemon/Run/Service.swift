@@ -14,7 +14,7 @@ final class Service: Sendable {
     let workers: [Worker]
     /// The intake, or nil if every input is read directly.
     let intake: IntakeStage?
-    private let follower: IntakeProgressReader?
+    private let intakeProgressReader: IntakeProgressReader?
     private let trimmer: JournalTrimmer
     let environment: Environment
 
@@ -43,14 +43,14 @@ final class Service: Sendable {
             onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
         let partitionsPerWorker = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
-        let fetchAhead = PrefetchLimits(partitions: partitionsPerWorker)
+        let prefetch = PrefetchLimits(partitions: partitionsPerWorker)
         let client = environment.client
         let messageBytes = environment.messageBytes
         let log = WorkerLog(logger: logger)
         let events = environment.outputs.events
-        let follower =
+        let intakeProgressReader =
             configuration.sources.isEmpty ? nil : IntakeProgressReader(client, topic: environment.outputs.intake)
-        self.follower = follower
+        self.intakeProgressReader = intakeProgressReader
         intake =
             configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log)
         workers = (0..<settings.workers).map { [trimmer] number in
@@ -60,20 +60,20 @@ final class Service: Sendable {
                 format: .init(rawValue: settings.outputs.format.rawValue) ?? .structured,
                 source: EventEncoder.source(cluster: environment.cluster, group: client.group),
                 version: configuration.version,
-                emitFrom: configuration.emitFrom, snapshotEvery: settings.snapshots.every,
+                emitFrom: configuration.emitFrom, snapshotInterval: settings.snapshots.interval,
                 snapshotsKept: settings.snapshots.keep,
-                rebuilds: environment.rebuilds)
+                allowsRebuild: environment.rebuilds)
             options.bounds.commitMilliseconds = max(
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
-            options.fencedMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
+            options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
             options.bootstrap = client.bootstrap
             return Worker(
                 options,
                 WorkerPorts(
                     source: { () throws(TransportFailure) in
                         try GroupConsumer(
-                            client, worker: number, topics: topics, prefetch: fetchAhead,
-                            intake: follower.map { IntakeInput(topic: events, progressReader: $0) },
+                            client, worker: number, topics: topics, prefetch: prefetch,
+                            intake: intakeProgressReader.map { IntakeInput(topic: events, progressReader: $0) },
                             now: { clock.now() })
                     },
                     sink: { () throws(TransportFailure) in
@@ -98,7 +98,7 @@ final class Service: Sendable {
         var member = client
         member.group = intakeGroup(client.group)
         let memberOptions = member
-        let counts = SourcePartitionCounter(client, topics: configuration.sources.map(\.topic))
+        let partitionCounter = SourcePartitionCounter(client, topics: configuration.sources.map(\.topic))
         var schemas: (@Sendable () -> any SchemaSource)?
         if let registry = configuration.registry {
             schemas = { SchemaRegistry(registry, clock: { clock.elapsed() }) }
@@ -116,8 +116,8 @@ final class Service: Sendable {
                 },
                 reader: { () throws(TransportFailure) in
                     try PartitionReader(client, name: "\(client.instance)-intake-reader")
-                }, partitionCounts: { () throws(TransportFailure) in try counts.fetch() },
-                directPositions: { partitions throws(TransportFailure) in
+                }, partitionCounts: { () throws(TransportFailure) in try partitionCounter.fetch() },
+                committedWorkerOffsets: { partitions throws(TransportFailure) in
                     let reader = try PartitionReader(client, name: "\(client.instance)-intake-positions")
                     defer { reader.close() }
                     return try reader.committed(partitions)
@@ -130,7 +130,7 @@ final class Service: Sendable {
         var options = IntakeOptions(
             sources: configuration.sources, group: client.group, directInputs: configuration.directInputs,
             maxFuture: configuration.version.maxFuture, topics: environment.outputs, partitions: environment.partitions,
-            rebuilds: environment.rebuilds)
+            allowsRebuild: environment.rebuilds)
         options.usesWallClock = configuration.version.clockMode == .wall
         options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
         return options
@@ -193,7 +193,7 @@ final class Service: Sendable {
     var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
 
     func close() {
-        follower?.stop()
+        intakeProgressReader?.stop()
         trimmer.stop()
     }
 }

@@ -21,7 +21,7 @@ final class StartupNotifier {
         if let unreachableSince, now - unreachableSince >= StartupNotifier.brokerWaitLimit { complete() }
         guard !isComplete, now >= nextExtensionAt else { return }
         nextExtensionAt = now + 5_000
-        notifier.extendTimeout(microseconds: RunCommand.extensionSeconds * 1_000_000)
+        notifier.extendTimeout(microseconds: RunCommand.timeoutExtensionSeconds * 1_000_000)
     }
 
     func complete() {

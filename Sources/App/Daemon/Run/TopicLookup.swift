@@ -20,10 +20,10 @@ final class TopicLookup {
     private let box = ResponseBox()
     private let preparation: TopicPreparation
     private var retryAt: Int64?
-    private var refusedSince: Int64?
+    private var failingSince: Int64?
     /// How long a failed check must persist before it is final, in milliseconds. A broker that has just started, or
     /// that learned of a topic late, does not know every topic yet.
-    private static let refusalMilliseconds: Int64 = 3_000
+    private static let failureGraceMilliseconds: Int64 = 3_000
 
     private final class ResponseBox: Sendable {
         let response = Mutex<TopicPreparation.Outcome?>(nil)
@@ -59,9 +59,9 @@ final class TopicLookup {
             retryAt = now + 500
             return .noBroker(text)
         case .failure(.refused(let text)):
-            let since = refusedSince ?? now
-            if now - since >= TopicLookup.refusalMilliseconds { return .refused(text) }
-            (refusedSince, retryAt) = (since, now + 500)
+            let since = failingSince ?? now
+            if now - since >= TopicLookup.failureGraceMilliseconds { return .refused(text) }
+            (failingSince, retryAt) = (since, now + 500)
             return .retrying(text)
         case .failure(.transport(.abort(let text))), .failure(.transport(.fenced(let text))),
             .failure(.transport(.missing(let text))), .failure(.transport(.fatal(let text))),

@@ -87,7 +87,7 @@ struct TopicPreparation: Sendable {
             }
             let configuration = try admin.configuration(of: input)
             result.updateLargestInput(configuration)
-            if let refusal = compactionProblem(input, configuration) { return .failure(.refused(refusal)) }
+            if let problem = compactionProblem(input, configuration) { return .failure(.refused(problem)) }
         }
         for source in sources {
             guard let partitions = existing[source] else {
@@ -131,7 +131,7 @@ struct TopicPreparation: Sendable {
                             + ": delete it, or choose another topic in outputs.topics"))
             }
             let configuration = try admin.configuration(of: topic.name)
-            if let refusal = ownTopicProblem(topic.name, configuration) { return .failure(.refused(refusal)) }
+            if let problem = ownTopicProblem(topic.name, configuration) { return .failure(.refused(problem)) }
             configurations[topic.name] = configuration
             guard let maxBytes = Int(configuration["max.message.bytes"] ?? "") else { continue }
             result.largestBatch = min(result.largestBatch, maxBytes)
@@ -258,6 +258,6 @@ extension TopicPreparation {
             inputs: configuration.directInputs, sources: configuration.sources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,
             ladders: configuration.version.ladders.map(\.name),
-            snapshotEvery: configuration.settings.snapshots.every, admin: admin)
+            snapshotEvery: configuration.settings.snapshots.interval, admin: admin)
     }
 }

@@ -23,8 +23,10 @@ struct MappingReader {
         mapping.zone = section.nonEmpty("zone")
         mapping.shop = section.nonEmpty("shop")
         mapping.prefix = section.nonEmpty("prefix")
-        if let node = section.node("test") { mapping.tests = alternatives(node, section.fullKey("test")) }
-        if let node = section.node("backfill") { mapping.backfills = alternatives(node, section.fullKey("backfill")) }
+        if let node = section.node("test") { mapping.testConditions = alternatives(node, section.fullKey("test")) }
+        if let node = section.node("backfill") {
+            mapping.backfillConditions = alternatives(node, section.fullKey("backfill"))
+        }
         if var kind = section.section("kind") {
             readKind(&kind, into: &mapping)
             kind.finish()

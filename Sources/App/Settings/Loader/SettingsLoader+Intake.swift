@@ -28,7 +28,7 @@ extension SettingsLoader {
                 "this setting needs the intake: remove 'intake: false'")
         }
         let format = section.nonEmpty("format")
-        let own = MappingReader.read(&section)
+        let inlineMapping = MappingReader.read(&section)
         for key in ["same_order", "click_dedup"] where section.node(key) != nil {
             section.problems.add(
                 section.locationOfKey(key), section.fullKey(key),
@@ -38,7 +38,7 @@ extension SettingsLoader {
         let formatName = format ?? Located(InputSettings.Format.native.rawValue, location: section.location)
         let formatMapping = loadFormat(formatName, section)
         return IntakeSettings(
-            own: own, format: formatMapping, formatName: formatName.value,
+            inlineMapping: inlineMapping, format: formatMapping, formatName: formatName.value,
             isValid: section.problems.list.count == problemsBefore)
     }
 

@@ -17,9 +17,9 @@ extension SettingsLoader {
         var inputs: [InputSettings] = []
         for (index, item) in items.enumerated() {
             let input = input(item, "inputs[\(index)]", root.problems)
-            if let topic = inputs.first(where: { $0.topic.value == input.topic.value && !$0.topic.value.isEmpty }) {
+            if let duplicate = inputs.first(where: { $0.topic.value == input.topic.value && !$0.topic.value.isEmpty }) {
                 root.problems.add(
-                    input.topic.location, "inputs[\(index)].topic", "'\(topic.topic.value)' is already an input")
+                    input.topic.location, "inputs[\(index)].topic", "'\(duplicate.topic.value)' is already an input")
             }
             inputs.append(input)
         }
@@ -134,11 +134,11 @@ extension SettingsLoader {
 
     private static func pointer(_ text: Located<String>?, _ problems: Problems) -> InputSettings.FieldSource? {
         guard let text else { return nil }
-        var bytes = Substring(text.value)
-        var isValid = bytes.hasPrefix("/")
-        while let tilde = bytes.firstIndex(of: "~") {
-            bytes = bytes[bytes.index(after: tilde)...]
-            if bytes.first != "0" && bytes.first != "1" { isValid = false }
+        var rest = Substring(text.value)
+        var isValid = rest.hasPrefix("/")
+        while let tilde = rest.firstIndex(of: "~") {
+            rest = rest[rest.index(after: tilde)...]
+            if rest.first != "0" && rest.first != "1" { isValid = false }
         }
         if isValid { return .pointer(text) }
         problems.add(

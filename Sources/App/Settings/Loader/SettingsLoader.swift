@@ -233,7 +233,7 @@ package enum SettingsLoader {
         var snapshots = SnapshotSettings()
         guard var section = root.section("snapshots") else { return snapshots }
         snapshots.folder = section.nonEmpty("folder") ?? snapshots.folder
-        snapshots.every = section.duration("every", in: 1_000...86_400_000 * 7) ?? snapshots.every
+        snapshots.interval = section.duration("every", in: 1_000...86_400_000 * 7) ?? snapshots.interval
         snapshots.keep = section.integer("keep", in: 1...100) ?? snapshots.keep
         section.finish()
         return snapshots

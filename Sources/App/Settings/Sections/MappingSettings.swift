@@ -70,8 +70,8 @@ package struct MappingSettings: Sendable {
     /// A prefix that is added to order and customer ids, whichever path they are read from.
     package var prefix: Located<String>?
     /// Alternative lists of conditions. A record is a test record if all conditions of any one list hold.
-    package var tests: [[Condition]]?
-    package var backfills: [[Condition]]?
+    package var testConditions: [[Condition]]?
+    package var backfillConditions: [[Condition]]?
     package var events: [Event] = []
     /// The paths of the value that identifies a record's kind. Together with `kinds`, this is the short form of
     /// `events`.
@@ -91,7 +91,7 @@ package struct MappingSettings: Sendable {
 /// The settings of an input whose records the intake converts to native events.
 package struct IntakeSettings: Sendable {
     /// The mapping written in the input itself, which takes precedence over the format's mapping.
-    package var own: MappingSettings
+    package var inlineMapping: MappingSettings
     package var format: MappingSettings?
     /// The name of a built-in format, or the path of a format file.
     package var formatName: String

@@ -16,15 +16,15 @@ package struct YAMLNode: Sendable {
     package var locations: [FileLocation] = []
 
     /// Returns a copy whose locations refer to the file at `fileIndex` instead of the configuration file.
-    func inFile(_ number: Int) -> YAMLNode {
+    func inFile(_ fileIndex: Int) -> YAMLNode {
         var node = self
-        node.location.file = number
-        for index in node.locations.indices { node.locations[index].file = number }
+        node.location.file = fileIndex
+        for index in node.locations.indices { node.locations[index].file = fileIndex }
         switch content {
         case .scalar: break
-        case .sequence(let items): node.content = .sequence(items.map { $0.inFile(number) })
+        case .sequence(let items): node.content = .sequence(items.map { $0.inFile(fileIndex) })
         case .mapping(let pairs):
-            node.content = .mapping(pairs.map { ($0.key.inFile(number), $0.value.inFile(number)) })
+            node.content = .mapping(pairs.map { ($0.key.inFile(fileIndex), $0.value.inFile(fileIndex)) })
         }
         return node
     }

@@ -10,19 +10,19 @@ package final class EventEncoder: Sendable {
     /// The CloudEvents `source` attribute: /rfmd/<cluster>/<group>.
     package let source: String
 
-    let texts: EventTexts
+    let templates: EventTemplates
     let exponent: Int
 
     package init(source: String, rules: Ruleset, version: Digest) {
         self.source = source
-        texts = EventTexts(rules, source: source, version: version)
+        templates = EventTemplates(rules, source: source, version: version)
         exponent = rules.currencyExponent
     }
 
     /// Creates an encoder for a warning that the rules version of `other` no longer has.
     private init(removed name: String, _ other: EventEncoder) {
         source = other.source
-        texts = EventTexts(removed: name, of: other.texts)
+        templates = EventTemplates(removed: name, of: other.templates)
         exponent = other.exponent
     }
 
@@ -48,33 +48,37 @@ package final class EventEncoder: Sendable {
     package func subject(of effect: Effect) -> Int {
         switch effect.kind {
         case .rungChanged:
-            for index in texts.ladders.indices where effect.name.equals(texts.ladders[index].name) { return index }
+            for index in templates.ladders.indices where effect.name.equals(templates.ladders[index].name) {
+                return index
+            }
             preconditionFailure("the effect's ladder is not in this rules version")
         case .warningRaised:
             guard let index = warningIndex(of: effect) else {
                 preconditionFailure("the raised warning is not in this rules version")
             }
-            return texts.ladders.count + index
+            return templates.ladders.count + index
         case .warningResolved:
-            return texts.ladders.count + (warningIndex(of: effect) ?? texts.warnings.count)
+            return templates.ladders.count + (warningIndex(of: effect) ?? templates.warnings.count)
         }
     }
 
     /// Returns the index of the effect's warning, or nil if this rules version has no warning of that name.
     @inline(__always)
     private func warningIndex(of effect: Effect) -> Int? {
-        for index in texts.warnings.indices where effect.name.equals(texts.warnings[index].name) { return index }
+        for index in templates.warnings.indices where effect.name.equals(templates.warnings[index].name) {
+            return index
+        }
         return nil
     }
 
-    package var subjectCount: Int { texts.ladders.count + texts.warnings.count + 1 }
+    package var subjectCount: Int { templates.ladders.count + templates.warnings.count + 1 }
 
     /// Returns the CloudEvents `type` attribute, which is `rfm.NAME.changed.v1` for a ladder.
     package func type(of effect: Effect) -> String {
         switch effect.kind {
-        case .rungChanged: texts.ladders[subject(of: effect)].type
-        case .warningRaised: WarningText.raisedType
-        case .warningResolved: WarningText.resolvedType
+        case .rungChanged: templates.ladders[subject(of: effect)].type
+        case .warningRaised: WarningTemplate.raisedType
+        case .warningResolved: WarningTemplate.resolvedType
         }
     }
 
@@ -102,15 +106,17 @@ package final class EventEncoder: Sendable {
     }
 
     @inline(__always)
-    private func write(_ effect: Effect, _ subject: Int, to out: ByteBuffer, _ body: (EventText, Int) -> Void) {
+    private func write(_ effect: Effect, _ subject: Int, to out: ByteBuffer, _ body: (EventJSONWriter, Int) -> Void) {
         if subject < subjectCount - 1 {
-            return texts.fixed.bytes.withUnsafeBytes {
-                body(EventText(encoder: self, fixed: FixedBytes($0), out: out), subject)
+            return templates.fixed.bytes.withUnsafeBytes {
+                body(EventJSONWriter(encoder: self, fixed: JSONFragmentBytes($0), out: out), subject)
             }
         }
         let removed = EventEncoder(removed: String(decoding: effect.name, as: UTF8.self), self)
-        removed.texts.fixed.bytes.withUnsafeBytes {
-            body(EventText(encoder: removed, fixed: FixedBytes($0), out: out), removed.texts.ladders.count)
+        removed.templates.fixed.bytes.withUnsafeBytes {
+            body(
+                EventJSONWriter(encoder: removed, fixed: JSONFragmentBytes($0), out: out),
+                removed.templates.ladders.count)
         }
     }
 }

@@ -127,9 +127,9 @@ extension RecordDecoder {
     /// `paid`, and returns its value if that currency is the base currency.
     private func amountInOrderCurrency(_ amount: Decimal, isMinor: Bool) throws(Decimal.MoneyFailure) -> Int64 {
         let digits = isMinor ? 0 : maxDecimalPlaces
-        let written = min(max(0, amount.scale), digits)
-        let units = try amount.minorUnits(exponent: isMinor ? 0 : written)
-        let paid = Paid(units: units, digits: isMinor ? Paid.minor : Int32(written))
+        let decimalPlaces = min(max(0, amount.scale), digits)
+        let units = try amount.minorUnits(exponent: isMinor ? 0 : decimalPlaces)
+        let paid = Paid(units: units, digits: isMinor ? Paid.alreadyMinorUnits : Int32(decimalPlaces))
         storePaid(paid)
         return paid.minorUnits(places: money.exponent)
     }

@@ -127,7 +127,7 @@ package final class RecordDecoder {
                 kind: .click, customer: empty, event: empty, order: empty, occurredAt: 0, amount: nil,
                 isForeign: false, isBackfill: false))
         writablePaid.initialize(to: Paid(units: 0))
-        writableOrderState.initialize(to: OrderState(isGone: false))
+        writableOrderState.initialize(to: OrderState(isVoided: false))
     }
 
     deinit {
@@ -303,8 +303,8 @@ package final class RecordDecoder {
     private func readStatus() throws(Rejection) -> Bool {
         guard let (text, _) = try scalar(.status) else { throw Rejection(.missingField, field: Field.status.name) }
         switch String(decoding: text, as: UTF8.self) {
-        case "counts": writableOrderState.pointee.isGone = false
-        case "gone": writableOrderState.pointee.isGone = true
+        case "counts": writableOrderState.pointee.isVoided = false
+        case "gone": writableOrderState.pointee.isVoided = true
         case "pending": return false
         default: throw invalidField(.status)
         }
@@ -418,7 +418,7 @@ package final class RecordDecoder {
         let isAttribute = isBinary && text.baseAddress == attributes[field.rawValue]?.baseAddress
         let isText = mapping.timeUnit == .rfc3339 || mapping.timeUnit == .utc || isAttribute
         if isText {
-            timestamp = isNumber ? nil : CivilTime.parse(text, isUTC: mapping.timeUnit == .utc)
+            timestamp = isNumber ? nil : CivilTime.parse(text, assumingUTC: mapping.timeUnit == .utc)
         } else {
             timestamp = mapping.timeUnit.timestamp(text)
         }

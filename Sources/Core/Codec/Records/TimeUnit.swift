@@ -22,7 +22,7 @@ package enum TimeUnit: String, Sendable, CaseIterable {
             }
         }
         let decimal: Decimal
-        do throws(Decimal.Failure) { decimal = try Decimal.shortened(text) } catch { return nil }
+        do throws(Decimal.Failure) { decimal = try Decimal.parseTruncating(text) } catch { return nil }
         var value = Int128(decimal.coefficient)
         var shift = (self == .seconds ? 3 : self == .milliseconds ? 0 : -3) - decimal.scale
         while shift > 0 && value != 0 {

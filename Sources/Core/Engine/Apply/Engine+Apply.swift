@@ -8,18 +8,18 @@ extension Engine {
     package func apply(_ input: EngineInput, at: Int64) -> Outcome {
         let now = max(clock ?? .min, at)
         let hash = table.hash(input.customer)
-        let before = size
+        let sizeBefore = size
         let ordinal: Int
         if let known = table.find(input.customer, hash: hash) {
             ordinal = known
             let row = table.row(known)
             if let refusal = refusal(input, known, row, at: now) { return .refused(refusal) }
             clock = now
-            preserve(ordinal)
+            preserveForSnapshot(ordinal)
             catchUpVersion(ordinal, row)
             while row.pointee.due <= now { fireDeadline(ordinal, row) }
             if input.kind == .click && input.clickDeduplication == 0 && row.pointee.ignoresClicks
-                && countClick(input.occurredAt, ordinal, row, at: now)
+                && countClickWithoutDeciding(input.occurredAt, ordinal, row, at: now)
             {
                 // This is by far the most frequent case. There is nothing to decide, so the entries are not read.
                 updateSeenTimes(input.occurredAt, row)
@@ -57,7 +57,7 @@ extension Engine {
         }
         store.close(row, savedBlock)
         wheel.update(ordinal, table.rows)
-        if horizon.isWindowsOnly && size > before { pruneOtherCustomers(horizon) }
+        if horizon.isWindowsOnly && size > sizeBefore { pruneOtherCustomers(horizon) }
         return outcome
     }
 
@@ -195,7 +195,7 @@ extension Engine {
     }
 
     func orderKey(_ input: EngineInput) -> UInt64 {
-        rfmd_hash64(input.order.baseAddress, input.order.count, key)
+        rfmd_hash64(input.order.baseAddress, input.order.count, hashKey)
     }
 
     /// Returns the key under which the event is stored, so that a duplicate can be detected.
@@ -203,7 +203,7 @@ extension Engine {
         switch input.kind {
         case .purchase: eventKey(input, orderKey: orderKey(input), namespace: 1)
         case .refund: eventKey(input, orderKey: orderKey(input), namespace: 2)
-        case .click: rfmd_hash64(input.event.baseAddress, input.event.count, key &+ 3)
+        case .click: rfmd_hash64(input.event.baseAddress, input.event.count, hashKey &+ 3)
         // Order updates are not deduplicated by event id: the newest one wins.
         case .order: 0
         }
@@ -213,7 +213,7 @@ extension Engine {
     /// events of an order the same id. The order key is mixed in rather than used as the seed: for short strings, XXH3
     /// with adjacent seeds maps adjacent strings to the same hash.
     private func eventKey(_ input: EngineInput, orderKey: UInt64, namespace: UInt64) -> UInt64 {
-        let event = rfmd_hash64(input.event.baseAddress, input.event.count, key)
+        let event = rfmd_hash64(input.event.baseAddress, input.event.count, hashKey)
         return Engine.mix(event ^ Engine.mix(orderKey &+ namespace &* 0x9E37_79B9_7F4A_7C15))
     }
 
@@ -443,7 +443,7 @@ extension Engine {
     /// If the sums decayed to now are s0 and s1, the click raises the trend by (s1 - s0) / (s0 (s1 + 1)). The rounding
     /// error is less than one part in 10^12 (docs/development/decisions/0020).
     @inline(__always)
-    private func countClick(
+    private func countClickWithoutDeciding(
         _ occurredAt: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> Bool {
         guard row.pointee.contents.contains(.activity), rules.dependsOnClickOrder else {

@@ -25,9 +25,9 @@ extension Engine {
         }
 
         let rate = rateIndex(input.paid).map { (index: $0, rate: paidRates[$0]) }
-        let before = find(.paid, key, row)?.pointee
+        let previousPaid = find(.paid, key, row)?.pointee
         let conversion = CurrencyConversion(
-            from: existing == nil ? rate?.rate : before.map { paidRates[$0.rateIndex] }, to: rate?.rate,
+            from: existing == nil ? rate?.rate : previousPaid.map { paidRates[$0.rateIndex] }, to: rate?.rate,
             places: rules.currencyExponent)
         let returned = state.returned.map { returned in
             // The order is stored in the base currency, possibly because the rate table is full.
@@ -55,13 +55,13 @@ extension Engine {
         var remaining = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - refunds.units
         if refunds.isAmountUnknown {
             // An older rfmd did not store the amount of each refund. Cap the remainder at its previous value.
-            let net = latest == nil && order.flags.contains(.voided) ? 0 : max(0, before?.value ?? order.sum)
+            let net = latest == nil && order.flags.contains(.voided) ? 0 : max(0, previousPaid?.value ?? order.sum)
             remaining = min(remaining, conversion.units(net))
         }
         let paid = rate.map { Entry(paid: remaining.clampedToOrderLimit, rateIndex: $0.index, order: key) }
         order.flags.subtract(Entry.orderFlags)
-        if refunds.hasRefund || state.isGone { order.flags.insert(.refunded) }
-        if refunds.isFull || state.isGone { order.flags.insert(.voided) }
+        if refunds.hasRefund || state.isVoided { order.flags.insert(.refunded) }
+        if refunds.isFull || state.isVoided { order.flags.insert(.voided) }
         order.sum = paid == nil ? remaining : input.amount ?? 0
         if let paid, refunds.hasRefund { convert(&order, paid) }
 
@@ -117,8 +117,8 @@ extension Engine {
 
         func units(_ units: Int64) -> Int64 {
             if from?.currency == to?.currency { return units }
-            let worth = from?.toBase(units, places: places) ?? units
-            return to?.fromBase(worth, places: places) ?? worth
+            let baseAmount = from?.toBase(units, places: places) ?? units
+            return to?.fromBase(baseAmount, places: places) ?? baseAmount
         }
     }
 
@@ -149,8 +149,8 @@ extension Engine {
 
     private func upsert(_ paid: Entry?, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
         switch (find(.paid, order, row), paid) {
-        case (let before?, let paid?): before.pointee = paid
-        case (let before?, nil): remove(before - store.first(of: row), row)
+        case (let existing?, let paid?): existing.pointee = paid
+        case (let existing?, nil): remove(existing - store.first(of: row), row)
         case (nil, let paid?): append(paid, row)
         case (nil, nil): break
         }

@@ -72,7 +72,7 @@ extension Engine {
     /// Hints that an event for this customer will be applied soon. It does not change the state, and a wrong hint is
     /// harmless.
     @inline(__always)
-    package func announce(_ customer: UnsafeRawBufferPointer) {
+    package func prefetchCustomer(_ customer: UnsafeRawBufferPointer) {
         if prefetchQueue.push(table.hash(customer)) { prefetchGroups() }
     }
 
@@ -102,7 +102,7 @@ extension Engine {
             if case .ordinal(let ordinal) = second.customers[index] { rfmd_prefetch(table.row(ordinal)) }
         }
         let first = prefetchQueue.atStep(1).hashes
-        for index in 0..<Lookahead.groupSize { table.prefetchSlot(first[index]) }
+        for index in 0..<Lookahead.groupSize { table.prefetchBucket(first[index]) }
     }
 
     /// Prefetches the state of the next group of due customers, beginning at ordinal `start`. Returns the ordinal at

@@ -133,7 +133,7 @@ extension Engine {
             if pruneCursor >= table.count { pruneCursor = 0 }
             let row = table.row(pruneCursor)
             if !row.pointee.contents.isDisjoint(with: [.orders, .pendingRefunds]) {
-                preserve(pruneCursor)
+                preserveForSnapshot(pruneCursor)
                 let savedBlock = store.open(row)
                 prune(pruneCursor, row, horizon)
                 store.close(row, savedBlock)

@@ -25,7 +25,7 @@ extension Engine {
             let (rung, until, ladderDependsOnClicks) = code.decide(features, constants)
             due = min(due, until)
             if ladderDependsOnClicks { dependsOnClicks = true }
-            ladderTexts[ladder] = code.text(ofRung: rung)
+            rungStringIDs[ladder] = code.stringID(ofRung: rung)
             let before = row.pointee.rung(ladder)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
@@ -124,8 +124,8 @@ extension Engine {
     func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Features {
         let today = day(at: now)
         var features = Features(
-            time: now, day: today.day, dayEndsAt: today.ends, dayGoesBack: today.goesBack, windows: windowValues,
-            ladderTexts: ladderTexts)
+            time: now, day: today.day, dayEndsAt: today.endsAt, dayGoesBack: today.goesBack, windows: windowValues,
+            rungStringIDs: rungStringIDs)
         let constants = rules.constants
         let windows = constants.windows
         for window in windows.indices {

@@ -49,7 +49,7 @@ extension Engine {
         while budget > 0 && sweep.cursor < table.count {
             let row = table.row(sweep.cursor)
             if row.pointee.version != UInt8(truncatingIfNeeded: versionNumber) {
-                preserve(sweep.cursor)
+                preserveForSnapshot(sweep.cursor)
                 catchUpVersion(sweep.cursor, row)
                 wheel.update(sweep.cursor, table.rows)
                 budget -= 1
@@ -62,10 +62,10 @@ extension Engine {
     /// Re-evaluates a customer under the current rules version if the sweep has not done so yet.
     @inline(__always)
     func catchUpVersion(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
-        if row.pointee.version != UInt8(truncatingIfNeeded: versionNumber) { changeVersion(ordinal, row) }
+        if row.pointee.version != UInt8(truncatingIfNeeded: versionNumber) { migrateToCurrentVersion(ordinal, row) }
     }
 
-    private func changeVersion(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
+    private func migrateToCurrentVersion(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         guard let sweep else { preconditionFailure("a customer has an old rules version after the sweep") }
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         translateRungs(row, sweep)

@@ -25,10 +25,10 @@ extension CustomerReader {
         let (rules, constants) = (query.rules, query.constants)
         var change = Change(rungs: [], warnings: 0)
         for (index, ladder) in rules.ladders.enumerated() {
-            let before = features.ladderTexts[index]
-            let after = ladder.code.text(ofRung: ladder.code.decide(features, constants).rung)
+            let before = features.rungStringIDs[index]
+            let after = ladder.code.stringID(ofRung: ladder.code.decide(features, constants).rung)
             // Later ladders may refer to this rung.
-            features.ladderTexts[index] = after
+            features.rungStringIDs[index] = after
             change.rungs.append((before, after))
         }
         var raises = [Entry?](repeating: nil, count: rules.warnings.count)

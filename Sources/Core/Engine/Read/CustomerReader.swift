@@ -17,13 +17,15 @@ package final class CustomerReader {
     private let windowCount: Int
     private let windows: UnsafeMutablePointer<WindowValues>
     private let emptyWindows: UnsafeMutablePointer<WindowValues>
-    private let ladderTexts: UnsafeMutablePointer<Int32>
+    private let rungStringIDs: UnsafeMutablePointer<Int32>
     private let rungs: RungStringIDs
     /// The mapping for customers who have not been re-evaluated under the current rules version yet.
     private let previousRungs: RungStringIDs?
 
     /// Creates a reader for all customers at the shard's clock.
-    package convenience init(_ engine: Engine) { self.init(engine, Query(to: engine.rules), at: engine.clock ?? 0) }
+    package convenience init(_ engine: Engine) {
+        self.init(engine, Query(against: engine.rules), at: engine.clock ?? 0)
+    }
 
     /// Creates a reader for `query`, which may use different rules from the engine's.
     package init(_ engine: Engine, _ query: Query, at timestamp: Int64) {
@@ -35,8 +37,8 @@ package final class CustomerReader {
         windows.initialize(repeating: WindowValues(lastDayBeforeWindow: 0), count: windowCount)
         emptyWindows = .allocate(capacity: windowCount)
         emptyWindows.initialize(repeating: WindowValues(lastDayBeforeWindow: 0), count: windowCount)
-        ladderTexts = .allocate(capacity: Limits.ladders)
-        ladderTexts.initialize(repeating: -1, count: Limits.ladders)
+        rungStringIDs = .allocate(capacity: Limits.ladders)
+        rungStringIDs.initialize(repeating: -1, count: Limits.ladders)
         rungs = RungStringIDs(query.rules, of: engine.rules)
         previousRungs = engine.sweep.map { RungStringIDs(query.rules, of: $0.oldRules) }
         setTime(at: timestamp)
@@ -54,7 +56,7 @@ package final class CustomerReader {
     deinit {
         windows.deallocate()
         emptyWindows.deallocate()
-        ladderTexts.deallocate()
+        rungStringIDs.deallocate()
     }
 
     package var customerCount: Int { engine.table.count }
@@ -73,7 +75,8 @@ package final class CustomerReader {
     package func features(_ ordinal: Int) -> Features {
         let row = engine.table.row(ordinal)
         var features = Features(
-            time: timestamp, day: day, dayEndsAt: .max, dayGoesBack: false, windows: windows, ladderTexts: ladderTexts)
+            time: timestamp, day: day, dayEndsAt: .max, dayGoesBack: false, windows: windows,
+            rungStringIDs: rungStringIDs)
         windows.update(from: emptyWindows, count: windowCount)
         let hasOldVersion = row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
         let recomputesDays = hasDifferentZone || hasOldVersion
@@ -97,8 +100,8 @@ package final class CustomerReader {
         if recomputesDays && features.ordersTotal > 0 {
             features.lastOrderDay = constants.zone.day(of: features.lastOrder)
         }
-        let names = hasOldVersion ? previousRungs ?? rungs : rungs
-        for ladder in 0..<names.count { ladderTexts[ladder] = names.text(ladder, row) }
+        let rungMapping = hasOldVersion ? previousRungs ?? rungs : rungs
+        for ladder in 0..<rungMapping.count { rungStringIDs[ladder] = rungMapping.stringID(ladder, row) }
         return features
     }
 
@@ -137,7 +140,7 @@ package final class CustomerReader {
     }
 
     /// Returns the time in ms at which each warning was raised, or nil for a warning that is not open.
-    package func episodes(of ordinal: Int) -> [Int64?] {
+    package func raiseTimes(of ordinal: Int) -> [Int64?] {
         var raised = [Int64?](repeating: nil, count: query.rules.warnings.count)
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             guard entry.kind == .warning, entry.flags.contains(.open) else { return }
@@ -159,7 +162,7 @@ package final class CustomerReader {
     }
 
     /// Returns the time in ms at which one warning was raised, or nil if it is not open.
-    package func episode(of ordinal: Int, warning: Int) -> Int64? {
+    package func raiseTime(of ordinal: Int, warning: Int) -> Int64? {
         let key = query.rules.warnings[warning].key
         var raised: Int64?
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
@@ -200,7 +203,7 @@ package final class CustomerReader {
         let features = features(ordinal)
         let (rules, row) = (query.rules, engine.table.row(ordinal))
         let rungs = rules.ladders.indices.map { ladder in
-            let text = ladderTexts[ladder]
+            let text = rungStringIDs[ladder]
             return text < 0 ? rules.ladders[ladder].source.rungs.last?.name ?? "" : rules.texts[Int(text)]
         }
         let open = rules.warnings.indices.filter { features.openWarnings & 1 << UInt32($0) != 0 }
@@ -223,19 +226,19 @@ private struct RungStringIDs {
     /// and the string id of each rung of that ladder. The id is -1 for a rung that the query's rules lack.
     private let ladders: [(index: Int, texts: [Int32])]
 
-    init(_ queried: Ruleset, of rows: Ruleset) {
-        ladders = queried.ladders.map { ladder in
+    init(_ queryRules: Ruleset, of rows: Ruleset) {
+        ladders = queryRules.ladders.map { ladder in
             guard let index = rows.ladders.firstIndex(where: { $0.source.name == ladder.source.name }) else {
                 return (0, [])
             }
             let rungs = rows.ladders[index].source.rungs
-            return (index, rungs.map { rung in queried.texts.firstIndex(of: rung.name).map { Int32($0) } ?? -1 })
+            return (index, rungs.map { rung in queryRules.texts.firstIndex(of: rung.name).map { Int32($0) } ?? -1 })
         }
     }
 
     var count: Int { ladders.count }
 
-    func text(_ ladder: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Int32 {
+    func stringID(_ ladder: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Int32 {
         let (index, texts) = ladders[ladder]
         let rung = Int(row.pointee.rung(index))
         return rung < texts.count ? texts[rung] : -1

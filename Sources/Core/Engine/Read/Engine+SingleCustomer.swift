@@ -6,7 +6,7 @@ extension Engine {
     /// Returns an engine that holds only this customer, as of the current clock. The copy mutes no effects, and this
     /// engine is not changed.
     package func isolatedCopy(_ ordinal: Int) -> Engine {
-        let single = Engine(rules: rules, limits: limits, key: key)
+        let single = Engine(rules: rules, limits: limits, hashKey: hashKey)
         let (header, customer) = (ByteBuffer(capacity: 256), ByteBuffer(capacity: 4_096))
         appendHeader(to: header, customers: 1)
         encode(ordinal, as: 0, into: customer)

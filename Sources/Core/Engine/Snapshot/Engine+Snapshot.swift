@@ -116,7 +116,7 @@ extension Engine {
 
     /// Copies a customer who is about to change, if the snapshot in progress has not written them yet.
     @inline(__always)
-    func preserve(_ ordinal: Int) {
+    func preserveForSnapshot(_ ordinal: Int) {
         if ordinal < snapshotEnd { copyBeforeChange(ordinal) }
     }
 

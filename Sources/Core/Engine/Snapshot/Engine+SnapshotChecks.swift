@@ -94,8 +94,8 @@ extension Engine {
             switch entry.kind {
             case .order:
                 others += 1
-                let read = entry.time + entry.delay * CivilTime.millisecondsPerDay
-                if !Engine.isValidTime(entry.time) || !Engine.isValidTime(read) { return nil }
+                let readAt = entry.time + entry.readDelayDays * CivilTime.millisecondsPerDay
+                if !Engine.isValidTime(entry.time) || !Engine.isValidTime(readAt) { return nil }
                 // Both terms are far below 2^63, so the addition cannot overflow.
                 sum += entry.sum.magnitude
                 if sum > Engine.maxEntrySum { return nil }

@@ -17,7 +17,7 @@ struct CustomerRow: BitwiseCopyable {
     var entryCount: UInt16
     private var packedQueued: PackedTimestamp
     /// The size class of the entry block (see EntryStore). Valid if `entryCount` > 0, or while the entries are open.
-    var entryOrder: UInt8
+    var entrySizeClass: UInt8
     var idLength: UInt8
     private var packedFirstSeen: PackedTimestamp
     /// The shard's number for the rules version that last evaluated this customer, modulo 256.

@@ -139,16 +139,16 @@ struct CustomerTable {
     }
 
     /// Appends the pages that the table will grow into next.
-    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        rows.takePages(policy, into: &pages)
-        index.takePages(policy, into: &pages)
-        if hasActivities { activities.takePages(policy, into: &pages) }
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        rows.takePagesToPrefault(policy, into: &pages)
+        index.takePagesToPrefault(policy, into: &pages)
+        if hasActivities { activities.takePagesToPrefault(policy, into: &pages) }
     }
 
     // The next functions prefetch the memory that `find` reads (see Engine+Prefetch.swift).
 
     @inline(__always)
-    func prefetchSlot(_ hash: UInt64) { index.prefetch(hash) }
+    func prefetchBucket(_ hash: UInt64) { index.prefetch(hash) }
 
     @inline(__always)
     func probe(_ hash: UInt64) -> HashIndex.Probe { index.probe(hash) }

@@ -42,8 +42,8 @@ extension Engine {
     package func takePrefaultRequest() -> PrefaultRequest? {
         let lead = restoring == nil ? PrefaultRequest.Lead.normal : .restoring
         var pages: [UnsafeRawBufferPointer] = []
-        table.takePages(lead, into: &pages)
-        store.takePages(lead, into: &pages)
+        table.takePagesToPrefault(lead, into: &pages)
+        store.takePagesToPrefault(lead, into: &pages)
         return pages.isEmpty ? nil : PrefaultRequest(self, pages)
     }
 }

@@ -65,7 +65,7 @@ struct Entry: BitwiseCopyable {
     static let delayBits: Int64 = 9
     /// The width of an order's sum in `value`. The high bits of `readDelayDays` are stored above it.
     static let sumBits: Int64 = 56
-    static let maxDelay: Int64 = 1 << (delayBits + 64 - sumBits) - 1
+    static let maxReadDelayDays: Int64 = 1 << (delayBits + 64 - sumBits) - 1
     private static let lowDelayMask: Int64 = 1 << delayBits - 1
     static let dayDistanceBits: Int64 = 3 << firstDayBit
     static let orderFlags: Flags = [.refunded, .voided]
@@ -139,43 +139,43 @@ struct Entry: BitwiseCopyable {
     @inline(__always) var sum: Int64 {
         get { (value << (64 - Entry.sumBits)) >> (64 - Entry.sumBits) }
         set {
-            let delay = delay
+            let readDelayDays = readDelayDays
             value = newValue.clampedToOrderLimit
-            self.delay = delay
+            self.readDelayDays = readDelayDays
         }
     }
 
     /// For an order, the number of UTC days from when it was placed to when it was last read. The high bits of the
     /// delay are XORed into the sign extension of the sum, so `value` is simply the sum if there is no delay.
-    @inline(__always) var delay: Int64 {
+    @inline(__always) var readDelayDays: Int64 {
         get {
             let high = UInt64(bitPattern: value ^ sum) >> UInt64(Entry.sumBits)
             return Int64(high) << Entry.delayBits | (timeAndFlags >> Entry.firstDelayBit) & Entry.lowDelayMask
         }
         set {
-            let delay = max(0, min(newValue, Entry.maxDelay))
-            value = sum ^ ((delay >> Entry.delayBits) << Entry.sumBits)
+            let readDelayDays = max(0, min(newValue, Entry.maxReadDelayDays))
+            value = sum ^ ((readDelayDays >> Entry.delayBits) << Entry.sumBits)
             timeAndFlags =
                 timeAndFlags & ~(Entry.lowDelayMask << Entry.firstDelayBit)
-                | (delay & Entry.lowDelayMask) << Entry.firstDelayBit
+                | (readDelayDays & Entry.lowDelayMask) << Entry.firstDelayBit
         }
     }
 
     @inline(__always) var utcDay: Int64 { CivilTime.floorDivide(time, CivilTime.millisecondsPerDay) }
 
     /// For an order, the UTC day on which it was last read, or on which it was placed if that is later.
-    var readDay: Int64 { utcDay + delay }
+    var readDay: Int64 { utcDay + readDelayDays }
 
     /// Changes the time at which an order was placed, and keeps the day on which it was last read.
     mutating func move(to time: Int64, zone: ZoneCalendar) {
         let read = readDay
         setTime(time, zone: zone)
-        delay = read - utcDay
+        readDelayDays = read - utcDay
     }
 
     mutating func markRead(at timestamp: Int64) {
         let daysSincePlaced = CivilTime.floorDivide(timestamp, CivilTime.millisecondsPerDay) - utcDay
-        if daysSincePlaced > delay { delay = daysSincePlaced }
+        if daysSincePlaced > readDelayDays { readDelayDays = daysSincePlaced }
     }
 
     /// True for an entry that expires by its own date: an order or a pending refund.
@@ -187,7 +187,7 @@ struct Entry: BitwiseCopyable {
     /// For an order or a pending refund, the start of its retention period on the scale of `timeAndFlags`. It falls on
     /// the UTC day on which the entry was placed or last read.
     @inline(__always) var retentionStart: Int64 {
-        kind == .order ? timeAndFlags &+ delay &* (CivilTime.millisecondsPerDay << 16) : timeAndFlags
+        kind == .order ? timeAndFlags &+ readDelayDays &* (CivilTime.millisecondsPerDay << 16) : timeAndFlags
     }
 
     /// For an order, the amount that remains after refunds.

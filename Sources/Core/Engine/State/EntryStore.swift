@@ -11,12 +11,12 @@ import CMemory
 struct EntryStore {
     /// Each segment is a whole number of huge pages.
     private static let segmentShift = 18
-    static let largestOrder = 15
+    static let largestSizeClass = 15
     /// Blocks of at least this size class have a summary.
-    static let summarizedOrder = 6
+    static let summarizedSizeClass = 6
     /// Blocks of at least this size class are modified in place. They are used for more than eight packed entries or
     /// more than five unpacked ones. This is independent of `summarizedSizeClass`.
-    private static let inPlaceOrder = 4
+    private static let inPlaceSizeClass = 4
     /// The entry count at which in-place entries move back to a small block. It is well below the count at which they
     /// left it, because otherwise every event might move them back and forth.
     private static let shrinkThreshold = 4
@@ -32,14 +32,14 @@ struct EntryStore {
     /// The buffer for open entries. It has the capacity of the smallest in-place block, and entries that outgrow it
     /// move to a block of their own.
     private let workspace: UnsafeMutablePointer<Entry>
-    private static let workspaceCapacity = capacity(order: inPlaceOrder)
+    private static let workspaceCapacity = capacity(sizeClass: inPlaceSizeClass)
 
     init() {
         slots = SegmentedArray(shift: EntryStore.segmentShift)
         // Each segment covers just one block of the largest size class, so that a small shard uses little memory.
-        freeStarts = SegmentedArray(shift: EntryStore.largestOrder - 6)
-        free = .allocate(capacity: EntryStore.largestOrder + 1)
-        free.initialize(repeating: EntryStore.none, count: EntryStore.largestOrder + 1)
+        freeStarts = SegmentedArray(shift: EntryStore.largestSizeClass - 6)
+        free = .allocate(capacity: EntryStore.largestSizeClass + 1)
+        free.initialize(repeating: EntryStore.none, count: EntryStore.largestSizeClass + 1)
         workspace = .allocate(capacity: EntryStore.workspaceCapacity)
     }
 
@@ -53,8 +53,8 @@ struct EntryStore {
     }
 
     /// Appends the pages that the store will grow into next.
-    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        slots.takePages(policy, into: &pages)
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        slots.takePagesToPrefault(policy, into: &pages)
     }
 
     // MARK: A customer's entries
@@ -62,7 +62,7 @@ struct EntryStore {
     /// The block that a customer's entries came from while they are in the workspace.
     struct SavedBlock {
         fileprivate var block: UInt32
-        fileprivate var order: Int
+        fileprivate var sizeClass: Int
     }
 
     /// Makes a customer's entries available in unpacked form until `close`. Only one customer's entries may be open at
@@ -71,12 +71,12 @@ struct EntryStore {
     func open(_ row: UnsafeMutablePointer<CustomerRow>) -> SavedBlock? {
         if row.pointee.entryCount == 0 {
             row.pointee.entries = EntryStore.workspaceBlock
-            row.pointee.entryOrder = 0
+            row.pointee.entrySizeClass = 0
             return nil
         }
-        if Int(row.pointee.entryOrder) >= EntryStore.inPlaceOrder { return nil }
+        if Int(row.pointee.entrySizeClass) >= EntryStore.inPlaceSizeClass { return nil }
         precondition(row.pointee.entries != EntryStore.workspaceBlock, "the customer's entries are already open")
-        let saved = SavedBlock(block: row.pointee.entries, order: Int(row.pointee.entryOrder))
+        let saved = SavedBlock(block: row.pointee.entries, sizeClass: Int(row.pointee.entrySizeClass))
         // `release` reads this word if the entries outgrow their block.
         rfmd_prefetch(freeStarts.pointer(Int(saved.block >> 6)))
         let count = Int(row.pointee.entryCount)
@@ -88,7 +88,7 @@ struct EntryStore {
             workspace.update(from: unpacked(saved.block), count: count)
         }
         row.pointee.entries = EntryStore.workspaceBlock
-        row.pointee.entryOrder = 0
+        row.pointee.entrySizeClass = 0
         return saved
     }
 
@@ -98,15 +98,15 @@ struct EntryStore {
         if count == 0 { row.pointee.contents.subtract(.entries) }
         guard row.pointee.entries == EntryStore.workspaceBlock && count > 0 else {
             // There is nothing to write back. Either no entries are left, or they are in an in-place block.
-            if let saved { release(saved.block, order: saved.order) }
+            if let saved { release(saved.block, sizeClass: saved.sizeClass) }
             return
         }
         let entries = UnsafeMutableBufferPointer(start: workspace, count: count)
         let epoch = EntryStore.packedEpoch(of: entries)
-        let order = epoch == nil ? EntryStore.order(for: count) : EntryStore.packedOrder(for: count)
-        let block = reallocate(order: order, insteadOf: saved)
+        let sizeClass = epoch == nil ? EntryStore.sizeClass(for: count) : EntryStore.packedSizeClass(for: count)
+        let block = reallocate(sizeClass: sizeClass, insteadOf: saved)
         row.pointee.entries = block
-        row.pointee.entryOrder = UInt8(order)
+        row.pointee.entrySizeClass = UInt8(sizeClass)
         if let epoch {
             row.pointee.contents.insert(.packed)
             row.pointee.entryEpoch = epoch
@@ -117,18 +117,18 @@ struct EntryStore {
         }
     }
 
-    private mutating func reallocate(order: Int, insteadOf saved: SavedBlock?) -> UInt32 {
-        guard let saved else { return allocate(order: order) }
-        if saved.order == order { return saved.block }
-        release(saved.block, order: saved.order)
-        return allocate(order: order)
+    private mutating func reallocate(sizeClass: Int, insteadOf saved: SavedBlock?) -> UInt32 {
+        guard let saved else { return allocate(sizeClass: sizeClass) }
+        if saved.sizeClass == sizeClass { return saved.block }
+        release(saved.block, sizeClass: saved.sizeClass)
+        return allocate(sizeClass: sizeClass)
     }
 
     /// Runs `body` with the customer's entries open. `body` must not modify them.
     func withOpenEntries<Result>(_ row: UnsafeMutablePointer<CustomerRow>, _ body: () -> Result) -> Result {
-        let (block, order, contents) = (row.pointee.entries, row.pointee.entryOrder, row.pointee.contents)
+        let (block, sizeClass, contents) = (row.pointee.entries, row.pointee.entrySizeClass, row.pointee.contents)
         defer {
-            (row.pointee.entries, row.pointee.entryOrder, row.pointee.contents) = (block, order, contents)
+            (row.pointee.entries, row.pointee.entrySizeClass, row.pointee.contents) = (block, sizeClass, contents)
         }
         _ = open(row)
         return body()
@@ -177,9 +177,9 @@ struct EntryStore {
         let count = bytes.count / MemoryLayout<Entry>.stride
         let saved = open(row)
         if count > EntryStore.workspaceCapacity {
-            let order = EntryStore.order(for: count)
-            row.pointee.entries = allocate(order: order)
-            row.pointee.entryOrder = UInt8(order)
+            let sizeClass = EntryStore.sizeClass(for: count)
+            row.pointee.entries = allocate(sizeClass: sizeClass)
+            row.pointee.entrySizeClass = UInt8(sizeClass)
         }
         row.pointee.entryCount = UInt16(count)
         UnsafeMutableRawBufferPointer(entries(of: row)).copyMemory(from: bytes)
@@ -192,12 +192,12 @@ struct EntryStore {
     ) {
         let count = bytes.count / MemoryLayout<PackedEntry>.stride
         precondition(count > 0 && EntryStore.canPack(count), "the caller must validate the packed entries")
-        let order = EntryStore.packedOrder(for: count)
-        let block = allocate(order: order)
+        let sizeClass = EntryStore.packedSizeClass(for: count)
+        let block = allocate(sizeClass: sizeClass)
         UnsafeMutableRawPointer(slots.pointer(Int(block)))
             .copyMemory(from: bytes.baseAddress!, byteCount: bytes.count)
         row.pointee.entries = block
-        row.pointee.entryOrder = UInt8(order)
+        row.pointee.entrySizeClass = UInt8(sizeClass)
         row.pointee.entryCount = UInt16(count)
         row.pointee.entryEpoch = epoch
     }
@@ -218,8 +218,8 @@ struct EntryStore {
     mutating func append(_ entry: Entry, _ row: UnsafeMutablePointer<CustomerRow>) {
         let count = Int(row.pointee.entryCount)
         let isInWorkspace = row.pointee.entries == EntryStore.workspaceBlock
-        let order = isInWorkspace ? EntryStore.inPlaceOrder : Int(row.pointee.entryOrder)
-        if count == EntryStore.capacity(order: order) { move(row, toOrder: order + 1) }
+        let sizeClass = isInWorkspace ? EntryStore.inPlaceSizeClass : Int(row.pointee.entrySizeClass)
+        if count == EntryStore.capacity(sizeClass: sizeClass) { move(row, toSizeClass: sizeClass + 1) }
         first(of: row)[count] = entry
         row.pointee.entryCount += 1
         row.pointee.contents.insert(entry.kind.content)
@@ -229,22 +229,22 @@ struct EntryStore {
     mutating func removeLast(_ row: UnsafeMutablePointer<CustomerRow>) {
         row.pointee.entryCount -= 1
         if row.pointee.entries == EntryStore.workspaceBlock { return }
-        let order = Int(row.pointee.entryOrder)
-        let half = EntryStore.capacity(order: order - 1) / 2
-        if row.pointee.entryCount <= (order == EntryStore.inPlaceOrder ? EntryStore.shrinkThreshold : half) {
-            move(row, toOrder: order - 1)
+        let sizeClass = Int(row.pointee.entrySizeClass)
+        let half = EntryStore.capacity(sizeClass: sizeClass - 1) / 2
+        if row.pointee.entryCount <= (sizeClass == EntryStore.inPlaceSizeClass ? EntryStore.shrinkThreshold : half) {
+            move(row, toSizeClass: sizeClass - 1)
         }
     }
 
     /// Moves the entries to a block of this size class, or to the workspace if the class is below `inPlaceSizeClass`.
-    private mutating func move(_ row: UnsafeMutablePointer<CustomerRow>, toOrder order: Int) {
+    private mutating func move(_ row: UnsafeMutablePointer<CustomerRow>, toSizeClass sizeClass: Int) {
         let entries = entries(of: row)
-        let (block, before) = (row.pointee.entries, Int(row.pointee.entryOrder))
-        let usesWorkspace = order < EntryStore.inPlaceOrder
-        row.pointee.entries = usesWorkspace ? EntryStore.workspaceBlock : allocate(order: order)
-        row.pointee.entryOrder = usesWorkspace ? 0 : UInt8(order)
+        let (block, oldSizeClass) = (row.pointee.entries, Int(row.pointee.entrySizeClass))
+        let usesWorkspace = sizeClass < EntryStore.inPlaceSizeClass
+        row.pointee.entries = usesWorkspace ? EntryStore.workspaceBlock : allocate(sizeClass: sizeClass)
+        row.pointee.entrySizeClass = usesWorkspace ? 0 : UInt8(sizeClass)
         first(of: row).update(from: entries.baseAddress!, count: entries.count)
-        if block != EntryStore.workspaceBlock { release(block, order: before) }
+        if block != EntryStore.workspaceBlock { release(block, sizeClass: oldSizeClass) }
         rebuildContents(of: row)
     }
 
@@ -264,8 +264,8 @@ struct EntryStore {
     /// Returns the customer's summary, or nil if their block is too small to have one.
     @inline(__always)
     func summary(of row: UnsafeMutablePointer<CustomerRow>) -> OrderSummary? {
-        if Int(row.pointee.entryOrder) < EntryStore.summarizedOrder { return nil }
-        return summary(row.pointee.entries, order: Int(row.pointee.entryOrder))
+        if Int(row.pointee.entrySizeClass) < EntryStore.summarizedSizeClass { return nil }
+        return summary(row.pointee.entries, sizeClass: Int(row.pointee.entrySizeClass))
     }
 
     /// Returns the address at which the next entry will be appended, or nil if the customer has no summary.
@@ -296,29 +296,29 @@ struct EntryStore {
 
     /// Returns how many unpacked entries fit in a block of this size class.
     @inline(__always)
-    static func capacity(order: Int) -> Int {
-        let bytes = MemoryLayout<PackedEntry>.stride << order
-        if order < summarizedOrder { return bytes / MemoryLayout<Entry>.stride }
+    static func capacity(sizeClass: Int) -> Int {
+        let bytes = MemoryLayout<PackedEntry>.stride << sizeClass
+        if sizeClass < summarizedSizeClass { return bytes / MemoryLayout<Entry>.stride }
         return (bytes - OrderSummary.bytes - OrderSummary.tagPaddingBytes)
             / (MemoryLayout<Entry>.stride + OrderSummary.tagBytes)
     }
 
     /// Returns the smallest size class that holds `count` unpacked entries.
-    static func order(for count: Int) -> Int {
-        var order = Int.bitWidth - max(0, count - 1).leadingZeroBitCount
-        while capacity(order: order) < count { order += 1 }
-        return order
+    static func sizeClass(for count: Int) -> Int {
+        var sizeClass = Int.bitWidth - max(0, count - 1).leadingZeroBitCount
+        while capacity(sizeClass: sizeClass) < count { sizeClass += 1 }
+        return sizeClass
     }
 
     @inline(__always)
-    private func summary(_ block: UInt32, order: Int) -> OrderSummary {
-        OrderSummary(at: unpacked(block) + EntryStore.capacity(order: order))
+    private func summary(_ block: UInt32, sizeClass: Int) -> OrderSummary {
+        OrderSummary(at: unpacked(block) + EntryStore.capacity(sizeClass: sizeClass))
     }
 
-    static func canPack(_ count: Int) -> Bool { packedOrder(for: count) < inPlaceOrder }
+    static func canPack(_ count: Int) -> Bool { packedSizeClass(for: count) < inPlaceSizeClass }
 
     /// Returns the smallest size class that holds `count` packed entries.
-    private static func packedOrder(for count: Int) -> Int { Int.bitWidth - max(0, count - 1).leadingZeroBitCount }
+    private static func packedSizeClass(for count: Int) -> Int { Int.bitWidth - max(0, count - 1).leadingZeroBitCount }
 
     /// Returns the epoch to pack the entries with, or nil if they cannot be packed.
     private static func packedEpoch(of entries: UnsafeMutableBufferPointer<Entry>) -> UInt8? {
@@ -326,75 +326,76 @@ struct EntryStore {
     }
 
     /// Allocates a block. Its summary, if any, is cleared, and the rest of its memory is not.
-    mutating func allocate(order: Int) -> UInt32 {
-        let block = takeBlock(order: order)
-        if order >= EntryStore.summarizedOrder { summary(block, order: order).clear() }
+    mutating func allocate(sizeClass: Int) -> UInt32 {
+        let block = takeBlock(sizeClass: sizeClass)
+        if sizeClass >= EntryStore.summarizedSizeClass { summary(block, sizeClass: sizeClass).clear() }
         return block
     }
 
-    private mutating func takeBlock(order: Int) -> UInt32 {
-        var found = order
-        while found <= EntryStore.largestOrder && free[found] == EntryStore.none { found += 1 }
-        if found > EntryStore.largestOrder {
-            precondition(order <= EntryStore.largestOrder, "a customer's entries exceed the largest block")
+    private mutating func takeBlock(sizeClass: Int) -> UInt32 {
+        var found = sizeClass
+        while found <= EntryStore.largestSizeClass && free[found] == EntryStore.none { found += 1 }
+        if found > EntryStore.largestSizeClass {
+            precondition(sizeClass <= EntryStore.largestSizeClass, "a customer's entries exceed the largest block")
             // Otherwise the index of the new block's last slot would be the value that means "no block".
             precondition(
-                slots.reservedCount < Int(UInt32.max) - 1 << EntryStore.largestOrder, "a shard's entries exceed 64 GiB")
+                slots.reservedCount < Int(UInt32.max) - 1 << EntryStore.largestSizeClass,
+                "a shard's entries exceed 64 GiB")
             let first = UInt32(slots.reservedCount)
-            slots.grow(toHold: slots.reservedCount + (1 << EntryStore.largestOrder))
+            slots.grow(toHold: slots.reservedCount + (1 << EntryStore.largestSizeClass))
             freeStarts.grow(toHold: slots.reservedCount >> 6)
-            push(first, order: EntryStore.largestOrder)
-            found = EntryStore.largestOrder
+            push(first, sizeClass: EntryStore.largestSizeClass)
+            found = EntryStore.largestSizeClass
         }
         let block = free[found]
-        unlink(block, order: found)
-        while found > order {
+        unlink(block, sizeClass: found)
+        while found > sizeClass {
             found -= 1
-            push(block + (1 << UInt32(found)), order: found)
+            push(block + (1 << UInt32(found)), sizeClass: found)
         }
         return block
     }
 
-    mutating func release(_ block: UInt32, order: Int) {
+    mutating func release(_ block: UInt32, sizeClass: Int) {
         var block = block
-        var order = order
-        while order < EntryStore.largestOrder {
-            let buddy = block ^ (1 << UInt32(order))
-            guard isFree(buddy, order: order) else { break }
-            unlink(buddy, order: order)
+        var sizeClass = sizeClass
+        while sizeClass < EntryStore.largestSizeClass {
+            let buddy = block ^ (1 << UInt32(sizeClass))
+            guard isFree(buddy, sizeClass: sizeClass) else { break }
+            unlink(buddy, sizeClass: sizeClass)
             block = min(block, buddy)
-            order += 1
+            sizeClass += 1
         }
-        push(block, order: order)
+        push(block, sizeClass: sizeClass)
     }
 
     /// The free list node, which is stored in the first slot of a free block.
     private struct FreeBlock: BitwiseCopyable {
         var next: UInt32
         var previous: UInt32
-        var order: UInt64
+        var sizeClass: UInt64
     }
 
     private func freeBlock(_ block: UInt32) -> UnsafeMutablePointer<FreeBlock> {
         UnsafeMutableRawPointer(slots.pointer(Int(block))).assumingMemoryBound(to: FreeBlock.self)
     }
 
-    private func isFree(_ block: UInt32, order: Int) -> Bool {
-        freeStarts[Int(block >> 6)] & 1 << UInt64(block & 63) != 0 && freeBlock(block).pointee.order == order
+    private func isFree(_ block: UInt32, sizeClass: Int) -> Bool {
+        freeStarts[Int(block >> 6)] & 1 << UInt64(block & 63) != 0 && freeBlock(block).pointee.sizeClass == sizeClass
     }
 
-    private mutating func push(_ block: UInt32, order: Int) {
-        let next = free[order]
-        freeBlock(block).pointee = FreeBlock(next: next, previous: EntryStore.none, order: UInt64(order))
+    private mutating func push(_ block: UInt32, sizeClass: Int) {
+        let next = free[sizeClass]
+        freeBlock(block).pointee = FreeBlock(next: next, previous: EntryStore.none, sizeClass: UInt64(sizeClass))
         if next != EntryStore.none { freeBlock(next).pointee.previous = block }
-        free[order] = block
+        free[sizeClass] = block
         freeStarts[Int(block >> 6)] |= 1 << UInt64(block & 63)
     }
 
-    private mutating func unlink(_ block: UInt32, order: Int) {
+    private mutating func unlink(_ block: UInt32, sizeClass: Int) {
         let (next, previous) = (freeBlock(block).pointee.next, freeBlock(block).pointee.previous)
         if next != EntryStore.none { freeBlock(next).pointee.previous = previous }
-        if previous == EntryStore.none { free[order] = next } else { freeBlock(previous).pointee.next = next }
+        if previous == EntryStore.none { free[sizeClass] = next } else { freeBlock(previous).pointee.next = next }
         freeStarts[Int(block >> 6)] &= ~(1 << UInt64(block & 63))
     }
 }

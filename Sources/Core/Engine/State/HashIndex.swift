@@ -13,7 +13,7 @@ struct HashIndex {
     private static let tagShift = 16
     /// Twice the average number of customers per bucket. A higher load would save memory, but more lookups would need a
     /// second cache line.
-    private static let doubleLoad = 16
+    private static let twiceLoadFactor = 16
 
     private var buckets: SegmentedArray<Line>
     private var overflows: SegmentedArray<Line>
@@ -163,7 +163,7 @@ struct HashIndex {
     /// be empty.
     mutating func reserve(_ customers: Int) {
         precondition(count == 0, "only an empty index can reserve buckets")
-        bucketCount = max(bucketCount, (customers * 2 + HashIndex.doubleLoad - 1) / HashIndex.doubleLoad)
+        bucketCount = max(bucketCount, (customers * 2 + HashIndex.twiceLoadFactor - 1) / HashIndex.twiceLoadFactor)
         mask = 1 << (Int.bitWidth - 1 - bucketCount.leadingZeroBitCount) - 1
         buckets.grow(toHold: bucketCount)
         // Hashes are spread over all buckets, so all of these pages are written soon and prefaulting would gain
@@ -172,8 +172,8 @@ struct HashIndex {
     }
 
     /// Appends the pages that the index will grow into next.
-    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
-        buckets.takePages(policy, into: &pages)
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+        buckets.takePagesToPrefault(policy, into: &pages)
     }
 
     /// Inserts an ordinal that is not in the index yet. `hashOf` must return the hash of any ordinal that is.
@@ -186,7 +186,7 @@ struct HashIndex {
     mutating func insert(
         _ hash: UInt64, _ ordinal: Int, unless isSame: (Int) -> Bool, hashOf: (Int) -> UInt64
     ) -> Bool {
-        if (count + 1) * 2 > bucketCount * HashIndex.doubleLoad { split(hashOf) }
+        if (count + 1) * 2 > bucketCount * HashIndex.twiceLoadFactor { split(hashOf) }
         let isNew = append(HashIndex.tag(hash), UInt32(ordinal + 1), to: bucketIndex(hash), unless: isSame)
         if isNew { count += 1 }
         return isNew

@@ -50,8 +50,8 @@ extension Entry {
     /// For a pending refund, a hash that distinguishes it from the order's other pending refunds. Refunds with the same
     /// hash deduct the same amount.
     var pendingID: Int64 {
-        let payload = Engine.mix(UInt64(bitPattern: value) ^ (flags.contains(.voided) ? .max : 0))
-        return Int64(payload >> (64 - Entry.eventBits - Entry.orderBits))
+        let hash = Engine.mix(UInt64(bitPattern: value) ^ (flags.contains(.voided) ? .max : 0))
+        return Int64(hash >> (64 - Entry.eventBits - Entry.orderBits))
     }
 }
 

@@ -57,11 +57,11 @@ extension Engine {
                 > budget
         }
         let row = table.row(ordinal)
-        let (existing, retained) = lookUp(input, ordinal, row, at: now)
+        let (existing, retained) = existingEntries(input, ordinal, row, at: now)
         let after = StateSize.slots(for: retained + existing.added(by: input, allowsPendingRefund(input, at: now)))
         let added = StateSize.slot * (after - StateSize.slots(for: Int(row.pointee.entryCount)))
         // If the refund or cancellation of a known order were refused, the order's amount would count for ever.
-        let updatesKnownOrder = (input.kind == .refund || input.kind == .order) && existing.order
+        let updatesKnownOrder = (input.kind == .refund || input.kind == .order) && existing.hasOrder
         return added > 0 && size + added > budget + (updatesKnownOrder ? budget / StateSize.refundOverrunDivisor : 0)
     }
 
@@ -72,15 +72,15 @@ extension Engine {
     /// The entries related to an event that the customer has before the event is applied.
     private struct ExistingEntries {
         /// True if the event's order is stored.
-        var order = false
+        var hasOrder = false
         /// True if the event itself is stored.
-        var event = false
+        var hasEvent = false
         /// The number of pending refunds for the order.
         var pendingRefunds = 0
         /// True if the order is probably one that was rolled up.
         var isLikelyRolledUp = false
         /// 1 if the order has a foreign-currency entry, otherwise 0.
-        var paid = 0
+        var paidEntries = 0
         /// The number of stored updates of the order.
         var orderStates = 0
         var latest = Int64.min
@@ -91,23 +91,23 @@ extension Engine {
         func added(by input: EngineInput, _ isInsideWindows: Bool) -> Int {
             switch input.kind {
             case .purchase:
-                if isLikelyRolledUp || orderStates > 0 || (input.addsToOrder && event) { return 0 }
-                if !order && !isInsideWindows { return -pendingRefunds }
-                return (order ? 0 : 1 - pendingRefunds + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
-            case .refund: return event ? 0 : order ? 1 : isInsideWindows ? 2 : 0
-            case .click: return input.clickDeduplication == 0 || event ? 0 : 1
+                if isLikelyRolledUp || orderStates > 0 || (input.addsToOrder && hasEvent) { return 0 }
+                if !hasOrder && !isInsideWindows { return -pendingRefunds }
+                return (hasOrder ? 0 : 1 - pendingRefunds + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
+            case .refund: return hasEvent ? 0 : hasOrder ? 1 : isInsideWindows ? 2 : 0
+            case .click: return input.clickDeduplication == 0 || hasEvent ? 0 : 1
             case .order:
                 let state = input.orderState?.pointee
                 if isLikelyRolledUp || state?.updatedAt.map({ $0 < latest }) ?? false { return 0 }
                 if !isInsideWindows { return -pendingRefunds }
                 let newEntries = 1 + (hasReturned && state?.returned == nil ? 1 : 0) + (input.isForeign ? 1 : 0)
-                return (order ? 0 : 1 - pendingRefunds) + newEntries - orderStates - paid
+                return (hasOrder ? 0 : 1 - pendingRefunds) + newEntries - orderStates - paidEntries
             }
         }
     }
 
     /// Returns the entries related to the event, and the number of entries that `prune` would keep at `now`.
-    private func lookUp(
+    private func existingEntries(
         _ input: EngineInput, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64
     ) -> (ExistingEntries, Int) {
         let order = orderKey(input)
@@ -118,21 +118,21 @@ extension Engine {
         forEachRetainedEntry(row, horizon) { entry in
             retained += 1
             switch entry.kind {
-            case .order: if entry.key == order { existing.order = true }
+            case .order: if entry.key == order { existing.hasOrder = true }
             case .pendingRefund: if entry.key == order { existing.pendingRefunds += 1 }
-            case .seen where input.kind == .refund: if entry.isRefund(event, of: order) { existing.event = true }
-            case .seen: if input.kind == .purchase && entry.key == event { existing.event = true }
+            case .seen where input.kind == .refund: if entry.isRefund(event, of: order) { existing.hasEvent = true }
+            case .seen: if input.kind == .purchase && entry.key == event { existing.hasEvent = true }
             case .orderState where entry.key == order:
                 existing.orderStates += 1
                 if entry.flags.contains(.latest) { existing.latest = entry.time }
                 if entry.flags.contains(.hasReturned) { existing.hasReturned = true }
-            case .paid where entry.key == order: existing.paid = 1
-            case .click: if input.kind == .click && entry.key == event { existing.event = true }
+            case .paid where entry.key == order: existing.paidEntries = 1
+            case .click: if input.kind == .click && entry.key == event { existing.hasEvent = true }
             case .paid, .orderState, .warning: break
             }
         }
         existing.isLikelyRolledUp =
-            [.purchase, .order].contains(input.kind) && !existing.order
+            [.purchase, .order].contains(input.kind) && !existing.hasOrder
             && isLikelyRolledUp(input, ordinal, row, horizon)
         return (existing, retained)
     }

@@ -89,7 +89,7 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
                 || holds(Int(node.pointee.right), features, constants)
         case .compareExact, .compareInexact: return comparisonHolds(node, features, constants)
         case .compareText:
-            let equal = text(Int(node.pointee.left), features) == text(Int(node.pointee.right), features)
+            let equal = stringID(Int(node.pointee.left), features) == stringID(Int(node.pointee.right), features)
             return equal == (node.pointee.comparison == .equal)
         case .warned: return features.openWarnings & 1 << UInt32(node.pointee.index) != 0
         default:
@@ -183,10 +183,10 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
     }
 
     @inline(__always)
-    func text(_ nodeIndex: Int, _ features: Features) -> Int32 {
+    func stringID(_ nodeIndex: Int, _ features: Features) -> Int32 {
         let node = pointer(nodeIndex)
         let index = node.pointee.index
-        return node.pointee.kind == .constant ? index : features.ladderTexts[Int(index)]
+        return node.pointee.kind == .constant ? index : features.rungStringIDs[Int(index)]
     }
 
     // Decaying features are computed as Double. NaN stands for an absent value, so comparisons with it are false, as
@@ -244,14 +244,14 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
         case .activityTrend:
             if features.activity0 < 0 { return .nan }
             let age = Double(time - features.activityAt)
-            return RuleCode.trendAtReference(features, constants)
+            return RuleCode.trendAtLatestClick(features, constants)
                 * Exponential.exp2(-age * RuleCode.trendRate(constants))
         case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
             preconditionFailure("the feature does not decay")
         }
     }
 
-    static func trendAtReference(_ features: Features, _ constants: RuleConstants) -> Double {
+    static func trendAtLatestClick(_ features: Features, _ constants: RuleConstants) -> Double {
         (features.activity0 / constants.halfLife0) / (features.activity1 / constants.halfLife1)
     }
 

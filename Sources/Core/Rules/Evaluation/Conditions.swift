@@ -42,8 +42,8 @@ package struct Condition: BitwiseCopyable, Sendable {
         let holds = code.holds(Int(node), features, constants)
         if unit == .text {
             return EffectCondition(
-                holds: holds, value: Int64(code.text(Int(value), features)),
-                threshold: Int64(code.text(Int(threshold), features)))
+                holds: holds, value: Int64(code.stringID(Int(value), features)),
+                threshold: Int64(code.stringID(Int(threshold), features)))
         }
         let scale = unit == .number ? Condition.numberScale : 1
         return EffectCondition(

@@ -7,19 +7,19 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     private let rules: UnsafeMutablePointer<RuleCode>
     private let ruleCount: Int
     /// For each rung, the index of its name in `Ruleset.texts`.
-    private let texts: UnsafeMutablePointer<Int32>
+    private let stringIDs: UnsafeMutablePointer<Int32>
 
-    init(_ rules: [RuleCode], _ texts: [Int32]) {
+    init(_ rules: [RuleCode], _ stringIDs: [Int32]) {
         ruleCount = rules.count
         self.rules = .allocate(capacity: rules.count)
         self.rules.initialize(from: rules, count: rules.count)
-        self.texts = .allocate(capacity: texts.count)
-        self.texts.initialize(from: texts, count: texts.count)
+        self.stringIDs = .allocate(capacity: stringIDs.count)
+        self.stringIDs.initialize(from: stringIDs, count: stringIDs.count)
     }
 
     func deallocate() {
         rules.deallocate()
-        texts.deallocate()
+        stringIDs.deallocate()
     }
 
     package var rungCount: Int { ruleCount + 1 }
@@ -47,7 +47,7 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     package func rule(of rung: Int) -> RuleCode? { rung < ruleCount ? rules[rung] : nil }
 
     @inline(__always)
-    package func text(ofRung rung: Int) -> Int32 { texts[rung] }
+    package func stringID(ofRung rung: Int) -> Int32 { stringIDs[rung] }
 }
 
 /// A warning in raw memory. It is valid for the lifetime of the `Warning` that owns its rule.

@@ -32,18 +32,18 @@ package struct Features {
     /// The totals of each window, by window index.
     package var windows: UnsafeMutablePointer<WindowValues>
     /// For each ladder decided so far, the index of the rung's name in `Ruleset.texts`.
-    package var ladderTexts: UnsafeMutablePointer<Int32>
+    package var rungStringIDs: UnsafeMutablePointer<Int32>
 
     package init(
         time: Int64, day: Int64, dayEndsAt: Int64, dayGoesBack: Bool, windows: UnsafeMutablePointer<WindowValues>,
-        ladderTexts: UnsafeMutablePointer<Int32>
+        rungStringIDs: UnsafeMutablePointer<Int32>
     ) {
         self.time = time
         self.day = day
         self.dayEndsAt = dayEndsAt
         self.dayGoesBack = dayGoesBack
         self.windows = windows
-        self.ladderTexts = ladderTexts
+        self.rungStringIDs = rungStringIDs
     }
 
     @inline(__always) package var recency: Int64 { max(0, day - lastOrderDay) }

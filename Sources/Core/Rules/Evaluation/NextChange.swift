@@ -273,7 +273,7 @@ extension RuleCode {
         case .activityTrend:
             if features.activity0 < 0 { return nil }
             return DecayCurve(
-                start: features.activityAt, value: RuleCode.trendAtReference(features, constants),
+                start: features.activityAt, value: RuleCode.trendAtLatestClick(features, constants),
                 halvingsPerMillisecond: RuleCode.trendRate(constants))
         case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
             preconditionFailure("the feature does not decay")

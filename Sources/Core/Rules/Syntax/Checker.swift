@@ -335,8 +335,9 @@ extension Parser {
     private func canSolveInInt128(_ comparison: Node) -> Bool {
         var target = nodes[Int(comparison.right)]
         var node = nodes[Int(comparison.left)]
-        let crossed = max(node.numeratorBits + target.denominatorBits, target.numeratorBits + node.denominatorBits)
-        if crossed > maxNarrowBits { return false }
+        let crossProductBits = max(
+            node.numeratorBits + target.denominatorBits, target.numeratorBits + node.denominatorBits)
+        if crossProductBits > maxNarrowBits { return false }
         while comparison.timeVaryingNode >= 0, node.kind != .feature {
             if node.kind == .negate {
                 node = nodes[Int(node.left)]

@@ -6,7 +6,7 @@ extension ColumnFinder {
         columns.quantity = quantity
         if chosen(.amount) == nil {
             if let amount = singleColumn(of: columns) { try checkUnitPriceOrQuantity(amount, &columns) }
-            try checkForLargerSum(&columns)
+            try checkForUnrecognisedTotal(&columns)
         }
         if case .product = columns.amount { return }
         if columns.quantity == nil && !isSpecified(.quantity) { try checkMissingQuantity(columns) }
@@ -50,7 +50,7 @@ extension ColumnFinder {
     }
 
     /// Checks whether the real total is in a column whose name is not recognised.
-    private func checkForLargerSum(_ columns: inout Columns) throws(Refusal) {
+    private func checkForUnrecognisedTotal(_ columns: inout Columns) throws(Refusal) {
         let amount = columns.amounts[0]
         let unknown = unknownColumns(given: columns).filter {
             profiles[$0].isAmount && profiles[$0].nonzero > 0 && !profiles[$0].isYesOrNo

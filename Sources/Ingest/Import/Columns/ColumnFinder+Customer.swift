@@ -65,10 +65,10 @@ extension ColumnFinder {
         }
         guard var first = bestColumn(score) else { return [] }
         // Prefer an unambiguous name, unless both columns group the rows identically.
-        if isVague(first), let plain = names.indices.first(where: { score($0) == score(first) && !isVague($0) }),
-            !isDetermined(plain, by: first) || !isDetermined(first, by: plain)
+        if isVague(first), let unambiguous = names.indices.first(where: { score($0) == score(first) && !isVague($0) }),
+            !isDetermined(unambiguous, by: first) || !isDetermined(first, by: unambiguous)
         {
-            first = plain
+            first = unambiguous
         }
         let email = bestColumn { $0 != first && names[$0].has(.email) ? score($0) : 0 }
         let phones = names.indices.filter { $0 != first && names[$0].has(.phone) && score($0) > 0 }
@@ -121,8 +121,8 @@ extension ColumnFinder {
 
     /// Returns true for `First name` or `Billing last name`, but not for the first name of an artist, for example.
     private func isFirstOrLastName(_ column: Int) -> Bool {
-        let plain = names[column].normalised.replacing("billing ", with: "").replacing(" billing", with: "")
-        return fullName(column) != nil && ColumnFinder.namePairs.contains { $0 == plain || $1 == plain }
+        let baseName = names[column].normalised.replacing("billing ", with: "").replacing(" billing", with: "")
+        return fullName(column) != nil && ColumnFinder.namePairs.contains { $0 == baseName || $1 == baseName }
     }
 
     private static let namePairs = [

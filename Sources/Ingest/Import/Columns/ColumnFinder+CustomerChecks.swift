@@ -105,12 +105,12 @@ extension ColumnFinder {
         let days = table.parsed.days(columns.times[0])
         let rows = table.sample.indices.filter { days[$0] != nil }
         let orders = Dictionary(grouping: rows) { row in columns.key.map { table.sample[row][$0] } ?? "\(row)" }.values
-        func isNamed(_ order: [Int], by column: Int) -> Bool {
+        func isIdentified(_ order: [Int], by column: Int) -> Bool {
             order.contains { CustomerText.identifier(table.sample[$0][column]) != nil }
         }
-        let unidentified = orders.filter { order in !columns.customers.contains { isNamed(order, by: $0) } }
+        let unidentified = orders.filter { order in !columns.customers.contains { isIdentified(order, by: $0) } }
         if unidentified.count * 2 <= orders.count { return nil }
-        let counts = rivals.map { rival in (rival, unidentified.count { isNamed($0, by: rival) }) }
+        let counts = rivals.map { rival in (rival, unidentified.count { isIdentified($0, by: rival) }) }
         guard let (rival, count) = counts.max(by: { $0.1 < $1.1 }), count >= 3, count * 2 > orders.count else {
             return nil
         }

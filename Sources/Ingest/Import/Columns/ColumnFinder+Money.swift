@@ -8,17 +8,19 @@ extension ColumnFinder {
             if let quantity = chosen(.quantity) { return .product(price: column, quantity: quantity) }
             // Here `--amount` only selects one of several competing price columns.
             let isPrice = quantity != nil && itemTotals.isEmpty && !names[column].has(.total)
-            if isPrice && rivalPrices.count > 1 && rivalPrices.contains(column) { return sumOfParts(price: column) }
+            if isPrice && priceCandidates.count > 1 && priceCandidates.contains(column) {
+                return sumOfParts(price: column)
+            }
             guard names[column].has(.unit), let quantity, quantity != column else { return .column(column) }
             return .product(price: column, quantity: quantity)
         }
         func score(_ column: Int) -> Int {
             let (name, profile) = (names[column], profiles[column])
-            let others: ColumnName.Concepts = [
+            let excludedConcepts: ColumnName.Concepts = [
                 .part, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item, .status,
                 .laterEvent, .zone, .future,
             ]
-            guard profile.isAmount, profile.nonzero > 0, !isFlag(column), !name.hasAny(others),
+            guard profile.isAmount, profile.nonzero > 0, !isFlag(column), !name.hasAny(excludedConcepts),
                 name.hasAny([.amount, .total, .paid]),
                 !isOwed(column) || name.normalised.contains("total a pa")
             else {
@@ -44,18 +46,19 @@ extension ColumnFinder {
             return name.hasAny([.net, .remaining]) ? max(1, score - 30) : score
         }
         if let first = bestColumn(score) {
-            let rivals = names.indices.filter { score($0) == score(first) }
-            if rivals.count == 2,
-                let whole = sum(of: [rivals[0]], among: [rivals[1]]) ?? sum(of: [rivals[1]], among: [rivals[0]])
+            let candidates = names.indices.filter { score($0) == score(first) }
+            if candidates.count == 2,
+                let whole = sum(of: [candidates[0]], among: [candidates[1]])
+                    ?? sum(of: [candidates[1]], among: [candidates[0]])
             {
                 return .column(whole.column)
             }
-            try refuseIfTheyDiffer(rivals)
+            try refuseIfTheyDiffer(candidates)
             if let total = total(of: first, among: { score($0) > 0 }) { return .column(total) }
-            return withoutDiscounts(first) ?? .column(beforeFees(first) ?? first)
+            return amountAfterDiscounts(first) ?? .column(totalBeforeFees(first) ?? first)
         }
-        if itemTotals.isEmpty { try refuseIfTheyDiffer(rivalPrices) }
-        return sumOfParts(price: rivalPrices.first) ?? fallbackTotal.map(Columns.Amount.column)
+        if itemTotals.isEmpty { try refuseIfTheyDiffer(priceCandidates) }
+        return sumOfParts(price: priceCandidates.first) ?? fallbackTotal.map(Columns.Amount.column)
     }
 
     /// Returns true for a flag such as `is_gross`, which holds 0 or 1.
@@ -85,9 +88,9 @@ extension ColumnFinder {
 
     /// Refuses the table if the given columns have different values. Judging by name, each of them is equally likely to
     /// be the amount.
-    private func refuseIfTheyDiffer(_ rivals: [Int]) throws(Refusal) {
-        guard let first = rivals.first else { return }
-        for other in rivals.dropFirst() {
+    private func refuseIfTheyDiffer(_ candidates: [Int]) throws(Refusal) {
+        guard let first = candidates.first else { return }
+        for other in candidates.dropFirst() {
             let rows = table.sample.filter { !$0[first].isEmpty && !$0[other].isEmpty }
             // The same value may be formatted in two ways, such as €5.00 and 5.
             guard let row = rows.first(where: { $0[first] != $0[other] && !isSame($0[first], $0[other]) }) else {
@@ -102,10 +105,10 @@ extension ColumnFinder {
 
     /// Returns the column with the order total if the `paid` column always holds either that total or zero, as with
     /// cash on delivery.
-    private func total(of paid: Int, among isSum: (Int) -> Bool) -> Int? {
+    private func total(of paid: Int, among isCandidate: (Int) -> Bool) -> Int? {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
-            guard column != paid, isSum(column), !names[column].has(.paid) else { return false }
+            guard column != paid, isCandidate(column), !names[column].has(.paid) else { return false }
             let rows = table.sample.compactMap { row in
                 value(row[column]).map {
                     (total: $0.coefficient, isSame: value(row[paid]) == $0, paid: value(row[paid]))
@@ -133,7 +136,7 @@ extension ColumnFinder {
 
     /// Returns the column with the amount that the buyer paid if `total` is a marketplace's payout. The fees are listed
     /// as negative amounts, so the buyer paid the payout plus those fees.
-    private func beforeFees(_ total: Int) -> Int? {
+    private func totalBeforeFees(_ total: Int) -> Int? {
         func isFee(_ column: Int) -> Bool { ColumnFinder.feeWords.contains(where: names[column].normalised.contains) }
         // Shipping may be deducted from the payout too.
         let costs = names.indices.filter { column in
@@ -144,10 +147,10 @@ extension ColumnFinder {
         let grossAmounts = table.sample.compactMap { row -> (Decimal, [String])? in
             guard var sum = value(row[total]), costs.contains(where: { !row[$0].isEmpty }) else { return nil }
             for cost in costs.compactMap({ value(row[$0]) }) {
-                guard let more = sum.adding(Decimal(coefficient: -cost.coefficient, scale: cost.scale)) else {
+                guard let newSum = sum.adding(Decimal(coefficient: -cost.coefficient, scale: cost.scale)) else {
                     return nil
                 }
-                sum = more
+                sum = newSum
             }
             return (sum, row)
         }
@@ -163,20 +166,21 @@ extension ColumnFinder {
 
     /// Returns net amount plus taxes if the net column equals the gross column minus the discount. In that case the
     /// gross amount is more than the customer paid.
-    private func withoutDiscounts(_ gross: Int) -> Columns.Amount? {
+    private func amountAfterDiscounts(_ gross: Int) -> Columns.Amount? {
         let amounts = names.indices.filter { $0 != gross && profiles[$0].isAmount }
         guard ["gross", "brutto"].contains(where: names[gross].normalised.contains),
             let discount = amounts.first(where: { names[$0].has(.discount) }),
             let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) })
         else { return nil }
-        let (sums, deductions, netAmounts) = (
+        let (grossAmounts, deductions, netAmounts) = (
             table.parsed.numbers(gross), table.parsed.numbers(discount), table.parsed.numbers(net)
         )
-        let fits = sums.indices.compactMap { row -> Bool? in
-            guard let sum = sums[row], let deductions = deductions[row], let netAmounts = netAmounts[row],
+        let fits = grossAmounts.indices.compactMap { row -> Bool? in
+            guard let grossAmount = grossAmounts[row], let deductions = deductions[row],
+                let netAmounts = netAmounts[row],
                 deductions != 0
             else { return nil }
-            return ParsedSample.areEqual(abs(sum) - abs(deductions), abs(netAmounts))
+            return ParsedSample.areEqual(abs(grossAmount) - abs(deductions), abs(netAmounts))
         }
         guard fits.count(where: \.self) * 10 > fits.count * 9 else { return nil }
         let taxes = amounts.filter { names[$0].has(.tax) && !names[$0].hasAny([.part, .shipping, .returned]) }
@@ -216,7 +220,7 @@ extension ColumnFinder {
     }
 
     /// The columns that are most likely to hold the unit price.
-    private var rivalPrices: [Int] {
+    private var priceCandidates: [Int] {
         func score(_ column: Int) -> Int {
             guard profiles[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
                 return 0
@@ -271,7 +275,7 @@ extension ColumnFinder {
     }
 
     func findMoney(_ columns: inout Columns) {
-        if case .column(let amount) = columns.amount { columns.credit = creditNoteTotal(beside: amount) }
+        if case .column(let amount) = columns.amount { columns.creditNoteTotal = creditNoteTotal(beside: amount) }
         if case .product = columns.amount {
             columns.shipping = names.indices.first {
                 names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzero > 0

@@ -9,8 +9,8 @@ extension ColumnFinder {
         if choices.isDeclaredAbsent(.order) { return (nil, nil) }
         if let chosen = chosen(.order) { return (chosen, nil) }
         let scored = names.indices.map { ($0, score(ofNumber: $0, time)) }.filter { $0.1 > 0 && isAllowed($0.0) }
-        guard let fullest = scored.map({ profiles[$0.0].filled }).max() else { return (nil, nil) }
-        var keys = scored.filter { profiles[$0.0].filled * 10 >= fullest * 9 }
+        guard let maxFilled = scored.map({ profiles[$0.0].filled }).max() else { return (nil, nil) }
+        var keys = scored.filter { profiles[$0.0].filled * 10 >= maxFilled * 9 }
         // If one candidate repeats over several rows, a candidate that changes on every row numbers the lines, not the
         // orders.
         if keys.contains(where: { profiles[$0.0].repeated > 0 && $0.1 >= 30 }) {
@@ -24,11 +24,11 @@ extension ColumnFinder {
     /// Finds the order number once the customer and time columns are known. All rows of an order must agree on both.
     func findOrder(_ columns: inout Columns) throws(Refusal) {
         let (visits, time) = (Visits(table, columns), columns.times[0])
-        let proposed = names.indices.filter { score(ofNumber: $0, time) > 0 }
-        let groupings = Dictionary(uniqueKeysWithValues: proposed.map { ($0, visits.grouped(by: $0)) })
+        let candidates = names.indices.filter { score(ofNumber: $0, time) > 0 }
+        let groupings = Dictionary(uniqueKeysWithValues: candidates.map { ($0, visits.grouped(by: $0)) })
         (columns.key, columns.id) = orderNumbers(time: time) { isConfirmedByValues($0, groupings) }
         if columns.key == nil, !choices.isDeclaredAbsent(.order),
-            let found = try numberByValues(visits, beside: columns)
+            let found = try orderNumberByValues(visits, beside: columns)
         {
             columns.key = found
             columns.reasons[found] = "rows with the same value have the same customer and day"
@@ -38,7 +38,7 @@ extension ColumnFinder {
         columns.areNumbersReused =
             rows.otherCustomers >= 2 && rows.otherCustomers > rows.conflicting - rows.otherCustomers
         let orders = Dictionary(grouping: table.sample) { $0[key] }.values
-        columns.hasOneRowEach = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
+        columns.hasOneRowPerOrder = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
         let areRowsPayments = names.indices.contains {
             $0 != key && names[$0].hasAll([.paid, .number]) && profiles[$0].isMostlyDistinct
                 && profiles[$0].filled == profiles[$0].rows
@@ -47,7 +47,7 @@ extension ColumnFinder {
         columns.isNumberOptional =
             !names[key].has(.order)
             && (areRowsPayments || !names[key].has(.invoice) && profiles[key].filled * 5 < profiles[key].rows * 4)
-        columns.areInstalments =
+        columns.rowsAreInstalments =
             areRowsPayments && names[time].has(.paid) && rows.conflicting > rows.matching
             && !names[columns.amounts[0]].hasAny([.total, .order, .invoice])
     }
@@ -55,18 +55,18 @@ extension ColumnFinder {
     /// Returns true if the column's values are consistent with order numbers. `groupings` covers all candidates that
     /// were chosen by name.
     private func isConfirmedByValues(_ column: Int, _ groupings: [Int: Visits.Grouping]) -> Bool {
-        guard let rows = groupings[column] else { return false }
+        guard let grouping = groupings[column] else { return false }
         let (name, profile) = (names[column], profiles[column])
         // Reject a constant, such as the number of one invoice for a whole month. Numbers that a spreadsheet truncated
         // pass here and are refused later.
         let isTruncated = profile.example.count > 15 || profile.example.uppercased().contains("E+")
-        if profile.values.count == 1 && rows.conflicting >= 2 && !isTruncated { return false }
+        if profile.values.count == 1 && grouping.conflicting >= 2 && !isTruncated { return false }
         // A clearly named column may repeat its values, because a till reuses receipt numbers and a refund has the
         // number of its sale.
-        if rows.conflicting == 0 || isClearlyOrderNumber(column) && name.hasAny([.order, .invoice]) { return true }
+        if grouping.conflicting == 0 || isClearlyOrderNumber(column) && name.hasAny([.order, .invoice]) { return true }
         let others = groupings.filter { $0.key != column && profiles[$0.key].filled >= profile.filled }
         // A value that is scattered over many customers and days may be the id of a branch or of a payment method.
-        if rows.isScattered,
+        if grouping.isScattered,
             others.contains(where: {
                 $1.isConsistent && isClearlyOrderNumber($0) || $1.conflicting == 0 && names[$0].normalised == "id"
             })
@@ -74,15 +74,15 @@ extension ColumnFinder {
             return false
         }
         if isClearlyOrderNumber(column) { return true }
-        if others.values.contains(where: { $0.conflicting == 0 && $0.matching >= max(1, rows.matching) }) {
+        if others.values.contains(where: { $0.conflicting == 0 && $0.matching >= max(1, grouping.matching) }) {
             return false
         }
         return name.normalised == "id"
-            || !rows.isPerCustomer && (rows.isConsistent || rows.conflicting <= rows.matching)
+            || !grouping.isPerCustomer && (grouping.isConsistent || grouping.conflicting <= grouping.matching)
     }
 
     /// Returns a column with an unrecognised name whose values group the rows by visit, and so look like order numbers.
-    private func numberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
+    private func orderNumberByValues(_ visits: Visits, beside columns: Columns) throws(Refusal) -> Int? {
         let found = unknownColumns(given: columns).filter { column in
             let profile = profiles[column]
             guard profile.isFull, profile.values.count > 1, profile.isNumbered || profile.isCode, !profile.isTime,
@@ -90,13 +90,15 @@ extension ColumnFinder {
                 !profile.isYesOrNo,
                 !profile.values.keys.contains(where: { profile.isAmount && $0.contains { ".,-".contains($0) } })
             else { return false }
-            let rows = visits.grouped(by: column)
+            let grouping = visits.grouped(by: column)
             // If no customer orders twice, a postcode groups the rows equally well.
-            return rows.identifiesVisits && (rows.changed + rows.split > 0 || column == 0)
+            return grouping.identifiesVisits && (grouping.changed + grouping.split > 0 || column == 0)
         }
         guard let first = found.first else { return nil }
-        let rows = visits.grouped(by: first)
-        if found.count == 1 && rows.matching >= 2 && rows.changed > 0 && rows.split <= rows.matching { return first }
+        let grouping = visits.grouped(by: first)
+        if found.count == 1 && grouping.matching >= 2 && grouping.changed > 0 && grouping.split <= grouping.matching {
+            return first
+        }
         throw Refusal(
             "\(table.name): several rows have the same customer, day and '\(names[first].text)', such as '\(profiles[first].example)'. "
                 + "If that is the number of their order: --order \(quoted(first)). If each row is an order: --order none"
@@ -113,12 +115,12 @@ extension ColumnFinder {
     private func score(ofNumber column: Int, _ time: Int?) -> Int {
         let (name, profile) = (names[column], profiles[column])
         guard profile.filled > 0, !profile.isTime, !profile.isEmail else { return 0 }
-        let others: ColumnName.Concepts = [
+        let excludedConcepts: ColumnName.Concepts = [
             .item, .customer, .status, .currency, .otherParty, .incidental, .quantity, .total, .original, .part, .phone,
             .email, .lifetime, .zone, .shipping, .tax, .discount, .laterEvent, .future, .returned,
         ]
         if ColumnFinder.orderCountHeaders.contains(name.normalised) && profile.isAmount { return 0 }
-        if name.hasAny(others) || !name.has(.number) && (name.has(.time) || profile.isMoney) { return 0 }
+        if name.hasAny(excludedConcepts) || !name.has(.number) && (name.has(.time) || profile.isMoney) { return 0 }
         // For example, `Invoice approved by`.
         if name.normalised.hasSuffix(" by") { return 0 }
         let isDocument = ColumnFinder.documentWords.contains(where: name.normalised.contains)
@@ -145,15 +147,15 @@ extension ColumnFinder {
     /// Returns true if the same number occurs on different days, as the id of a shop or a campaign does.
     private func spansSeveralDays(_ column: Int, _ time: Int?) -> Bool {
         guard let time else { return false }
-        var last: [String: Int64?] = [:]
-        var (same, other, days) = (0, 0, Set<Int64?>())
+        var lastDayByValue: [String: Int64?] = [:]
+        var (sameDayCount, otherDayCount, days) = (0, 0, Set<Int64?>())
         for (row, day) in zip(table.sample, table.parsed.days(time)) where !row[column].isEmpty {
-            if let known = last.updateValue(day, forKey: row[column]) {
-                if known == day { same += 1 } else { other += 1 }
+            if let previousDay = lastDayByValue.updateValue(day, forKey: row[column]) {
+                if previousDay == day { sameDayCount += 1 } else { otherDayCount += 1 }
             }
             days.insert(day)
         }
-        return other > same || last.count * 2 < days.count
+        return otherDayCount > sameDayCount || lastDayByValue.count * 2 < days.count
     }
 
     /// Returns true if the column is filled on the first row of each order and empty on all the others.

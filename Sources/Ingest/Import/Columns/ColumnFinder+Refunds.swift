@@ -44,7 +44,7 @@ extension ColumnFinder {
         guard case .column(let amount) = columns.amount, !isSpecified(.refunded),
             columns.refunded ?? columns.remaining ?? columns.refundList == nil
         else { return }
-        let sums = table.parsed.numbers(amount)
+        let totals = table.parsed.numbers(amount)
         let hasRefundStatus = table.sample.map { row in
             columns.statuses.contains { [.returned, .partlyReturned].contains(StatusWords.meaning(row[$0])) }
         }
@@ -52,12 +52,12 @@ extension ColumnFinder {
         where profiles[column].isAmount && !profiles[column].isYesOrNo
             && profiles[column].nonzero * 2 < profiles[column].rows
         {
-            let parts = table.parsed.numbers(column).map { abs($0 ?? 0) }
-            let rows = parts.indices.filter { parts[$0] > 0 }
-            guard !rows.isEmpty, rows.allSatisfy({ parts[$0] <= sums[$0] ?? 0 }) else { continue }
+            let refundAmounts = table.parsed.numbers(column).map { abs($0 ?? 0) }
+            let rows = refundAmounts.indices.filter { refundAmounts[$0] > 0 }
+            guard !rows.isEmpty, rows.allSatisfy({ refundAmounts[$0] <= totals[$0] ?? 0 }) else { continue }
             if rows.count >= 2, rows == hasRefundStatus.indices.filter({ hasRefundStatus[$0] }),
                 rows.allSatisfy({ row in
-                    parts[row] == sums[row]
+                    refundAmounts[row] == totals[row]
                         || !columns.statuses.contains { StatusWords.meaning(table.sample[row][$0]) == .returned }
                 })
             {
@@ -65,7 +65,7 @@ extension ColumnFinder {
                 columns.reasons[column] = "it has an amount exactly where the status reports a refund"
                 return
             }
-            guard let row = rows.first(where: { parts[$0] == sums[$0] }) else { continue }
+            guard let row = rows.first(where: { refundAmounts[$0] == totals[$0] }) else { continue }
             throw Refusal(
                 "\(table.name): '\(names[column].text)' has an amount for some orders, and it equals the order total in row "
                     + "\(table.sampleRowNumbers[row]). If it is the refunded amount: --refunded \(quoted(column)). If not: --refunded none"

@@ -16,20 +16,22 @@ extension ColumnFinder {
             if isPaymentStatus(chosen) { columns.paymentStatuses.insert(chosen) }
         }
         let nonSales = Set(choices.nonSaleStatuses.map(ColumnName.normalised))
-        let canceled = names.indices.filter { names[$0].has(.cancelled) && !names[$0].isHypothetical }
-        columns.isCancelled = canceled.first { profiles[$0].isYesOrNo }
-        columns.cancelledAt = canceled.first { profiles[$0].isTime || isCheckbox($0, StatusWords.isCanceled) }
+        let cancellationColumns = names.indices.filter { names[$0].has(.cancelled) && !names[$0].isHypothetical }
+        columns.isCancelled = cancellationColumns.first { profiles[$0].isYesOrNo }
+        columns.cancelledAt = cancellationColumns.first {
+            profiles[$0].isTime || isCheckbox($0, StatusWords.isCancelled)
+        }
         // The `--no-sales` values may be in a column of any name.
         let matchingNonSales = names.indices.filter { column in
             profiles[column].values.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
         }
-        let named = matchingNonSales.contains { names[$0].has(.status) } ? nil : matchingNonSales.first
+        let nonSalesColumn = matchingNonSales.contains { names[$0].has(.status) } ? nil : matchingNonSales.first
         for column in names.indices where column != columns.chosenStatus && !profiles[column].isTime {
             if isDeliveryStatus(column) {
                 addDeliveryStatus(column, &columns)
                 continue
             }
-            if column == named, columns.chosenStatus == nil {
+            if column == nonSalesColumn, columns.chosenStatus == nil {
                 columns.statuses.append(column)
                 columns.reasons[column] = "it has the statuses in --no-sales"
                 continue
@@ -40,10 +42,10 @@ extension ColumnFinder {
             }
             if isRegion(column) || isCustomerType(column) || isPaymentMethod(column) { continue }
             let values = profiles[column].values.filter { !StatusWords.isPlaceholder($0.key) }
-            let isNumbered = profiles[column].isAmount
-            if isNumbered {
+            let isNumeric = profiles[column].isAmount
+            if isNumeric {
                 // Some systems use numeric statuses, whose meaning cannot be guessed.
-                let isStatus = ColumnFinder.numberedStatuses.contains { names[column].normalised.hasSuffix($0) }
+                let isStatus = ColumnFinder.numericStatusHeaders.contains { names[column].normalised.hasSuffix($0) }
                 if !isStatus || profiles[column].isYesOrNo || !(2...20).contains(values.count) { continue }
             }
             let hasCancellations = hasCancellations(column)
@@ -65,7 +67,7 @@ extension ColumnFinder {
             } else if hasNonSales(column) {
                 throw unknownStatus(column)
             } else if values.count <= 20, !names[column].has(.item),
-                hasCancellations || isNumbered
+                hasCancellations || isNumeric
                     || values.count > 1 && isNamedLikeStatus(column, hasKnownWords: !known.isEmpty)
             {
                 throw unknownStatus(column)
@@ -99,7 +101,7 @@ extension ColumnFinder {
         if !columns.hasStatus && columns.isPaid == nil { findPayment(&columns) }
         // On an invoice, the status "sent" does not mean that it was paid.
         if isInvoiceTable(columns), columns.chosenStatus == nil {
-            columns.areInvoices = true
+            columns.rowsAreInvoices = true
             columns.paidAt =
                 columns.paidAt
                 ?? names.indices.first {
@@ -118,19 +120,21 @@ extension ColumnFinder {
         if profiles[column].isPhrase && profiles[column].isMostlyDistinct && profiles[column].values.count > 5 {
             return false
         }
-        if name.normalised.split(separator: " ").contains(where: ColumnFinder.plainStatuses.contains) { return true }
+        if name.normalised.split(separator: " ").contains(where: ColumnFinder.statusHeaderWords.contains) {
+            return true
+        }
         return hasKnownWords && !isTypeColumn(column) && profiles[column].values.count <= 8
     }
 
-    private static let plainStatuses: Set<Substring> = [
+    private static let statusHeaderWords: Set<Substring> = [
         "statut", "estatus", "stav", "durum", "статус", "状态", "ステータス", "상태",
     ]
 
     private func isPaymentStatus(_ column: Int) -> Bool {
-        let plain = names[column].normalised
+        let header = names[column].normalised
         return names[column].has(.paid)
-            || ["financial", "transaction"].contains(where: plain.contains)
-                && !["type", "kind"].contains(where: plain.contains)
+            || ["financial", "transaction"].contains(where: header.contains)
+                && !["type", "kind"].contains(where: header.contains)
     }
 
     private func addDeliveryStatus(_ column: Int, _ columns: inout Columns) {
@@ -204,7 +208,7 @@ extension ColumnFinder {
         return names[column].has(.paid) && isTypeColumn(column)
             && !words.contains { nonSales.contains(ColumnName.normalised($0)) }
             && !words.contains {
-                StatusWords.isCanceled($0) || [.refund, .returned, .open].contains(StatusWords.meaning($0))
+                StatusWords.isCancelled($0) || [.refund, .returned, .open].contains(StatusWords.meaning($0))
             }
     }
 
@@ -229,9 +233,11 @@ extension ColumnFinder {
             && profiles[column].values.keys.allSatisfy { words.contains(ColumnName.normalised($0)) }
     }
 
-    static func isBogus(_ gateway: String) -> Bool { gateway.lowercased().contains("bogus") }
+    static func isTestGateway(_ gateway: String) -> Bool { gateway.lowercased().contains("bogus") }
 
-    private static let numberedStatuses = ["status", "status id", "statusid", "status code", "状态", "狀態", "ステータス", "상태"]
+    private static let numericStatusHeaders = [
+        "status", "status id", "statusid", "status code", "状态", "狀態", "ステータス", "상태",
+    ]
 
     /// Finds the payment date or the amount paid in a table that has no status column.
     private func findPayment(_ columns: inout Columns) {
@@ -250,8 +256,8 @@ extension ColumnFinder {
                 return false
             }
             // Deposits and payment fees are "paid" too, so the column must usually equal the order amount.
-            let some = table.sample.filter { value($0[column])?.coefficient ?? 0 != 0 }
-            return some.count { isSame($0[column], $0[amount]) } * 2 > some.count
+            let nonzeroRows = table.sample.filter { value($0[column])?.coefficient ?? 0 != 0 }
+            return nonzeroRows.count { isSame($0[column], $0[amount]) } * 2 > nonzeroRows.count
         }
     }
 
@@ -304,17 +310,17 @@ extension ColumnFinder {
 
     /// Finds the column that marks test payments, which many exports mix with real ones.
     func testMarker() -> (column: Int, answer: Bool)? {
-        let modes = names.indices.first { column in
+        let modeColumn = names.indices.first { column in
             ["mode", "environment"].contains(names[column].normalised)
                 && profiles[column].values.keys.contains { ColumnName.normalised($0) == "test" }
         }
-        if let modes { return (modes, true) }
+        if let modeColumn { return (modeColumn, true) }
         // Shopify's test gateway is called "bogus".
-        let gateways = names.indices.first { column in
+        let gatewayColumn = names.indices.first { column in
             names[column].normalised == "payment method"
-                && profiles[column].values.keys.contains(where: ColumnFinder.isBogus)
+                && profiles[column].values.keys.contains(where: ColumnFinder.isTestGateway)
         }
-        if let gateways { return (gateways, true) }
+        if let gatewayColumn { return (gatewayColumn, true) }
         let flags = names.indices.filter { profiles[$0].isYesOrNo }
         if let column = flags.first(where: { names[$0].has(.test) }) { return (column, true) }
         let live = flags.first { ["livemode", "live mode", "is live"].contains(names[$0].normalised) }
@@ -326,7 +332,7 @@ extension ColumnFinder {
     private func hasCancellations(_ column: Int) -> Bool {
         let profile = profiles[column]
         return profile.values.count <= 20 && profile.filled * 2 > profile.rows && !profile.isYesOrNo
-            && profile.values.keys.contains(where: StatusWords.isCanceled)
+            && profile.values.keys.contains(where: StatusWords.isCancelled)
     }
 
     private func unknownStatus(_ column: Int) -> Refusal {

@@ -27,10 +27,10 @@ extension ColumnFinder {
                 "\(table.name): '\(names[time].text)' has dates, such as '\(profiles[time].example)': do the headers in row \(table.headerRow) line up with "
                     + "their columns? If it says when an order was placed: --time \(quoted(time))")
         }
-        let isPlain =
+        let isGenericDate =
             scores[time] == ColumnFinder.genericTimeScore
             && ColumnFinder.genericDateHeaders.contains(names[time].normalised.replacing(" utc", with: ""))
-        guard scores[time] <= ColumnFinder.genericTimeScore, !isPlain else { return }
+        guard scores[time] <= ColumnFinder.genericTimeScore, !isGenericDate else { return }
         let visits = Visits(table, columns)
         for other in names.indices
         where other != time && scores[other] > 0 && profiles[other].filled >= profiles[time].filled {

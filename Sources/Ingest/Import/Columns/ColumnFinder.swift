@@ -113,9 +113,9 @@ struct ColumnFinder {
     func unknownColumns(given columns: Columns) -> [Int] {
         let used = Set(columns.used)
         return names.indices.filter {
-            let plain = Array(names[$0].normalised.utf8)
-            return names[$0].concepts.isEmpty && !plain.isEmpty && profiles[$0].filled > 0 && !used.contains($0)
-                && !Vocabulary.irrelevantNumbers.contains { $0.occurs(in: plain) }
+            let nameBytes = Array(names[$0].normalised.utf8)
+            return names[$0].concepts.isEmpty && !nameBytes.isEmpty && profiles[$0].filled > 0 && !used.contains($0)
+                && !Vocabulary.irrelevantNumbers.contains { $0.occurs(in: nameBytes) }
         }
     }
 
@@ -123,10 +123,10 @@ struct ColumnFinder {
 
     /// Formats a few candidate columns, each with an example value, for a message that asks the user to choose one.
     func suggestions(_ columns: [Int]) -> String {
-        let some = columns.filter { !names[$0].normalised.isEmpty }.prefix(4).map {
+        let examples = columns.filter { !names[$0].normalised.isEmpty }.prefix(4).map {
             "\(quoted($0)), such as \(profiles[$0].example.prefix(24))"
         }
-        return some.isEmpty ? "" : ": perhaps \(some.joined(separator: "; or "))"
+        return examples.isEmpty ? "" : ": perhaps \(examples.joined(separator: "; or "))"
     }
 
     /// Returns true if the table has items or numbers that may be amounts. In that case an order may have been returned
@@ -160,11 +160,11 @@ struct ColumnFinder {
                 "it has one row for each customer and none for each order: '\(names[time].text)' is the sign-up date. Use the orders "
                 + "export of the same shop"
         }
-        let sums = zip(names, profiles).filter {
+        let lifetimeColumns = zip(names, profiles).filter {
             $0.has(.lifetime) || ColumnFinder.orderCountHeaders.contains($0.normalised) && $1.isAmount
         }
         .map { "'\($0.0.text)'" }
-        if sums.isEmpty { return nil }
+        if lifetimeColumns.isEmpty { return nil }
         // If customers have several rows, each row is an order that repeats the customer's lifetime totals.
         if key != nil, let customer = customers().first, names[customer].has(.number),
             !profiles[customer].isMostlyDistinct
@@ -172,7 +172,7 @@ struct ColumnFinder {
             return nil
         }
         return
-            "it has one row for each customer and none for each order: the values in \(sums.joined(separator: " and ")) are lifetime totals "
+            "it has one row for each customer and none for each order: the values in \(lifetimeColumns.joined(separator: " and ")) are lifetime totals "
             + "without dates. Use the orders export of the same shop"
     }
 

@@ -99,8 +99,8 @@ struct ColumnName {
     }
 
     func has(_ concept: Concepts) -> Bool { concepts.contains(concept) }
-    func hasAll(_ some: Concepts) -> Bool { concepts.isSuperset(of: some) }
-    func hasAny(_ some: Concepts) -> Bool { !concepts.isDisjoint(with: some) }
+    func hasAll(_ wanted: Concepts) -> Bool { concepts.isSuperset(of: wanted) }
+    func hasAny(_ wanted: Concepts) -> Bool { !concepts.isDisjoint(with: wanted) }
 
     /// Rewrites tax qualifiers that are part of a compound word, or that follow the word for tax, as `incl tax` or `ex
     /// tax`.
@@ -125,9 +125,9 @@ struct ColumnName {
     /// Removes "before discount" and "after discount", because such a column holds a total and not a discount.
     private static func withoutDiscounts(_ normalised: String) -> String {
         guard normalised.contains("discount") else { return normalised }
-        let one = normalised.replacing("discounts", with: "discount")
-        if one.contains("before discount") { return one.replacing("before discount", with: "subtotal") }
-        return one == "after discount" ? "total" : normalised
+        let singular = normalised.replacing("discounts", with: "discount")
+        if singular.contains("before discount") { return singular.replacing("before discount", with: "subtotal") }
+        return singular == "after discount" ? "total" : normalised
     }
 
     private static func withoutTaxes(_ normalised: String) -> (normalised: String, isNet: Bool) {

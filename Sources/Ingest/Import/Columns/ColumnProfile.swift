@@ -56,7 +56,8 @@ struct ColumnProfile {
         if let amount = WrittenAmount.shape(bytes) {
             amounts += 1
             if amount.isNonzero { nonzero += 1 }
-            if let sign = amount.decimalSign, bytes.dropLast(2).last == sign, !text.hasSuffix("00") || !amount.isNonzero
+            if let sign = amount.decimalSeparator, bytes.dropLast(2).last == sign,
+                !text.hasSuffix("00") || !amount.isNonzero
             {
                 cents += 1
             }

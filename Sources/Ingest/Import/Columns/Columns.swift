@@ -19,9 +19,9 @@ struct Columns {
     /// True if a row without a number is still an order, for example because the number is a payment id.
     var isNumberOptional = false
     /// True if no order in the sample has rows that differ from each other.
-    var hasOneRowEach = false
+    var hasOneRowPerOrder = false
     /// True if each row of an order is a separate payment, even if the rows are equal.
-    var areInstalments = false
+    var rowsAreInstalments = false
     /// The customer columns in order of preference. The first one that identifies a customer is used.
     var customers: [Int] = []
     /// The first-name and last-name columns, if the first customer column is one of them.
@@ -35,7 +35,7 @@ struct Columns {
     var pastTimes: [Int] = []
     var amount: Amount
     /// The total, if the amount column holds what was paid. It is negative on credit notes.
-    var credit: Int?
+    var creditNoteTotal: Int?
     /// The amount refunded so far.
     var refunded: Int?
     /// The order total after refunds.
@@ -62,7 +62,7 @@ struct Columns {
     /// counts.
     var deliveryStatuses: Set<Int> = []
     /// True if the rows are invoices, so that the status "sent" refers to the invoice and not to a shipment.
-    var areInvoices = false
+    var rowsAreInvoices = false
     /// A time or a mark that is present if the order was paid. It is used when no status says so.
     var paidAt: Int?
     /// A yes/no column for whether the order was paid.
@@ -94,22 +94,22 @@ struct Columns {
 
     /// All columns that hold amounts.
     var amounts: [Int] {
-        let own: [Int] =
+        let orderAmounts: [Int] =
             switch amount {
             case .column(let column): [column]
             case .product(let price, _): [price]
             case .parts(let plus, let minus): plus + minus
             }
-        return own + [refunded, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
+        return orderAmounts + [refunded, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
     }
 
     /// The columns that are used to describe an order, in file order.
     var used: [Int] {
-        let some = [
+        let singleColumns = [
             key, id, timeOfDay, zone, refunded, refundList, currency, paidAt, isPaid, isCancelled, cancelledAt,
             quantity,
             fullName?.given, fullName?.family,
         ].compactMap { $0 }
-        return Set(some + customers + times + amounts + statuses).sorted()
+        return Set(singleColumns + customers + times + amounts + statuses).sorted()
     }
 }

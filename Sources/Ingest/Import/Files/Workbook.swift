@@ -129,7 +129,7 @@ final class CellStyles: XMLHandler {
     /// Classifies a format code such as `yyyy-mm-dd`, `#,##0.00 "€"` or `[$¥-804]#,##0.00`.
     static func meaning(_ code: String) -> Meaning {
         var plain = ""
-        var sign = ""
+        var symbol = ""
         var bracket: String?
         var isQuoted = false
         for character in code.prefix(while: { $0 != ";" }) {
@@ -138,14 +138,14 @@ final class CellStyles: XMLHandler {
                     bracket = inside + String(character)
                     continue
                 }
-                if inside.first == "$" { sign += inside.dropFirst().prefix { $0 != "-" } }
+                if inside.first == "$" { symbol += inside.dropFirst().prefix { $0 != "-" } }
                 bracket = nil
             } else if character == "\"" {
                 isQuoted.toggle()
             } else if character.isCurrencySymbol {
-                sign.append(character)
+                symbol.append(character)
             } else if isQuoted {
-                if character.isLetter { sign.append(character) }
+                if character.isLetter { symbol.append(character) }
             } else if character == "[" {
                 bracket = ""
             } else {
@@ -153,7 +153,7 @@ final class CellStyles: XMLHandler {
             }
         }
         if plain != "General", plain.contains(where: { "ymdhsYMDHS".contains($0) }) { return .time }
-        let words = sign.filter { !$0.isWhitespace }
+        let words = symbol.filter { !$0.isWhitespace }
         return words.isEmpty || words.count > 3 ? .number : .money(words)
     }
 }

@@ -46,7 +46,7 @@ package enum CustomerNames {
     /// Normalises an id so that different spellings compare equal: `0170 1234567` and `+491701234567`; `00482211`,
     /// `482,211` and `482211`; `Ann_W` and `ann_w`.
     private static func normalised(_ id: String) -> String {
-        switch NameKind(id) {
+        switch CustomerIDKind(id) {
         case .other where id.allSatisfy { $0.isASCII && $0.isWholeNumber || " .,'-".contains($0) }:
             String(id.filter(\.isWholeNumber).drop { $0 == "0" })
         case .address, .other: id.lowercased()
@@ -58,18 +58,22 @@ package enum CustomerNames {
     // MARK: Ids of a different kind
 
     /// Returns the most common kind of id, or nil if there are no ids.
-    static func mostCommonKind(of ids: Set<String>) -> NameKind? { NameKinds(ids, comparedWith: []).sorted.first }
+    static func mostCommonKind(of ids: Set<String>) -> CustomerIDKind? {
+        CustomerIDsByKind(ids, comparedWith: []).sorted.first
+    }
 
-    private typealias Naming = (kind: String, example: String)
+    private typealias KindExample = (kind: String, example: String)
 
     private static func kindMismatch(
         _ live: Set<String>, _ imported: Set<String>, _ matched: [String: String]
-    ) -> (inFiles: Naming, inLive: Naming)? {
-        let (inFiles, inLive) = (NameKinds(imported, comparedWith: live), NameKinds(live, comparedWith: imported))
+    ) -> (inFiles: KindExample, inLive: KindExample)? {
+        let (inFiles, inLive) = (
+            CustomerIDsByKind(imported, comparedWith: live), CustomerIDsByKind(live, comparedWith: imported)
+        )
         guard let dominant = inFiles.sorted.first else { return nil }
         // Customers whose orders also appear in the live records show which kind of id is used there.
-        let renamed = matched.filter { NameKind($0.key) != NameKind($0.value) }
-        let proven = Dictionary(grouping: renamed, by: { NameKind($0.value) }).filter {
+        let renamed = matched.filter { CustomerIDKind($0.key) != CustomerIDKind($0.value) }
+        let proven = Dictionary(grouping: renamed, by: { CustomerIDKind($0.value) }).filter {
             $0.value.count * 100 >= matched.count
         }
         for kind in inLive.sorted where (inLive.isCommon(kind) || proven[kind] != nil) && !inFiles.has(kind) {
@@ -77,16 +81,16 @@ package enum CustomerNames {
             // absence of such guests from the files is not evidence of a mismatch.
             if inLive.isCommon(dominant) && (kind == .address || kind == .telephone) { continue }
             guard let same = proven[kind]?.min(by: { $0.key < $1.key }) else {
-                return (inFiles.naming(dominant), inLive.naming(kind))
+                return (inFiles.kindExample(dominant), inLive.kindExample(kind))
             }
-            return ((NameKind(same.key).rawValue, same.key), (kind.rawValue, same.value))
+            return ((CustomerIDKind(same.key).rawValue, same.key), (kind.rawValue, same.value))
         }
         return nil
     }
 }
 
 /// The kind of a customer id, judged by its format.
-enum NameKind: String {
+enum CustomerIDKind: String {
     case address = "e-mail address"
     case telephone = "telephone number"
     case number
@@ -101,7 +105,7 @@ enum NameKind: String {
             let isLong = digits.count >= 10 || digits.count >= 7 && "+0(".contains(id.first ?? " ")
             self = isFormatted && isLong && digits.count <= 15 ? .telephone : .other
         } else {
-            self = NameKind.looksLikePhoneNumber(digits) ? .telephone : .number
+            self = CustomerIDKind.looksLikePhoneNumber(digits) ? .telephone : .number
         }
     }
 
@@ -115,37 +119,39 @@ enum NameKind: String {
 }
 
 /// The customer ids of either the files or the live records, grouped by kind.
-private struct NameKinds {
-    private var names: [NameKind: [String]]
+private struct CustomerIDsByKind {
+    private var idsByKind: [CustomerIDKind: [String]]
     private let count: Int
 
     init(_ ids: Set<String>, comparedWith others: Set<String>) {
-        names = Dictionary(grouping: ids, by: NameKind.init)
+        idsByKind = Dictionary(grouping: ids, by: CustomerIDKind.init)
         count = ids.count
         // An id such as 2125551234 could be a customer number. Treat it as a telephone number if the other side's
         // numbers are all much shorter.
-        let (own, other) = (NameKinds.lengths(ids), NameKinds.lengths(others))
+        let (own, other) = (CustomerIDsByKind.lengths(ids), CustomerIDsByKind.lengths(others))
         if let own, let other, own.lowerBound >= 9, own.upperBound <= 12, other.upperBound + 2 <= own.lowerBound {
-            names[.telephone, default: []] += names.removeValue(forKey: .number) ?? []
+            idsByKind[.telephone, default: []] += idsByKind.removeValue(forKey: .number) ?? []
         }
     }
 
     /// Returns the range of lengths of the numeric ids, ignoring 5% at each end, or nil if there are too few ids.
     private static func lengths(_ ids: Set<String>) -> ClosedRange<Int>? {
-        let all = ids.filter { NameKind($0) == .number }.map(\.utf8.count).sorted()
+        let all = ids.filter { CustomerIDKind($0) == .number }.map(\.utf8.count).sorted()
         return all.count < 10 ? nil : all[all.count / 20]...all[all.count - 1 - all.count / 20]
     }
 
     /// The kinds, most frequent first.
-    var sorted: [NameKind] {
-        names.keys.sorted { (names[$1]?.count ?? 0, $0.rawValue) < (names[$0]?.count ?? 0, $1.rawValue) }
+    var sorted: [CustomerIDKind] {
+        idsByKind.keys.sorted { (idsByKind[$1]?.count ?? 0, $0.rawValue) < (idsByKind[$0]?.count ?? 0, $1.rawValue) }
     }
 
     /// Returns whether at least 10% of the ids are of this kind.
-    func isCommon(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 10 >= count }
+    func isCommon(_ kind: CustomerIDKind) -> Bool { (idsByKind[kind]?.count ?? 0) * 10 >= count }
 
     /// Returns whether at least 1% of the ids are of this kind.
-    func has(_ kind: NameKind) -> Bool { (names[kind]?.count ?? 0) * 100 >= max(count, 1) }
+    func has(_ kind: CustomerIDKind) -> Bool { (idsByKind[kind]?.count ?? 0) * 100 >= max(count, 1) }
 
-    func naming(_ kind: NameKind) -> (kind: String, example: String) { (kind.rawValue, names[kind]?.min() ?? "") }
+    func kindExample(_ kind: CustomerIDKind) -> (kind: String, example: String) {
+        (kind.rawValue, idsByKind[kind]?.min() ?? "")
+    }
 }

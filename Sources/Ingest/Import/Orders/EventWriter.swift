@@ -45,7 +45,7 @@ extension Importer {
                     try emit(settlement.orders[Int(refund.order)].ledgerIndex, refund.time)
                 } else {
                     let order = cancellations.removeFirst()
-                    append(order, isGone: true, to: json)
+                    append(order, isCancelled: true, to: json)
                     try emit(order.ledgerIndex, order.time)
                 }
             }
@@ -87,14 +87,14 @@ extension Importer {
         buffer.append(UInt8(ascii: "}"))
     }
 
-    func append(_ settled: SettledOrder, isGone: Bool = false, to buffer: ByteBuffer) {
+    func append(_ settled: SettledOrder, isCancelled: Bool = false, to buffer: ByteBuffer) {
         let order = ledger.orders[Int(settled.ledgerIndex)]
         let parsed = tables[Int(order.table)]
         let currency = order.currency < 0 ? nil : ledger.currencies[Int(order.currency)]
         // The event is the order's state at export time. It supersedes every record about the order up to that time.
         let updatedAt = settled.updatedAt
         append("order", "\(order.id)@\(updatedAt)", of: order, settled.time, settled.amount, to: buffer)
-        if !isGone && (parsed.reportsRefunds || settled.returned > 0) {
+        if !isCancelled && (parsed.reportsRefunds || settled.returned > 0) {
             buffer.append(contentsOf: ",\"returned\":")
             buffer.appendMoney(settled.returned, exponent: currency?.exponent ?? 2)
         }
@@ -103,7 +103,7 @@ extension Importer {
             buffer.appendJSON(currency.code)
         }
         buffer.append(contentsOf: ",\"status\":\"")
-        buffer.append(text: isGone ? "gone" : "counts")
+        buffer.append(text: isCancelled ? "gone" : "counts")
         buffer.append(contentsOf: "\",\"updated_at\":")
         buffer.appendTimestamp(updatedAt)
         buffer.append(UInt8(ascii: "}"))

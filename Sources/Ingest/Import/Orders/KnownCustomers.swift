@@ -50,7 +50,7 @@ struct KnownCustomers {
     func unmatched(among names: some Sequence<String>) -> [String] {
         let ids = Set(numbers.values)
         let commonKind = CustomerNames.mostCommonKind(of: ids)
-        return names.filter { !ids.contains($0) && (commonKind == .other || NameKind($0) != commonKind) }
+        return names.filter { !ids.contains($0) && (commonKind == .other || CustomerIDKind($0) != commonKind) }
     }
 
     private static func number(in table: Table) -> Int? {

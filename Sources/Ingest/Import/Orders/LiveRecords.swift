@@ -23,7 +23,7 @@ package final class LiveRecords {
     private var orderIndexes: [String: Int32] = [:]
     private var owners: [Int32: Owner] = [:]
     /// Maps a customer's id in the files to their id in the live records. Both are indexes into the ledger's customers.
-    private var liveNames: [Int32: Int32] = [:]
+    private var liveIDs: [Int32: Int32] = [:]
     /// A sample of live customer ids, large enough to show which kinds are in use.
     private var names: Set<String> = []
     /// The number of live orders within the files' time span that are in the files, and the number that are not.
@@ -39,7 +39,7 @@ package final class LiveRecords {
     /// The imported orders whose id is used by a different live order, each with that live order's customer.
     private var idCollisions: [Int32: Int32] = [:]
 
-    private static let maxNames = 100_000
+    private static let maxSampledIDs = 100_000
 
     package init(_ importer: Importer) {
         (self.importer, ledger) = (importer, importer.ledger)
@@ -61,10 +61,10 @@ package final class LiveRecords {
     /// customers.
     @discardableResult
     package func add(customer: String, order: (id: String, time: Int64)?, isImported: Bool) -> Bool {
-        if !isImported { recordName(customer) }
+        if !isImported { recordCustomerID(customer) }
         guard let order else { return false }
         let isInSpan = !isImported && span.contains(order.time)
-        let candidate = orderIndexes[order.id] ?? orderIndexes[LiveRecords.withoutDay(order)]
+        let candidate = orderIndexes[order.id] ?? orderIndexes[LiveRecords.withoutDateSuffix(order)]
         guard let index = candidate, index >= 0, isSame(order, as: ledger.orders[Int(index)]) else {
             // Two systems may date one order a few days apart, but not months apart. This is a different order with the
             // same id.
@@ -99,17 +99,17 @@ package final class LiveRecords {
 
     /// Removes the date suffix that an earlier import added to a reused order number. Returns an empty string if there
     /// is none.
-    private static func withoutDay(_ order: (id: String, time: Int64)) -> String {
+    private static func withoutDateSuffix(_ order: (id: String, time: Int64)) -> String {
         let day = "/\(CivilTime.text(order.time).prefix(10))"
         return order.id.hasSuffix(day) ? String(order.id.dropLast(day.count)) : ""
     }
 
-    private func recordName(_ name: String) {
-        if names.count < LiveRecords.maxNames { names.insert(name) }
-        if let person = ledger.customer(alsoNamed: name), liveNames[person] == nil {
-            liveNames[person] = ledger.customer(name)
+    private func recordCustomerID(_ name: String) {
+        if names.count < LiveRecords.maxSampledIDs { names.insert(name) }
+        if let person = ledger.customer(withAlias: name), liveIDs[person] == nil {
+            liveIDs[person] = ledger.customer(name)
         }
-        if let person = ledger.index(ofCustomer: name) { liveNames[person] = person }
+        if let person = ledger.index(ofCustomer: name) { liveIDs[person] = person }
     }
 
     /// Returns whether a live order is the same as an imported order with that id. Short numbers may be reused every
@@ -166,25 +166,25 @@ package final class LiveRecords {
     /// Returns the live id of each imported customer who appears in the live records. Keys and values are indexes into
     /// the ledger's customers.
     private func matchedCustomers() -> [Int32: Int32] {
-        var names = liveNames
+        var names = liveIDs
         if isTruncated {
             // The records with the customer's number may have been deleted, leaving only those in which they were a
             // guest.
-            names = names.filter { $0 == $1 || !hasLive(NameKind(ledger.customers[Int($0)])) }
+            names = names.filter { $0 == $1 || !hasLive(CustomerIDKind(ledger.customers[Int($0)])) }
         }
         // A customer whose orders appear under another live id gets that id. If there are several, the latest order
         // decides.
         for order in importer.settlement.orders {
             let fileCustomer = ledger.orders[Int(order.ledgerIndex)].customer
-            guard liveNames[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
+            guard liveIDs[fileCustomer] == nil, let owner = owners[order.ledgerIndex], owner.isLive else { continue }
             names[fileCustomer] = owner.customer
         }
         return names
     }
 
-    private lazy var liveKinds = Set(names.map(NameKind.init))
+    private lazy var liveKinds = Set(names.map(CustomerIDKind.init))
 
-    private func hasLive(_ kind: NameKind) -> Bool { liveKinds.contains(kind) }
+    private func hasLive(_ kind: CustomerIDKind) -> Bool { liveKinds.contains(kind) }
 
     private func mismatch(_ names: [Int32: Int32]) -> String? {
         let persons = Set(importer.settlement.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })

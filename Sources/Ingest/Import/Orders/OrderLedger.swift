@@ -147,9 +147,9 @@ final class OrderLedger {
 
     /// Resolves aliases, for the case that some tables identify customers only by address and others show whose address
     /// it is. `appliesToTable` selects the tables whose customers are resolved.
-    func joinCustomers(_ appliesToTable: [Bool]) {
+    func resolveAliases(_ appliesToTable: [Bool]) {
         for index in orders.indices where orders[index].customer >= 0 && appliesToTable[Int(orders[index].table)] {
-            if let known = customer(alsoNamed: customers[Int(orders[index].customer)]) {
+            if let known = customer(withAlias: customers[Int(orders[index].customer)]) {
                 orders[index].customer = known
             }
         }
@@ -162,7 +162,7 @@ final class OrderLedger {
         aliases[name] = aliases[name] == nil ? customer : -1
     }
 
-    func customer(alsoNamed name: String) -> Int32? { aliases[name].flatMap { $0 < 0 ? nil : $0 } }
+    func customer(withAlias name: String) -> Int32? { aliases[name].flatMap { $0 < 0 ? nil : $0 } }
 
     /// Adds a shop's prefixes to all order and customer ids. Call this after all tables have been read.
     func add(_ prefixes: ShopPrefixes) {

@@ -64,7 +64,7 @@ extension OrderReader {
             guard var status = resolved else { continue }
             // An open item may only be waiting for shipment.
             if status == .open && columns.itemStatuses.contains(column) { continue }
-            if status == .sale && columns.areInvoices && StatusWords.isSent(text) { status = .open }
+            if status == .sale && columns.rowsAreInvoices && StatusWords.isSent(text) { status = .open }
             if status == .partlyReturned { isPartlyReturned = true }
             if status == .refund && columns.paymentStatuses.contains(column) { status = .returned }
             if (status == .sale || status == .partlyReturned) && columns.paymentStatuses.contains(column) {
@@ -115,17 +115,18 @@ extension OrderReader {
     /// Interprets a column that does not decide whether an order counts, but can show that it was cancelled or
     /// returned.
     private func terminalStatus(_ text: String, _ found: OrderStatus?, _ column: Int) -> OrderStatus? {
-        let plain = ColumnName.normalised(text)
+        let normalisedText = ColumnName.normalised(text)
         // If the table has no other status column, an order that is still in progress counts as a sale.
         let ongoing: OrderStatus? = columns.hasStatus ? nil : .sale
-        if saleStatuses.contains(plain) { return ongoing }
-        if nonSaleStatuses.contains(plain) { return .gone }
+        if saleStatuses.contains(normalisedText) { return ongoing }
+        if nonSaleStatuses.contains(normalisedText) { return .gone }
         if found == .returned { return found }
         guard table.columns[column].refersToDelivery else {
             return found == .gone || StatusWords.isUnpaid(text) ? found : ongoing
         }
         // `Label cancelled` and `Delivery failed` refer to the parcel, not to the order.
-        return StatusWords.isCanceled(text) && !plain.replacing("order ", with: "").contains(" ") ? .gone : ongoing
+        return StatusWords.isCancelled(text) && !normalisedText.replacing("order ", with: "").contains(" ")
+            ? .gone : ongoing
     }
 
     func itemCount(_ row: Row) -> Int32? { columns.quantity.flatMap { itemCount(row, $0) } }
@@ -143,18 +144,23 @@ extension OrderReader {
         switch columns.amount {
         case .column(let column):
             // A credit note has no paid amount, so use its negative total.
-            if let credit = columns.credit, row.hasMinus(credit) {
-                return try moneyParser.units(row, credit, decimalSigns[credit] ?? decimalSigns[column], &currency)
+            if let credit = columns.creditNoteTotal, row.hasMinus(credit) {
+                return try moneyParser.units(
+                    row, credit, decimalSeparators[credit] ?? decimalSeparators[column], &currency)
             }
-            return try moneyParser.units(row, column, decimalSigns[column], &currency)
+            return try moneyParser.units(row, column, decimalSeparators[column], &currency)
         case .product(let price, let quantity):
-            return try moneyParser.product(row, price, decimalSigns[price], quantity, &currency)
+            return try moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)
         case .parts(let plus, let minus):
-            guard var sum = try moneyParser.units(row, plus[0], decimalSigns[plus[0]], &currency) else { return nil }
-            for column in plus.dropFirst() {
-                sum += try moneyParser.units(row, column, decimalSigns[column], &currency) ?? 0
+            guard var sum = try moneyParser.units(row, plus[0], decimalSeparators[plus[0]], &currency) else {
+                return nil
             }
-            for column in minus { sum -= abs(try moneyParser.units(row, column, decimalSigns[column], &currency) ?? 0) }
+            for column in plus.dropFirst() {
+                sum += try moneyParser.units(row, column, decimalSeparators[column], &currency) ?? 0
+            }
+            for column in minus {
+                sum -= abs(try moneyParser.units(row, column, decimalSeparators[column], &currency) ?? 0)
+            }
             return sum
         }
     }
@@ -166,7 +172,7 @@ extension OrderReader {
     ) throws(Refusal) -> Int64 {
         var rest = abs(amount)
         for discount in columns.discounts where !row[discount.column].isEmpty {
-            let sign = decimalSigns[discount.column]
+            let sign = decimalSeparators[discount.column]
             switch discount.form {
             case .share(let whole):
                 rest = Discount.remainder(of: rest, less: row.text(discount.column), of: whole, sign) ?? rest
@@ -185,7 +191,8 @@ extension OrderReader {
         for part in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }) {
             if part.hasPrefix("amount:") {
                 last = abs(
-                    moneyParser.units(String(part.dropFirst("amount:".count)), decimalSigns[column], &currency) ?? 0)
+                    moneyParser.units(String(part.dropFirst("amount:".count)), decimalSeparators[column], &currency)
+                        ?? 0)
                 sum += last
             } else if part.hasPrefix("date:") {
                 guard let time = try timeParser.parse(String(part.dropFirst("date:".count)), row, column) else {

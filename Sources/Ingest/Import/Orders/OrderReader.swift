@@ -2,7 +2,7 @@
 import Model
 
 /// The reason why a row produces no event. The raw value appears in the report.
-package enum LeftOut: String, CaseIterable, Sendable {
+package enum ExclusionReason: String, CaseIterable, Sendable {
     case open = "not paid yet"
     case gone = "canceled, failed or lost"
     case returnStatus = "refunded, and no other row has the sale"
@@ -21,15 +21,15 @@ final class OrderReader {
     private let tableIndex: Int32
     let columns: Columns
     let ledger: OrderLedger
-    let decimalSigns: [Int: UInt8]
+    let decimalSeparators: [Int: UInt8]
     let timeParser: TimeParser
     let moneyParser: MoneyParser
     private let keepsLines: Bool
-    private(set) var leftOut: [(reason: LeftOut, row: Int)] = []
+    private(set) var leftOut: [(reason: ExclusionReason, row: Int)] = []
     private(set) var rowCount = 0
-    /// The count and sum of the amounts since the last subtotal. `sumOfAll` covers the whole table so far.
+    /// The count and sum of the amounts since the last subtotal. `runningTotal` covers the whole table so far.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
-    private var sumOfAll: Int64 = 0
+    private var runningTotal: Int64 = 0
     /// The index of the previous row's order.
     private var lastOrder: Int?
     private var lastKey = ""
@@ -64,14 +64,15 @@ final class OrderReader {
     let knownCustomers: KnownCustomers
 
     init(
-        _ table: Table, tableIndex: Int, _ columns: Columns, _ ledger: OrderLedger, _ proof: TableProof,
+        _ table: Table, tableIndex: Int, _ columns: Columns, _ ledger: OrderLedger, _ evidence: TableEvidence,
         _ timeParser: TimeParser,
-        _ moneyParser: MoneyParser, decimalSigns: [Int: UInt8], _ choices: ImportChoices, knownCustomers: KnownCustomers
+        _ moneyParser: MoneyParser, decimalSeparators: [Int: UInt8], _ choices: ImportChoices,
+        knownCustomers: KnownCustomers
     ) {
         self.knownCustomers = knownCustomers
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
-        (self.decimalSigns, self.timeParser, self.moneyParser) = (decimalSigns, timeParser, moneyParser)
-        keepsLines = proof.hasReturns && columns.original == nil && columns.product != nil && columns.quantity != nil
+        (self.decimalSeparators, self.timeParser, self.moneyParser) = (decimalSeparators, timeParser, moneyParser)
+        keepsLines = evidence.hasReturns && columns.original == nil && columns.product != nil && columns.quantity != nil
         // If the shop also uses "complete", then "closed" means that an order was not completed.
         let words = columns.statuses.flatMap { table.profiles[$0].values.keys }
         closedStatus = words.contains { ColumnName.normalised($0).contains("complete") } ? .gone : .sale
@@ -132,13 +133,13 @@ final class OrderReader {
             return skip(row, status == .open ? .open : .gone)
         }
         if !isReturn && amount != nil && ledger.orders[index].isReturn { beginSale(index, row) }
-        let isLeftOut = !isReturn && isLineLeftOut(status, index)
+        let isExcluded = !isReturn && isLineExcluded(status, index)
         merge(row, into: index, customer, parsedTime, status, currency)
         // Report an unreadable amount. If the order has other rows, it still counts, but with too small a total.
         if amount == nil, let column = columns.amounts.first, !row[column].isEmpty, !row.isMergedCopy(column) {
             skip(row, .noAmount)
         }
-        if let amount, !isLeftOut {
+        if let amount, !isExcluded {
             if isReturn {
                 addReturn(row, index, time, amount, hasRefundStatus: status == .refund)
             } else {
@@ -146,7 +147,7 @@ final class OrderReader {
             }
         }
         if let column = columns.shipping, !isReturn,
-            let units = try moneyParser.units(row, column, decimalSigns[column], &currency)
+            let units = try moneyParser.units(row, column, decimalSeparators[column], &currency)
         {
             ledger.orders[index].shipping.add(abs(units))
         }
@@ -163,7 +164,7 @@ final class OrderReader {
             ledger.orders[index].status = .returned
         }
         if let column = columns.refunded,
-            let units = try? moneyParser.units(row, column, decimalSigns[column], &currency)
+            let units = try? moneyParser.units(row, column, decimalSeparators[column], &currency)
         {
             ledger.orders[index].returned.add(abs(units))
             if units != 0, let reported = columns.refundedAt, let time = try timeParser.parse(row, reported, nil) {
@@ -172,7 +173,7 @@ final class OrderReader {
         } else if let column = columns.refundList, !row[column].isEmpty {
             try readRefundList(row, column, index, &currency)
         } else if let column = columns.remaining,
-            let units = try moneyParser.units(row, column, decimalSigns[column], &currency)
+            let units = try moneyParser.units(row, column, decimalSeparators[column], &currency)
         {
             ledger.orders[index].remaining.add(units)
         }
@@ -207,13 +208,13 @@ final class OrderReader {
         // A row with an order number is an order, whatever its customer is called.
         if let key = columns.key, !row[key].isEmpty { return false }
         if columns.customers.contains(where: { Vocabulary.isTotal(row.text($0)) }) { return true }
-        let isSum = rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == sumOfAll)
+        let isSum = rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == runningTotal)
         if isSum, columns.customers.contains(where: { Vocabulary.mentionsTotal(row.text($0)) }) {
             rowsAbove = (0, 0)
             return true
         }
         rowsAbove = (rowsAbove.count + 1, rowsAbove.sum &+ amount)
-        sumOfAll &+= amount
+        runningTotal &+= amount
         return false
     }
 
@@ -378,7 +379,7 @@ final class OrderReader {
         if let paid = columns.paidAt, !row[paid].isEmpty { ledger.orders[index].isPaid = true }
         if let test = columns.test {
             let text = row.text(test.column)
-            let isTest = ColumnName.normalised(text) == "test" || ColumnFinder.isBogus(text)
+            let isTest = ColumnName.normalised(text) == "test" || ColumnFinder.isTestGateway(text)
             if isTest || ColumnProfile.yesOrNo(text) == test.answer { ledger.orders[index].isTest = true }
         }
         if let cancelled = columns.isCancelled, ColumnProfile.yesOrNo(row.text(cancelled)) == true {
@@ -397,7 +398,7 @@ final class OrderReader {
 
     /// Returns whether this line is excluded from an order that counts. Some shops cancel single items, and the order
     /// then consists of the remaining ones.
-    private func isLineLeftOut(_ status: OrderStatus?, _ index: Int) -> Bool {
+    private func isLineExcluded(_ status: OrderStatus?, _ index: Int) -> Bool {
         let orderStatus = ledger.orders[index].status
         if status == .sale, orderStatus == .gone || orderStatus == .open || orderStatus == .returned {
             (ledger.orders[index].status, ledger.orders[index].amount) = (.sale, RowSum())
@@ -410,7 +411,7 @@ final class OrderReader {
         if ledger.orders[index].amount.rows > 1, let price = columns.price, let quantity = columns.quantity {
             var currency = ledger.orders[index].currency
             continuationRows += 1
-            if (try? moneyParser.product(row, price, decimalSigns[price], quantity, &currency)) == amount {
+            if (try? moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)) == amount {
                 lineTotalRows += 1
             }
         }
@@ -443,5 +444,5 @@ final class OrderReader {
                 row: Int32(row.number)))
     }
 
-    private func skip(_ row: Row, _ reason: LeftOut) { leftOut.append((reason, row.number)) }
+    private func skip(_ row: Row, _ reason: ExclusionReason) { leftOut.append((reason, row.number)) }
 }

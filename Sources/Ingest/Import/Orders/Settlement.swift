@@ -33,7 +33,7 @@ struct Settlement {
     /// Indexes into `returns`, keyed by the refunded order and the source of the refund.
     private var returnIndexes: [Int64: Int] = [:]
     /// For each table, the rows that produce no event, and the reasons.
-    private(set) var leftOut: [[(reason: LeftOut, row: Int)]]
+    private(set) var leftOut: [[(reason: ExclusionReason, row: Int)]]
     private let ledger: OrderLedger
     private let now: Int64
     /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
@@ -51,7 +51,7 @@ struct Settlement {
             case .success(let order): orders.append(order)
             case .failure(let exclusion):
                 leftOut[Int(order.table)].append((exclusion.reason, Int(order.row)))
-                if exclusion.reason == .gone, let order = canceled(order, index, tables[Int(order.table)]) {
+                if exclusion.reason == .gone, let order = cancellation(order, index, tables[Int(order.table)]) {
                     cancellations.append(order)
                 }
             }
@@ -83,7 +83,7 @@ struct Settlement {
         }
     }
 
-    private struct Exclusion: Error { var reason: LeftOut }
+    private struct Exclusion: Error { var reason: ExclusionReason }
 
     /// Returns, for each table, whether an order's rows have their own amounts and must be added up. A table that
     /// repeats the order total instead has the same amount on all of an order's rows.
@@ -95,7 +95,7 @@ struct Settlement {
         }
         return tables.indices.map { table in
             // If each order is normally one row with a quantity, the few repeated rows are accidental copies.
-            if tables[table].columns.hasOneRowEach, varying[table] == 0, uniform[table] > 0,
+            if tables[table].columns.hasOneRowPerOrder, varying[table] == 0, uniform[table] > 0,
                 uniform[table] * 20 < tables[table].rows,
                 let quantity = tables[table].columns.quantity, tables[table].table.profiles[quantity].values.count > 1
             {
@@ -104,7 +104,7 @@ struct Settlement {
             guard case .column(let column) = tables[table].columns.amount, tables[table].columns.key != nil else {
                 return true
             }
-            if tables[table].columns.areInstalments { return true }
+            if tables[table].columns.rowsAreInstalments { return true }
             let (lineTotals, continuations) = (tables[table].lineTotalRows, tables[table].continuationRows)
             if continuations > 0 && lineTotals * 10 > continuations * 9 { return true }
             if varying[table] > 0 || uniform[table] >= 5 { return varying[table] * 10 > uniform[table] }
@@ -192,7 +192,7 @@ struct Settlement {
     }
 
     /// Returns the cancellation of an order, or nil if its customer or its time is unknown.
-    private func canceled(_ order: Order, _ index: Int, _ parsed: ParsedTable) -> SettledOrder? {
+    private func cancellation(_ order: Order, _ index: Int, _ parsed: ParsedTable) -> SettledOrder? {
         guard order.customer >= 0, let time = order.time, time > Limits.earliestTime, time <= now else { return nil }
         let amount = order.currency < 0 ? 0 : min(max(0, order.amount.first), Limits.amountMinorUnits)
         return SettledOrder(
@@ -240,15 +240,17 @@ struct Settlement {
             }
         }
         // If some return rows carry the number of their original sale, assume that the others do too.
-        let areNamed = ledger.returns.contains { !$0.original.isEmpty && !$0.isOriginalCertain && isSold($0.original) }
+        let haveOriginalNumbers = ledger.returns.contains {
+            !$0.original.isEmpty && !$0.isOriginalCertain && isSold($0.original)
+        }
         for index in sorted {
             var refund = ledger.returns[index]
-            if areNamed && !refund.original.isEmpty { refund.isOriginalCertain = true }
+            if haveOriginalNumbers && !refund.original.isEmpty { refund.isOriginalCertain = true }
             let order = ledger.orders[Int(refund.order)]
-            let reason: LeftOut
+            let reason: ExclusionReason
             if refund.isOrderStatus {
                 // The order may have counted as a sale in an earlier export.
-                if let order = canceled(order, Int(refund.order), tables[Int(order.table)]) {
+                if let order = cancellation(order, Int(refund.order), tables[Int(order.table)]) {
                     cancellations.append(order)
                 }
                 reason = .returnStatus

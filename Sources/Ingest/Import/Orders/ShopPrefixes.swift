@@ -27,5 +27,5 @@ package struct ShopPrefixes: Sendable, Equatable {
 
     func order(_ id: String) -> String { orderPrefix + id }
 
-    func customer(_ id: String) -> String { (NameKind(id) == .address ? emailPrefix : numberPrefix) + id }
+    func customer(_ id: String) -> String { (CustomerIDKind(id) == .address ? emailPrefix : numberPrefix) + id }
 }

@@ -15,10 +15,11 @@ struct Discount: Equatable {
     var form: Form
 
     /// Returns the amount after the discount, in minor units, or nil if the text is not a valid share.
-    static func remainder(of amount: Int64, less text: String, of whole: Int64, _ decimalSign: UInt8?) -> Int64? {
+    static func remainder(of amount: Int64, less text: String, of whole: Int64, _ decimalSeparator: UInt8?) -> Int64? {
         // The share is computed with four decimal places.
         let precision: Int64 = 10_000
-        guard let share = try? number(text, decimalSign)?.minorUnits(exponent: 4), share.magnitude <= whole * precision
+        guard let share = try? number(text, decimalSeparator)?.minorUnits(exponent: 4),
+            share.magnitude <= whole * precision
         else {
             return nil
         }
@@ -26,10 +27,10 @@ struct Discount: Equatable {
         return try? Decimal(coefficient: amount, scale: 0).converted(rate: factor, exponent: 0)
     }
 
-    fileprivate static func number(_ text: String, _ decimalSign: UInt8?) -> Decimal? {
+    fileprivate static func number(_ text: String, _ decimalSeparator: UInt8?) -> Decimal? {
         var plain = text.replacing("%", with: "")
         return plain.withUTF8 {
-            try? AmountText(UnsafeRawBufferPointer($0), decimalSeparator: decimalSign ?? 0x2E).number
+            try? AmountText(UnsafeRawBufferPointer($0), decimalSeparator: decimalSeparator ?? 0x2E).number
         }
     }
 }

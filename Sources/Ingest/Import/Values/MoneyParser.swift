@@ -80,16 +80,18 @@ final class MoneyParser {
         codes.first(where: preferred.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
     }
 
-    private func number(_ row: Row, _ column: Int, _ decimalSign: UInt8?, _ currency: inout Int16) -> Decimal? {
+    private func number(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Decimal? {
         let bytes = row[column]
         if bytes.isEmpty || row.isMergedCopy(column) { return nil }
-        guard var number = number(bytes, row.isNumber(column) ? 0x2E : decimalSign, &currency) else { return nil }
+        guard var number = number(bytes, row.isNumber(column) ? 0x2E : decimalSeparator, &currency) else { return nil }
         number.scale -= impliedZeros[column] ?? 0
         return number
     }
 
-    private func number(_ bytes: UnsafeRawBufferPointer, _ decimalSign: UInt8?, _ currency: inout Int16) -> Decimal? {
-        guard let amount = try? AmountText(bytes, decimalSeparator: decimalSign ?? 0x2E) else { return nil }
+    private func number(_ bytes: UnsafeRawBufferPointer, _ decimalSeparator: UInt8?, _ currency: inout Int16)
+        -> Decimal?
+    {
+        guard let amount = try? AmountText(bytes, decimalSeparator: decimalSeparator ?? 0x2E) else { return nil }
         if !amount.currencies.isEmpty && currency < 0 {
             if let known = currencyBySymbol[amount.currencies] {
                 currency = known
@@ -108,16 +110,17 @@ final class MoneyParser {
         return units.flatMap { $0.magnitude <= Limits.amountMinorUnits ? $0 : nil }
     }
 
-    func units(_ row: Row, _ column: Int, _ decimalSign: UInt8?, _ currency: inout Int16) throws(Refusal) -> Int64? {
-        guard let number = number(row, column, decimalSign, &currency) else { return nil }
+    func units(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) throws(Refusal) -> Int64?
+    {
+        guard let number = number(row, column, decimalSeparator, &currency) else { return nil }
         if currency < 0 { currency = fallback }
         return rounded(number, currency, column)
     }
 
-    func units(_ text: String, _ decimalSign: UInt8?, _ currency: inout Int16) -> Int64? {
+    func units(_ text: String, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Int64? {
         var copy = text
         var found = currency
-        let number: Decimal? = copy.withUTF8 { self.number(UnsafeRawBufferPointer($0), decimalSign, &found) }
+        let number: Decimal? = copy.withUTF8 { self.number(UnsafeRawBufferPointer($0), decimalSeparator, &found) }
         currency = found
         if currency < 0 { currency = fallback }
         return number.flatMap { rounded($0, currency, nil) }
@@ -125,11 +128,11 @@ final class MoneyParser {
 
     /// Returns price times quantity in minor units. Each line is rounded separately, half to even.
     func product(
-        _ row: Row, _ price: Int, _ decimalSign: UInt8?, _ quantity: Int, _ currency: inout Int16
+        _ row: Row, _ price: Int, _ decimalSeparator: UInt8?, _ quantity: Int, _ currency: inout Int16
     ) throws(Refusal) -> Int64? {
-        guard let unitPrice = number(row, price, decimalSign, &currency) else { return nil }
+        guard let unitPrice = number(row, price, decimalSeparator, &currency) else { return nil }
         if currency < 0 { currency = fallback }
-        guard let itemCount = try? AmountText(row[quantity], decimalSeparator: decimalSign ?? 0x2E).number else {
+        guard let itemCount = try? AmountText(row[quantity], decimalSeparator: decimalSeparator ?? 0x2E).number else {
             return nil
         }
         return unitPrice.multiplied(by: itemCount).flatMap { rounded($0, currency, price) }

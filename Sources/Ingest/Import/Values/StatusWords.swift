@@ -86,9 +86,9 @@ package enum StatusWords {
         let bytes = Array(plain.utf8)
         let hasReturnWord = StatusWords.returnWords.contains { $0.occurs(in: bytes) }
         if hasReturnWord, reversedRefundWords.contains(where: { $0.occurs(in: bytes) }) { return .refundReversed }
-        if hasReturnWord, partly.contains(where: { $0.occurs(in: bytes) }) { return .partlyReturned }
+        if hasReturnWord, partialWords.contains(where: { $0.occurs(in: bytes) }) { return .partlyReturned }
         // The order still counts if its refund was refused or the shop won the chargeback.
-        if hasReturnWord, refused.contains(where: { $0.occurs(in: bytes) }) { return .sale }
+        if hasReturnWord, refusalWords.contains(where: { $0.occurs(in: bytes) }) { return .sale }
         let meaning = meaning(plain: plain)
         // An order that is waiting for shipment has been paid, unless the status also mentions payment.
         let awaitsShipment =
@@ -159,8 +159,8 @@ package enum StatusWords {
         """)
     private static let reversedRefundWords = stems(
         "dispute reversal, dispute reversed, chargeback reversal, chargeback reversed, refund failure")
-    private static let partly = stems("partial, partly, teilweise")
-    private static let refused = stems(
+    private static let partialWords = stems("partial, partly, teilweise")
+    private static let refusalWords = stems(
         "declin, reject, denied, refund failed, return failed, abgelehnt, refus, rechaz, rifiut, =won, gewonnen")
     private static let paymentWords = stems(
         "pay, paid, zahl, paiement, pago, pagam, betal, betaal, 付款, 支付, 入金, 결제, оплат")
@@ -206,12 +206,12 @@ package enum StatusWords {
         """)
 
     /// Returns whether the text contains a word that means "cancelled" in any column.
-    static func isCanceled(_ text: String) -> Bool {
+    static func isCancelled(_ text: String) -> Bool {
         let bytes = Array(ColumnName.normalised(text).utf8)
-        return canceled.contains { $0.occurs(in: bytes) }
+        return cancellationWords.contains { $0.occurs(in: bytes) }
     }
 
-    private static let canceled = stems(
+    private static let cancellationWords = stems(
         """
         cancel, storni, storno, annul, anul, 取消, キャンセル, 취소, отмен, скасован, zrusen, peruttu, peruutet, avbrut, kanseller, makuler, \
         torolve, torolt, iptal, batal

@@ -7,7 +7,7 @@ enum WrittenAmount {
     struct Shape: Equatable {
         var isNonzero: Bool
         /// The decimal separator, if the text proves it.
-        var decimalSign: UInt8?
+        var decimalSeparator: UInt8?
         /// Whether the separator could mark either thousands or decimals, as in 1.234 and 1,234.
         var isAmbiguous: Bool
     }
@@ -48,16 +48,16 @@ enum WrittenAmount {
         }
         guard digits > 0, letters <= 9 else { return nil }
         if letters > 0, !isMoneyText(text) { return nil }
-        var shape = Shape(isNonzero: isNonzero, decimalSign: nil, isAmbiguous: false)
+        var shape = Shape(isNonzero: isNonzero, decimalSeparator: nil, isAmbiguous: false)
         if let beforeDash {
-            shape.decimalSign = beforeDash
+            shape.decimalSeparator = beforeDash
         } else if points > 0 && commas > 0 {
-            shape.decimalSign = last
+            shape.decimalSeparator = last
         } else if points + commas > 1 {
-            shape.decimalSign = last == 0x2E ? 0x2C : 0x2E
+            shape.decimalSeparator = last == 0x2E ? 0x2C : 0x2E
         } else if points + commas == 1 {
             if digitsAfter != 3 || digitsBefore > 3 || startsWithZero || others > 0 {
-                shape.decimalSign = last
+                shape.decimalSeparator = last
             } else {
                 shape.isAmbiguous = true
             }
@@ -75,7 +75,7 @@ enum WrittenAmount {
 }
 
 /// The evidence that one column's values give about its decimal separator.
-struct DecimalProof {
+struct DecimalSeparatorEvidence {
     private(set) var points = 0
     private(set) var commas = 0
     /// The first ambiguous value, and its row number.
@@ -84,13 +84,15 @@ struct DecimalProof {
     mutating func add(_ row: Row, _ column: Int) {
         if row.isNumber(column) { return }
         guard let shape = WrittenAmount.shape(row[column]) else { return }
-        if shape.decimalSign == 0x2E { points += 1 }
-        if shape.decimalSign == 0x2C { commas += 1 }
+        if shape.decimalSeparator == 0x2E { points += 1 }
+        if shape.decimalSeparator == 0x2C { commas += 1 }
         if shape.isAmbiguous && ambiguous == nil { ambiguous = (row.text(column), row.number) }
     }
 
-    mutating func add(_ other: DecimalProof) { (points, commas) = (points + other.points, commas + other.commas) }
+    mutating func add(_ other: DecimalSeparatorEvidence) {
+        (points, commas) = (points + other.points, commas + other.commas)
+    }
 
     /// The decimal separator, or nil if there is no evidence or the evidence conflicts.
-    var sign: UInt8? { points > 0 && commas == 0 ? 0x2E : commas > 0 && points == 0 ? 0x2C : nil }
+    var separator: UInt8? { points > 0 && commas == 0 ? 0x2E : commas > 0 && points == 0 ? 0x2C : nil }
 }

@@ -34,9 +34,9 @@ struct WrittenTime: Equatable {
         if let parsed = TimeText(text) {
             let milliseconds: Int64
             switch parsed {
-            case .timestamp(let instant):
-                let ahead = WrittenTime.offset(atEndOf: text)
-                (milliseconds, offset) = (instant + ahead, ahead)
+            case .timestamp(let timestamp):
+                let utcOffset = WrittenTime.offset(atEndOf: text)
+                (milliseconds, offset) = (timestamp + utcOffset, utcOffset)
             case .local(let local): milliseconds = local
             case .date(let day): milliseconds = day
             }

@@ -102,13 +102,13 @@ private struct AvroDecoder {
 extension AvroDecoder {
     private typealias TypePointer = UnsafePointer<AvroSchema.AvroType>
 
-    private func deeper(_ depth: Int) throws(AvroFailure) -> Int {
+    private func nestedDepth(_ depth: Int) throws(AvroFailure) -> Int {
         if depth >= Limits.jsonDepth { throw AvroFailure("it is nested deeper than \(Limits.jsonDepth)") }
         return depth + 1
     }
 
     private mutating func record(_ type: TypePointer, _ depth: Int) throws(AvroFailure) {
-        let inner = try deeper(depth)
+        let inner = try nestedDepth(depth)
         text.append(UInt8(ascii: "{"))
         let fields = type.pointee.parts
         for index in fields {
@@ -124,7 +124,7 @@ extension AvroDecoder {
     }
 
     private mutating func items(_ type: TypePointer, _ depth: Int) throws(AvroFailure) {
-        let inner = try deeper(depth)
+        let inner = try nestedDepth(depth)
         let item = parts[type.pointee.parts.lowerBound].type
         text.append(UInt8(ascii: "["))
         var isFirst = true
@@ -139,7 +139,7 @@ extension AvroDecoder {
     }
 
     private mutating func entries(_ type: TypePointer, _ depth: Int) throws(AvroFailure) {
-        let inner = try deeper(depth)
+        let inner = try nestedDepth(depth)
         let item = parts[type.pointee.parts.lowerBound].type
         text.append(UInt8(ascii: "{"))
         var isFirst = true

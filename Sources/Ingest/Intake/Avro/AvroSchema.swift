@@ -157,8 +157,8 @@ struct AvroSchema {
             fields.append(Part(type: try self.type(type, inner), name: store(name)))
         }
         types[number].parts = store(fields)
-        let isScaled = fields.map { types[$0.type].form } == [.int, .bytes]
-        if isScaled && namedTypes["io.debezium.data.VariableScaleDecimal"] == number {
+        let hasScaleAndValue = fields.map { types[$0.type].form } == [.int, .bytes]
+        if hasScaleAndValue && namedTypes["io.debezium.data.VariableScaleDecimal"] == number {
             types[number].form = .variableDecimal
         }
         return number

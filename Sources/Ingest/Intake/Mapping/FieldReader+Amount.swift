@@ -91,9 +91,9 @@ extension FieldReader {
             do throws(Decimal.Failure) { amount = try Decimal(scalar.bytes) } catch {
                 throw Rejection(.amountOutOfRange, field: field.name)
             }
-        } else if let binary = binary(scalar, options) {
-            guard let binary = binary.value else { throw Rejection(.amountOutOfRange, field: field.name) }
-            return binary
+        } else if let binaryDecimal = binaryDecimal(scalar, options) {
+            guard let binaryDecimal = binaryDecimal.value else { throw Rejection(.amountOutOfRange, field: field.name) }
+            return binaryDecimal
         } else {
             amount = try written(scalar.bytes, options, rule, field, &currency)
         }
@@ -110,11 +110,11 @@ extension FieldReader {
         _ currency: inout Currency
     ) throws(Rejection) -> Decimal {
         let text: AmountText
-        let named = currency
+        let declaredCurrency = currency
         do throws(AmountText.Problem) {
-            text = try AmountText(bytes, decimalSeparator: options.decimalSeparator) { digits(named, $0) }
+            text = try AmountText(bytes, decimalSeparator: options.decimalSeparator) { digits(declaredCurrency, $0) }
         } catch {
-            let shown = String(decoding: bytes.prefix(32), as: UTF8.self)
+            let excerpt = String(decoding: bytes.prefix(32), as: UTF8.self)
             switch error {
             case .noAmount:
                 // Connectors encode decimals as base64. Without a schema we cannot tell whether this is one, so we only
@@ -122,10 +122,10 @@ extension FieldReader {
                 let hint =
                     EmbeddedDocument.bytes(ofBase64: bytes) == nil
                     ? "" : "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }"
-                throw invalid(rule, field, "an amount such as 12.50, but found '\(shown)'\(hint)")
+                throw invalid(rule, field, "an amount such as 12.50, but found '\(excerpt)'\(hint)")
             case .ambiguous:
                 throw invalid(
-                    rule, field, "an amount, but '\(shown)' is ambiguous: set decimal: \",\" or decimal: \".\"")
+                    rule, field, "an amount, but '\(excerpt)' is ambiguous: set decimal: \",\" or decimal: \".\"")
             case .tooLarge: throw Rejection(.amountOutOfRange, field: field.name)
             }
         }
@@ -153,7 +153,7 @@ extension FieldReader {
 
     /// Decodes a big-endian two's complement integer from base64. Returns nil if the scalar is something else. The
     /// inner value is nil if the number is too large.
-    func binary(_ scalar: Scalar, _ options: SourceMapping.ReadOptions) -> (value: Decimal?, Void)? {
+    func binaryDecimal(_ scalar: Scalar, _ options: SourceMapping.ReadOptions) -> (value: Decimal?, Void)? {
         var scale = options.decimalScale
         if case .decimal(let written) = scalar.logicalType { scale = written }
         guard let scale, let bytes = EmbeddedDocument.bytes(ofBase64: scalar.bytes) else { return nil }

@@ -69,9 +69,9 @@ final class FieldReader {
         }
         for path in condition.paths {
             let values = path.isSingle ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
-            let written = values.filter(view.hasContent)
-            if written.isEmpty { continue }
-            return condition.patterns.contains { pattern in written.contains { view.matches($0, pattern) } }
+            let nonEmptyValues = values.filter(view.hasContent)
+            if nonEmptyValues.isEmpty { continue }
+            return condition.patterns.contains { pattern in nonEmptyValues.contains { view.matches($0, pattern) } }
         }
         return condition.patterns.contains { $0.matchesAbsent }
     }
@@ -93,9 +93,9 @@ final class FieldReader {
             case .at(let paths, let options) where options.statuses.fallsThrough:
                 // Trailing zeros are kept here, because they distinguish the flag 1 from the amount 1.00.
                 let present = paths.compactMap { path in scalar(path).map { (text: $0.bytes, path: path) } }
-                let named = present.map { options.statuses.name(of: $0.text) }
-                for name in SourceMapping.Statuses.strongestFirst {
-                    if let index = named.firstIndex(of: name) { return (name, present[index].path) }
+                let statusNames = present.map { options.statuses.name(of: $0.text) }
+                for name in SourceMapping.Statuses.precedence {
+                    if let index = statusNames.firstIndex(of: name) { return (name, present[index].path) }
                 }
                 deferred = deferred ?? present.first
             case .at(let paths, let options):
@@ -104,7 +104,7 @@ final class FieldReader {
                     continue
                 }
                 // With several payments, one may have failed before another succeeded.
-                if !path.isSingle, let name = strongest(path, options.statuses) { return (name, path) }
+                if !path.isSingle, let name = highestPrecedenceStatus(path, options.statuses) { return (name, path) }
                 let text = scalar.bytes.withoutZeroFraction
                 // After an unmatched value, a later source is consulted only if it finds the same value. That case is
                 // allowed because an input can list some statuses and leave the rest to its format.
@@ -116,12 +116,12 @@ final class FieldReader {
         }
         if defaultStatus == nil { unmatched = unmatched ?? deferred }
         if let unmatched {
-            let shown = String(decoding: unmatched.text.prefix(64), as: UTF8.self)
+            let excerpt = String(decoding: unmatched.text.prefix(64), as: UTF8.self)
             throw Rejection(
                 .wrongField, field: Field.status.name,
                 expected:
-                    "a status that is in 'counts', 'gone' or 'pending', but found '\(shown)': add it to one of them in the input's fields, for example "
-                    + "status: { at: \(unmatched.path.text), counts: ['\(shown)'] }")
+                    "a status that is in 'counts', 'gone' or 'pending', but found '\(excerpt)': add it to one of them in the input's fields, for example "
+                    + "status: { at: \(unmatched.path.text), counts: ['\(excerpt)'] }")
         }
         guard let defaultStatus else { throw missing(rule, .status) }
         return (defaultStatus, nil)
@@ -129,7 +129,7 @@ final class FieldReader {
 
     /// Returns the status with the highest precedence among the values at a path: counts, then pending, then gone.
     /// Returns nil if any value is unknown.
-    private func strongest(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
+    private func highestPrecedenceStatus(_ path: RecordPath, _ statuses: SourceMapping.Statuses) -> String? {
         let names = view.all(path, in: item).compactMap(nonBlankScalar).map {
             statuses.name(of: $0.bytes.withoutZeroFraction)
         }
@@ -199,12 +199,13 @@ final class FieldReader {
     ) throws(Rejection) -> Bool {
         guard let scalar = scalar(path), scalar.kind != .boolean else { return false }
         var text = scalar.bytes.trimmed.withoutZeroFraction
-        if let sign = options.idSeparator, let separatorIndex = text.lastIndex(of: sign) {
+        if let separator = options.idSeparator, let separatorIndex = text.lastIndex(of: separator) {
             text = UnsafeRawBufferPointer(rebasing: text[(separatorIndex + 1)...])
         }
         if scalar.kind == .text, case .decimal = scalar.logicalType {
             // Oracle and other databases store numeric ids as decimals, which arrive as bytes.
-            guard let number = binary(scalar, options)?.value, let integer = try? number.minorUnits(exponent: 0) else {
+            guard let number = binaryDecimal(scalar, options)?.value, let integer = try? number.minorUnits(exponent: 0)
+            else {
                 throw invalid(rule, field, "a string or an integer")
             }
             buffer.appendDecimal(integer)
@@ -245,13 +246,15 @@ final class FieldReader {
                     if let day {
                         let later = try? time(scalar, options, rule, field)
                         if let later, day.zone.day(of: later) == day.zone.day(of: day.instant) {
-                            return later - options.earlier
+                            return later - options.subtractedMilliseconds
                         }
                     } else if let instant = try time(scalar, options, rule, field) {
                         let zone = options.zone ?? calendar
                         _ = try inRange(instant, field)
-                        if zone.local(instant) % CivilTime.millisecondsPerDay != 0 { return instant - options.earlier }
-                        day = (instant, zone, options.earlier)
+                        if zone.local(instant) % CivilTime.millisecondsPerDay != 0 {
+                            return instant - options.subtractedMilliseconds
+                        }
+                        day = (instant, zone, options.subtractedMilliseconds)
                     }
                 }
             default: continue

@@ -4,7 +4,7 @@ import Model
 
 extension RecordMapper {
     /// The prefix of `Rejection.expected` when a record is valid but its order is unknown.
-    package static let unknownOrder = "the customer of the order"
+    package static let unknownOrderPrefix = "the customer of the order"
 
     /// Appends the placeholder that is stored as the owner of an anonymous order. It is not a valid customer id.
     func anonymousOwner() -> Range<Int> {
@@ -28,8 +28,8 @@ extension RecordMapper {
         -> Bool
     {
         guard tracksOwners, firstOwner(of: order) != nil else { return false }
-        guard let own = try fields.identifier(rule, .customerID) else { return true }
-        return !fields.bytes(own).isSame(as: fields.bytes(customer))
+        guard let recordCustomer = try fields.identifier(rule, .customerID) else { return true }
+        return !fields.bytes(recordCustomer).isSame(as: fields.bytes(customer))
     }
 
     /// Returns the event's customer. The order's first known owner takes precedence, or a guest who registers later
@@ -49,7 +49,7 @@ extension RecordMapper {
                 throw Rejection(
                     .missingField, field: Field.customerID.name,
                     expected:
-                        "\(RecordMapper.unknownOrder) '\(name)', but that order has not been seen in the inputs of the shop '\(mapping.shop)'"
+                        "\(RecordMapper.unknownOrderPrefix) '\(name)', but that order has not been seen in the inputs of the shop '\(mapping.shop)'"
                 )
             }
             if sources.contains(where: { if case .anonymous = $0 { true } else { false } }) { return nil }

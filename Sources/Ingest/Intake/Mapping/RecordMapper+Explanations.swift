@@ -115,14 +115,14 @@ extension RecordMapper {
         switch source {
         case .at(let paths, _): paths.first { hasValue($0, field) }?.text
         case .constant: "the mapping"
-        case .sum(let paths, let times, _): sum(paths, times)
+        case .sum(let paths, let times, _): describeSum(paths, times)
         case .join(let paths):
             paths.allSatisfy { hasValue($0, field) } ? paths.map(\.text).joined(separator: " and ") : nil
         case .owner, .anonymous: nil
         }
     }
 
-    private func sum(_ paths: [RecordPath], _ times: MemberName?) -> String? {
+    private func describeSum(_ paths: [RecordPath], _ times: MemberName?) -> String? {
         let parts = paths.filter { $0.isSingle ? hasValue($0, .amount) : view.hasElements($0, in: fields.item) }
             .map { path in "\(path.text)\(times.map { quantityNote(of: path, $0) } ?? "")" }
         return parts.isEmpty ? nil : "sum of \(parts.joined(separator: " and "))"

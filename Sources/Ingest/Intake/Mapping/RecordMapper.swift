@@ -59,9 +59,9 @@ package final class RecordMapper {
     let mapping: SourceMapping
     let rules: [MappingRule]
     let owners: any OrderOwners
-    private let values: WireFormatDecoder
+    private let valueDecoder: WireFormatDecoder
     /// Nil if the mapping does not use the record key.
-    private let keys: WireFormatDecoder?
+    private let keyDecoder: WireFormatDecoder?
     let view: RecordView
     let fields: FieldReader
     let tracksOwners: Bool
@@ -79,8 +79,8 @@ package final class RecordMapper {
     package init(_ mapping: SourceMapping, owners: any OrderOwners, schemas: (any SchemaSource)? = nil) {
         self.mapping = mapping
         self.owners = owners
-        values = WireFormatDecoder(schemas)
-        keys = mapping.readsKeys ? WireFormatDecoder(schemas) : nil
+        valueDecoder = WireFormatDecoder(schemas)
+        keyDecoder = mapping.readsKeys ? WireFormatDecoder(schemas) : nil
         rules = mapping.events.map(MappingRule.init)
         view = RecordView(isLoose: mapping.namesAreLoose)
         fields = FieldReader(mapping, view)
@@ -97,10 +97,10 @@ package final class RecordMapper {
         view.close()
         guard var value = record.value ?? RecordMapper.emptyCloudEventData(record) else { return .skipped(.tombstone) }
         let hasSchema = SchemaPrefix.isPresent(value)
-        if let outcome = RecordMapper.decodeWireFormat(&value, values) { return outcome }
+        if let outcome = RecordMapper.decodeWireFormat(&value, valueDecoder) { return outcome }
         var record = record
-        if let keys, var key = record.key {
-            if let outcome = RecordMapper.decodeWireFormat(&key, keys) { return outcome }
+        if let keyDecoder, var key = record.key {
+            if let outcome = RecordMapper.decodeWireFormat(&key, keyDecoder) { return outcome }
             record.key = key
         }
         do throws(Rejection) {
@@ -160,9 +160,10 @@ package final class RecordMapper {
 
     /// Replaces a value in the schema registry wire format with JSON. Returns nil on success, and otherwise the
     /// record's outcome.
-    private static func decodeWireFormat(_ bytes: inout UnsafeRawBufferPointer, _ values: WireFormatDecoder) -> Outcome?
+    private static func decodeWireFormat(_ bytes: inout UnsafeRawBufferPointer, _ decoder: WireFormatDecoder)
+        -> Outcome?
     {
-        switch values.read(bytes) {
+        switch decoder.read(bytes) {
         case .json(let json): bytes = json
         case .rejected(let rejection): return .rejected(rejection)
         case .waiting(let reason): return .waiting(reason)

@@ -38,7 +38,7 @@ package struct SourceMapping: Sendable {
         /// that write those mean Unix time.
         package var isLocalUnlessTyped = false
         /// The number of milliseconds to subtract from a time.
-        package var earlier: Int64 = 0
+        package var subtractedMilliseconds: Int64 = 0
         /// The number of decimal places of a binary decimal.
         package var decimalScale: Int?
         /// The decimal separator, if one is configured.
@@ -103,7 +103,7 @@ package struct SourceMapping: Sendable {
 
         /// The precedence when several paths yield a status. `gone` comes first, because a refunded order may still be
         /// marked as paid elsewhere.
-        static let strongestFirst = ["gone", "counts", "pending"]
+        static let precedence = ["gone", "counts", "pending"]
 
         /// Returns the status for a value. The pattern `*` applies only if no other pattern matches.
         func name(of text: UnsafeRawBufferPointer) -> String? {

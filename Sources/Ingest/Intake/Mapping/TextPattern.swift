@@ -7,7 +7,7 @@ package struct TextPattern: Sendable, Equatable {
     private let parts: [[UInt8]]
     private let isASCII: Bool
     /// The digit that also matches `true` or `false`, because many databases store booleans as 1 and 0.
-    private let numeral: UInt8?
+    private let booleanDigit: UInt8?
     /// True if the pattern matches only an absent value.
     let matchesAbsent: Bool
 
@@ -16,10 +16,10 @@ package struct TextPattern: Sendable, Equatable {
         let plain = UnsafeRawBufferPointer.trimmed(Array(text.lowercased().utf8))
         parts = plain.split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false).map { Array($0) }
         matchesAbsent = false
-        numeral = plain.elementsEqual("true".utf8) ? 0x31 : plain.elementsEqual("false".utf8) ? 0x30 : nil
+        booleanDigit = plain.elementsEqual("true".utf8) ? 0x31 : plain.elementsEqual("false".utf8) ? 0x30 : nil
     }
 
-    private init() { (parts, isASCII, numeral, matchesAbsent) = ([], true, nil, true) }
+    private init() { (parts, isASCII, booleanDigit, matchesAbsent) = ([], true, nil, true) }
 
     /// Matches an absent value: a missing path, null or a blank string.
     package static let absent = TextPattern()
@@ -29,7 +29,7 @@ package struct TextPattern: Sendable, Equatable {
 
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
         if matchesAbsent { return false }
-        if let numeral, text.trimmed.elementsEqual([numeral]) { return true }
+        if let booleanDigit, text.trimmed.elementsEqual([booleanDigit]) { return true }
         if isASCII || parts.count > 1 && matchesAny { return matchesPlain(text.trimmed) }
         // A non-ASCII pattern needs Unicode case conversion.
         return Array(String(decoding: text.trimmed, as: UTF8.self).lowercased().utf8).withUnsafeBytes(matchesPlain)

@@ -100,8 +100,10 @@ final class RecordView {
             case .name(let name): found = found.compactMap { member(name, of: $0) }
             case .every: found = found.flatMap { elements(of: $0) }
             case .filtered(let filters):
-                found = found.flatMap { opened($0).node.isArray ? elements(of: $0) : [opened($0)] }
-                    .filter { element in filters.allSatisfy { satisfies($0, in: element) } }
+                found = found.flatMap {
+                    resolvingEmbedded($0).node.isArray ? elements(of: $0) : [resolvingEmbedded($0)]
+                }
+                .filter { element in filters.allSatisfy { satisfies($0, in: element) } }
             }
         }
         return found.filter { !$0.node.isNull }
@@ -115,14 +117,14 @@ final class RecordView {
         case .timestamp:
             timestamp.removeAll()
             timestamp.appendDecimal(record.timestamp)
-            return TypedNode(node: add(timestamp.bytes, CSJ_NUMBER), schema: nil)
+            return TypedNode(node: makeScratchNode(timestamp.bytes, CSJ_NUMBER), schema: nil)
         case .header(let name):
             // If a header occurs twice, the last one wins.
             let header = record.headers.last { header in
                 header.name.count == name.count && zip(header.name, name).allSatisfy { $0.lowercased == $1 }
             }
             guard let value = header?.value, isUTF8(value) else { return nil }
-            return TypedNode(node: add(value, CSJ_STRING), schema: nil)
+            return TypedNode(node: makeScratchNode(value, CSJ_STRING), schema: nil)
         }
     }
 
@@ -130,14 +132,14 @@ final class RecordView {
     private func keyDocument(_ key: UnsafeRawBufferPointer) -> TypedNode? {
         guard isUTF8(key) else { return nil }
         if let node = document(in: key) { return TypedNode.payload(of: node) ?? TypedNode(node: node, schema: nil) }
-        return TypedNode(node: add(key, CSJ_STRING), schema: nil)
+        return TypedNode(node: makeScratchNode(key, CSJ_STRING), schema: nil)
     }
 
     private func isUTF8(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.allSatisfy { $0 < 0x80 } || String(validating: bytes, as: UTF8.self) != nil
     }
 
-    private func add(_ bytes: UnsafeRawBufferPointer, _ type: csj_type) -> Node {
+    private func makeScratchNode(_ bytes: UnsafeRawBufferPointer, _ type: csj_type) -> Node {
         let slot = scratchNodes + 1 + scratchNodesUsed % RecordView.scratchCapacity
         scratchNodesUsed += 1
         slot.pointee = csj_node(
@@ -147,7 +149,7 @@ final class RecordView {
     }
 
     func member(_ name: MemberName, of found: TypedNode) -> TypedNode? {
-        let found = opened(found)
+        let found = resolvingEmbedded(found)
         if found.node.isArray {
             return name.index.flatMap { found.node.element($0) }.map {
                 TypedNode(node: $0, schema: found.schemaOfElements)
@@ -162,7 +164,7 @@ final class RecordView {
 
     /// Returns the first scalar member whose name contains `part`, ignoring case.
     func value(named part: String, of found: TypedNode) -> (name: String, value: String)? {
-        for child in opened(found).node.children {
+        for child in resolvingEmbedded(found).node.children {
             let name = String(decoding: child.key, as: UTF8.self)
             guard name.lowercased().contains(part), let scalar = scalar(TypedNode(node: child, schema: nil)) else {
                 continue
@@ -174,19 +176,19 @@ final class RecordView {
 
     /// Returns the names of all non-null scalar members.
     func names(in found: TypedNode) -> [String] {
-        opened(found).node.children.filter { scalar(TypedNode(node: $0, schema: nil)) != nil }
+        resolvingEmbedded(found).node.children.filter { scalar(TypedNode(node: $0, schema: nil)) != nil }
             .map { String(decoding: $0.key, as: UTF8.self) }
     }
 
     private func elements(of found: TypedNode) -> [TypedNode] {
-        let found = opened(found)
+        let found = resolvingEmbedded(found)
         return found.node.children.map { TypedNode(node: $0, schema: found.schemaOfElements) }
     }
 
     /// Returns true if the first array or object that the path iterates over is not empty, regardless of the filters
     /// and steps that follow.
     func hasElements(_ path: RecordPath, in item: TypedNode) -> Bool {
-        all(path.singleValuedPrefix, in: item).contains { !opened($0).node.children.isEmpty }
+        all(path.singleValuedPrefix, in: item).contains { !resolvingEmbedded($0).node.children.isEmpty }
     }
 
     private func satisfies(_ filter: RecordPath.Filter, in element: TypedNode) -> Bool {
@@ -209,7 +211,7 @@ final class RecordView {
     // MARK: Embedded documents
 
     /// Returns the document that is embedded in a string. Any other value is returned unchanged.
-    private func opened(_ found: TypedNode) -> TypedNode {
+    private func resolvingEmbedded(_ found: TypedNode) -> TypedNode {
         guard found.node.isString, let embedded = document(in: found.node.bytes) else { return found }
         return TypedNode.payload(of: embedded) ?? TypedNode(node: embedded, schema: nil)
     }

@@ -67,7 +67,7 @@ package struct AmountText: Equatable {
             guard let candidates = CurrencySymbols.currencies(words) else { throw .noAmount }
             currencies = candidates
         }
-        let digits = try AmountText.withoutGroups(
+        let digits = try AmountText.removingGroupSeparators(
             Array(text[first...last]), decimalSeparator, decimalPlaces(currencies), isHumanFormatted: !words.isEmpty)
         do throws(Decimal.Failure) { number = try Decimal(digits) } catch {
             throw error == .tooLarge ? .tooLarge : .noAmount
@@ -79,7 +79,7 @@ package struct AmountText: Equatable {
 
     /// Removes the grouping separators and returns digits with at most one decimal point. `isHumanFormatted` is true if
     /// the number came with a currency, which is not how programs serialise numbers.
-    private static func withoutGroups(
+    private static func removingGroupSeparators(
         _ text: [Unicode.Scalar], _ decimalSeparator: UInt8?, _ decimalPlaces: Int?, isHumanFormatted: Bool
     ) throws(Problem) -> String {
         let marks = text.indices.filter { !isDigit(text[$0]) }
@@ -100,11 +100,11 @@ package struct AmountText: Equatable {
         let groups = integerPart.split(omittingEmptySubsequences: false) { !isDigit($0) }
         let separators = Set(integerPart.filter { !isDigit($0) })
         // Groups of two digits are allowed for the Indian format, as in 1,23,456.
-        let areGroups =
+        let hasValidGroups =
             groups.count == 1
             || (1...3).contains(groups[0].count) && groups.last?.count == 3
                 && groups.dropFirst().dropLast().allSatisfy { $0.count == 3 || $0.count == 2 }
-        guard areGroups, separators.count <= 1,
+        guard hasValidGroups, separators.count <= 1,
             separators.allSatisfy({ " ,.'_\u{A0}\u{202F}\u{2019}".unicodeScalars.contains($0) })
         else { throw .noAmount }
         var digits = ""

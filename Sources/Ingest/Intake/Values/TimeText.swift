@@ -61,9 +61,9 @@ package enum TimeText {
             return cursor - start >= digits.lowerBound ? value : nil
         }
 
-        private mutating func take(_ letters: StaticString) -> Bool {
+        private mutating func take(_ characters: StaticString) -> Bool {
             guard cursor < bytes.count else { return false }
-            for index in 0..<letters.utf8CodeUnitCount where letters.utf8Start[index] == bytes[cursor] {
+            for index in 0..<characters.utf8CodeUnitCount where characters.utf8Start[index] == bytes[cursor] {
                 cursor += 1
                 return true
             }

@@ -70,13 +70,13 @@ package final class JournalTrimmer: Housekeeper {
                 defer { admin.close() }
                 for request in requests.values {
                     // A failure for one shard must not keep the other shards from being pruned and trimmed.
-                    do throws(TransportFailure) { try tidy(request, admin) } catch { onFailure(error.text) }
+                    do throws(TransportFailure) { try pruneAndTrim(request, admin) } catch { onFailure(error.text) }
                 }
             } catch { onFailure(error.text) }
         }
     }
 
-    private func tidy(_ request: Request, _ admin: KafkaAdmin) throws(TransportFailure) {
+    private func pruneAndTrim(_ request: Request, _ admin: KafkaAdmin) throws(TransportFailure) {
         let oldest = storage.prune(group: request.group, shard: request.shard, keep: request.keep) {
             isCurrent($0, request.genesis)
         }

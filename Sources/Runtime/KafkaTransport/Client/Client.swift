@@ -38,7 +38,7 @@ final class Client {
     private var isDestroyed = false
     /// Whether librdkafka finished shutting down within `destroy`. It stays false if librdkafka hangs, for example
     /// because a message was never freed.
-    private(set) var hasEnded = false
+    private(set) var hasShutDown = false
 
     init(_ options: ClientOptions, _ kind: Kind, clientID: String, extra: [(String, String)] = [])
         throws(TransportFailure)
@@ -177,8 +177,8 @@ final class Client {
         let destruction = Destruction(pointer, callbacks)
         SystemThread.detached("client-end") { destruction.run() }
         let deadline = TrustedClock.monotonic() + Client.destroyTimeoutMilliseconds
-        while !destruction.hasEnded && TrustedClock.monotonic() < deadline { usleep(500) }
-        hasEnded = destruction.hasEnded
+        while !destruction.hasShutDown && TrustedClock.monotonic() < deadline { usleep(500) }
+        hasShutDown = destruction.hasShutDown
     }
 
     private static let destroyTimeoutMilliseconds: Int64 = 3_000
@@ -194,7 +194,7 @@ final class Client {
             self.callbacks = callbacks
         }
 
-        var hasEnded: Bool { ended.load(ordering: .acquiring) }
+        var hasShutDown: Bool { ended.load(ordering: .acquiring) }
 
         func run() {
             rd_kafka_destroy_flags(pointer, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)

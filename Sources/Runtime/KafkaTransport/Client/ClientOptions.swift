@@ -11,11 +11,11 @@ package struct ClientOptions: Sendable {
     /// The librdkafka properties from the user's configuration.
     package var properties: [(name: String, value: String)]
     /// The size of the largest record that the consumed topics allow, in bytes. A fetch response can be this large.
-    package var largestRecord = 0
+    package var maxRecordBytes = 0
     /// The highest value that librdkafka accepts for `message.max.bytes`.
     package static let maxMessageBytes = 1_000_000_000
     /// The size of the largest record batch that every output topic accepts, in bytes.
-    package var largestBatch = 1_000_000
+    package var maxBatchBytes = 1_000_000
     /// Receives librdkafka's log lines (syslog level, facility and message) on the thread that polls the client.
     package var onLog: (@Sendable (Int32, String, String) -> Void)?
 
@@ -91,7 +91,7 @@ package struct ClientOptions: Sendable {
     var maxResponseBytes: Int {
         let configured =
             properties.last { $0.name == "receive.message.max.bytes" }.flatMap { Int($0.value) } ?? 100_000_000
-        return min(max(configured, largestRecord + ClientOptions.responseMargin), Int(Int32.max))
+        return min(max(configured, maxRecordBytes + ClientOptions.responseMargin), Int(Int32.max))
     }
 
     /// Returns the producer's `queue.buffering.max.kbytes`. The queue must hold the `largest` message (in bytes), or
@@ -103,7 +103,7 @@ package struct ClientOptions: Sendable {
 
     /// The producer's initial `batch.size`.
     var batchBytes: Int {
-        min(properties.last { $0.name == "batch.size" }.flatMap { Int($0.value) } ?? 1_000_000, largestBatch)
+        min(properties.last { $0.name == "batch.size" }.flatMap { Int($0.value) } ?? 1_000_000, maxBatchBytes)
     }
 
     /// Extra space for the rest of a fetch response, including the data of other partitions.

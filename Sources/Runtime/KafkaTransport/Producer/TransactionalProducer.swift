@@ -180,7 +180,7 @@ package final class TransactionalProducer: TransactionSink {
 
     package func commit(_ inputs: InputOffsets) throws(TransportFailure) -> CommitOutcome {
         try begin()
-        if hasTooLarge { return abandonTransaction() }
+        if hasOversizedMessages { return abandonTransaction() }
         do throws(TransportFailure) {
             try sendOffsets(inputs)
             if let produceFailure = transaction?.produceFailure { throw produceFailure }
@@ -196,9 +196,9 @@ package final class TransactionalProducer: TransactionSink {
         } catch {
             // A message that the broker rejects as too large can fail any of the calls above. Only its delivery report
             // shows that cause.
-            if !hasTooLarge { rd_kafka_poll(client.pointer, 100) }
+            if !hasOversizedMessages { rd_kafka_poll(client.pointer, 100) }
             if case .fenced = error { throw error }
-            guard hasTooLarge else { throw addingDetail(error) }
+            guard hasOversizedMessages else { throw addingDetail(error) }
             return abandonTransaction()
         }
         defer { transaction = nil }
@@ -209,9 +209,9 @@ package final class TransactionalProducer: TransactionSink {
     /// Sleeps briefly after a commit. The coordinator writes the transaction markers after it has responded to the
     /// commit. A transaction that starts before then gets CONCURRENT_TRANSACTIONS, and librdkafka waits 20 ms to retry
     /// (docs/development/decisions/0018).
-    package func waitForMarkers() { usleep(TransactionalProducer.markerMicroseconds) }
+    package func waitForMarkers() { usleep(TransactionalProducer.markerWaitMicroseconds) }
 
-    private static let markerMicroseconds: useconds_t = 4_000
+    private static let markerWaitMicroseconds: useconds_t = 4_000
 
     package func serveCallbacks() { rd_kafka_poll(client.pointer, 0) }
 
@@ -219,7 +219,7 @@ package final class TransactionalProducer: TransactionSink {
         try begin()
         try sendOffsets(inputs)
         // Flush first, because an abort purges the messages that have not been sent yet.
-        let flushed = rd_kafka_flush(client.pointer, TransactionalProducer.flushMilliseconds)
+        let flushed = rd_kafka_flush(client.pointer, TransactionalProducer.flushTimeoutMilliseconds)
         if let error = rd_kafka_abort_transaction(client.pointer, -1) {
             throw TransportFailure(taking: error, "abort").asAbort
         }
@@ -229,9 +229,9 @@ package final class TransactionalProducer: TransactionSink {
         if flushed != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(flushed, "flush").asAbort }
     }
 
-    private static let flushMilliseconds: Int32 = 30_000
+    private static let flushTimeoutMilliseconds: Int32 = 30_000
 
-    private var hasTooLarge: Bool { transaction?.tooLarge.isEmpty == false }
+    private var hasOversizedMessages: Bool { transaction?.tooLarge.isEmpty == false }
 
     /// Adds detail to librdkafka's terse error: the first delivery failure, and any topic that no longer exists.
     private func addingDetail(_ failure: TransportFailure) -> TransportFailure {
@@ -290,7 +290,7 @@ package final class TransactionalProducer: TransactionSink {
         client = try makeClient(sizeLimits)
         needsClient = false
         installDeliveryCallback()
-        let deadline = TrustedClock.monotonic() + TransactionalProducer.replaceMilliseconds
+        let deadline = TrustedClock.monotonic() + TransactionalProducer.replaceTimeoutMilliseconds
         do throws(TransportFailure) {
             try initTransactions { isCancelled() || TrustedClock.monotonic() > deadline }
         } catch {
@@ -298,7 +298,7 @@ package final class TransactionalProducer: TransactionSink {
         }
     }
 
-    private static let replaceMilliseconds: Int64 = 30_000
+    private static let replaceTimeoutMilliseconds: Int64 = 30_000
 
     private func produce(
         _ message: OutputMessage, _ opaque: MessageOpaque, _ bytes: UnsafeRawBufferPointer, _ topic: OpaquePointer,

@@ -21,7 +21,7 @@ final class BatchWriter: TransactionWriter {
     init(_ sink: any TransactionSink, topics: OutputTopics, format: EventEncoder.Format) {
         self.topics = topics
         self.format = format
-        run = RunWriter(sink, shared: [BatchWriter.structuredHeaders])
+        run = RunWriter(sink, sharedHeaders: [BatchWriter.structuredHeaders])
         deadLetterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
     }
 

@@ -22,9 +22,9 @@ package final class RunWriter {
 
     /// `sharedHeaders` has the header lists that messages of any run may refer to. Their indexes start at 1, because
     /// index 0 is the empty list.
-    package init(_ sink: any TransactionSink, shared: [[RecordHeader]] = []) {
+    package init(_ sink: any TransactionSink, sharedHeaders: [[RecordHeader]] = []) {
         self.sink = sink
-        headers = [[]] + shared
+        headers = [[]] + sharedHeaders
         sharedHeaderCount = headers.count
     }
 

@@ -21,7 +21,7 @@ final class FollowedShard {
     private var pendingRecords: [JournalRecord] = []
     /// The last journal record that was read. `nextJournalOffset` is the next offset to read.
     private var last: JournalRecord?
-    private var journalPosition: Int64 = 0
+    private var nextJournalOffset: Int64 = 0
     /// The journal offsets of the batches that are not in the state yet.
     private var pendingOffsets: [(batch: UInt64, offset: Int64)] = []
     /// The batch that had a replay mismatch. The state is never restored from a point before it, because the mismatch
@@ -45,7 +45,7 @@ final class FollowedShard {
         journal = TopicPartition(topic: context.topics.journal, partition: index)
     }
 
-    var isDue: Bool { shard == nil && context.clock.elapsed() >= nextAttemptAt }
+    var isRestoreDue: Bool { shard == nil && context.clock.elapsed() >= nextAttemptAt }
     var isUntried: Bool { shard == nil && nextAttemptAt == 0 }
 
     // MARK: Restoring
@@ -54,7 +54,7 @@ final class FollowedShard {
     func load() throws(FollowError) -> RecoveryPoint {
         // List the snapshots before reading the journal. The daemon keeps running, so a later listing could contain a
         // snapshot of a batch that was not read.
-        let found = context.storage.list(group: context.group, shard: index)
+        let listing = context.storage.list(group: context.group, shard: index)
         let history: JournalHistory
         do throws(WorkerFailure) {
             history = try JournalHistory.read(
@@ -64,7 +64,7 @@ final class FollowedShard {
             throw FollowError(reason: "its journal is empty: rfmd has not run in the group '\(context.group)' yet")
         }
         do throws(TransportFailure) { try readVersions() } catch { throw FollowError(reason: error.text) }
-        var restore = ShardRestore(context, shard: index, history, found)
+        var restore = ShardRestore(context, shard: index, history, listing)
         if let mismatch, last.genesis.id == mismatch.genesis,
             !restore.snapshots.contains(where: { $0.batch >= mismatch.batch && history.index(of: $0) != nil })
         {
@@ -79,7 +79,7 @@ final class FollowedShard {
             throw FollowedShard.waitingForSnapshot(mismatch.batch)
         }
         (shard, problem, pendingRecords) = (restored, nil, [])
-        (self.last, journalPosition) = (last, history.end)
+        (self.last, nextJournalOffset) = (last, history.end)
         // The offsets of the earlier batches are unknown, so report offset 0 until the last batch has been replayed.
         pendingOffsets = [(last.batch, 0)]
         delay = FollowedShard.shortestDelay
@@ -126,12 +126,12 @@ final class FollowedShard {
     // MARK: Reading
 
     /// The next offset to read in the journal and in every input that is needed.
-    var positions: [TopicPartition: Int64] {
+    var fetchOffsets: [TopicPartition: Int64] {
         guard let shard, let last else { return [:] }
         let topics = context.versions[last.version]?.version.mappings.map(\.topic) ?? []
-        var positions = shard.fetchOffsets(Set(topics), context.versions)
-        positions[journal] = journalPosition
-        return positions
+        var fetchOffsets = shard.fetchOffsets(Set(topics), context.versions)
+        fetchOffsets[journal] = nextJournalOffset
+        return fetchOffsets
     }
 
     /// Reads new journal records. Returns false if there were none.
@@ -145,9 +145,9 @@ final class FollowedShard {
         for raw in records {
             try accept(raw)
             if let last { pendingOffsets.append((last.batch, raw.offset)) }
-            journalPosition = raw.offset + 1
+            nextJournalOffset = raw.offset + 1
         }
-        if let end { journalPosition = max(journalPosition, end) }
+        if let end { nextJournalOffset = max(nextJournalOffset, end) }
         return !records.isEmpty
     }
 
@@ -247,7 +247,7 @@ final class FollowedShard {
     func appliedJournalOffset() -> Int64 {
         guard let shard else { return 0 }
         pendingOffsets.removeFirst(pendingOffsets.prefix { $0.batch <= shard.sealed.batch }.count)
-        return pendingOffsets.first?.offset ?? journalPosition
+        return pendingOffsets.first?.offset ?? nextJournalOffset
     }
 
     // MARK: Queries
@@ -266,11 +266,12 @@ final class FollowedShard {
         let now = context.clock.now()
         var idleUntil = Int64.max
         for input in shard.inputs {
-            guard input.waiting == 0, let ended = input.caughtUpAt(source.endOffset(of: input.partition), wallTime: now)
+            guard input.bufferedCount == 0,
+                let inputCaughtUpAt = input.caughtUpAt(source.endOffset(of: input.partition), wallTime: now)
             else {
                 return clock
             }
-            idleUntil = min(idleUntil, ended)
+            idleUntil = min(idleUntil, inputCaughtUpAt)
         }
         return idleUntil <= clock || shard.engine.hasDue(at: idleUntil) ? clock : idleUntil
     }

@@ -161,6 +161,6 @@ package final class Follower: Sendable {
             defer { state.status.shards = options.shards.map { .init(index: $0, problem: reason) } }
             return state.status.shards.first?.problem != reason
         }
-        if hasChanged { for shard in options.shards { ports.observe(.away(shard: shard, reason: reason)) } }
+        if hasChanged { for shard in options.shards { ports.observe(.unavailable(shard: shard, reason: reason)) } }
     }
 }

@@ -39,11 +39,11 @@ package struct FollowerPorts: Sendable {
 
 package enum FollowerEvent: Sendable, Equatable {
     /// The shard was restored from the given point, and now replays the journal.
-    case follows(shard: Int32, from: RecoveryPoint, batches: Int)
+    case following(shard: Int32, from: RecoveryPoint, batches: Int)
     /// The shard's state was discarded or cannot be restored yet. This does not indicate a bug in the daemon.
-    case away(shard: Int32, reason: String)
+    case unavailable(shard: Int32, reason: String)
     /// A replayed batch differs from the one that the daemon committed, although all its records were read.
-    case differs(shard: Int32, reason: String)
+    case mismatch(shard: Int32, reason: String)
     case snapshotUnusable(shard: Int32, reason: String)
     /// The brokers are unreachable, or are reachable again if `problem` is nil.
     case connection(problem: String?)

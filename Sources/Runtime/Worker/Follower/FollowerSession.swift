@@ -50,7 +50,7 @@ final class FollowerSession {
         while !follower.stopRequested {
             try pollClient()
             // Restore at most one shard per iteration, so that the others keep advancing.
-            if let due = shards.first(where: \.isDue) { load(due) }
+            if let due = shards.first(where: \.isRestoreDue) { load(due) }
             // Each assignment restarts fetching for all shards, so at startup wait until every shard has had one
             // restore attempt.
             if shards.contains(where: \.needsAssignment) && !shards.contains(where: \.isUntried) { try assign() }
@@ -68,7 +68,7 @@ final class FollowerSession {
     private func load(_ shard: FollowedShard) {
         do throws(FollowedShard.FollowError) {
             let point = try shard.load()
-            ports.observe(.follows(shard: shard.index, from: point, batches: shard.shard?.replayQueue.count ?? 0))
+            ports.observe(.following(shard: shard.index, from: point, batches: shard.shard?.replayQueue.count ?? 0))
         } catch { discard(shard, error) }
     }
 
@@ -86,21 +86,21 @@ final class FollowerSession {
         if follower.stopRequested { return }
         if error.isMismatch {
             follower.update { $0.mismatches += 1 }
-            ports.observe(.differs(shard: shard.index, reason: error.reason))
+            ports.observe(.mismatch(shard: shard.index, reason: error.reason))
         } else if hasChanged {
-            ports.observe(.away(shard: shard.index, reason: error.reason))
+            ports.observe(.unavailable(shard: shard.index, reason: error.reason))
         }
     }
 
     /// Assigns each shard's partitions at its current offsets.
     private func assign() throws(TransportFailure) {
         source.unassign()
-        var positions: [TopicPartition: Int64] = [:]
+        var offsets: [TopicPartition: Int64] = [:]
         for shard in shards {
-            positions.merge(shard.positions) { $1 }
+            offsets.merge(shard.fetchOffsets) { $1 }
             shard.needsAssignment = false
         }
-        if !positions.isEmpty { try source.assign(positions) }
+        if !offsets.isEmpty { try source.assign(offsets) }
     }
 
     // MARK: Client events, queries and status

@@ -13,7 +13,7 @@ extension IntakeAssignment {
         let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
         var known: [TopicPartition: Int64]
         do throws(TransportFailure) {
-            known = try retrying(pause) { () throws(TransportFailure) in try ports.directPositions(partitions) }
+            known = try retrying(pause) { () throws(TransportFailure) in try ports.committedWorkerOffsets(partitions) }
         } catch { throw .transport(error) }
         // By default, Kafka expires a group's offsets seven days after its last member leaves. The journal keeps the
         // offsets of every past input.

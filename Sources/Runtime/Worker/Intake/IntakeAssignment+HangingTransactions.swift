@@ -3,7 +3,7 @@ import Model
 
 extension IntakeAssignment {
     /// The same limits as in the recovery of shards (see `AssignmentRecovery`).
-    private static let hangingAfterMilliseconds: Int64 = 5_000
+    private static let hangingTimeoutMilliseconds: Int64 = 5_000
     private static let maxAborts = 3
 
     /// Aborts transactions that the coordinator completed without writing their markers. They would block
@@ -34,7 +34,7 @@ extension IntakeAssignment {
             }
             if open.isEmpty { return }
             checks += 1
-            if checks > 1 && ports.clock.elapsed() - since >= hangingAfterMilliseconds {
+            if checks > 1 && ports.clock.elapsed() - since >= hangingTimeoutMilliseconds {
                 if !isKnown || aborts == maxAborts { return }
                 ports.observer.observe(.hangingTransactions(open), worker: workerNumber)
                 committer.abort(in: open, .none)

@@ -16,7 +16,7 @@ final class IntakeAssignment {
     private var mapper: IntakeMapper
     private var records = SourceRecords([])
     /// The next offset to read in each partition, by source topic. `updateSourceOffsets` copies them from `records`.
-    private var positions: [String: [Int64]] = [:]
+    private var sourceOffsets: [String: [Int64]] = [:]
     /// The sources whose current offsets have not been written to the state topic yet.
     private var unsavedSources: Set<String> = []
     /// The read-until time that was last written to the state topic.
@@ -31,8 +31,8 @@ final class IntakeAssignment {
     private var isReadUntilDue = true
     private var nextRefreshAt: Int64 = 0
     private var nextStatusAt: Int64 = 0
-    private var problem = Reminder()
-    private var silence = InputSilence()
+    private var blockedReminder = Reminder()
+    private var silence = UnresponsiveInputDetector()
     /// Why the next record cannot be mapped yet, such as a schema that is unavailable.
     private var blockedReason: String?
     /// The number of events committed during this assignment.
@@ -73,7 +73,7 @@ final class IntakeAssignment {
                 progress: member.pollWhileBusy, pause: pause)
             try IntakeAssignment.check(state, options, reader, pause)
             let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
-                in: options.directInputs, partitions: options.partitions, fixed: state.partitioner)
+                in: options.directInputs, partitions: options.partitions, stored: state.partitioner)
             (self.state, partitioner) = (state, detected)
         } catch {
             committer.stop()
@@ -84,7 +84,7 @@ final class IntakeAssignment {
         needsPreamble = state.isNew
         hasStoredPartitioner = state.partitioner != nil
         readUntil = state.readUntil
-        positions = state.positions
+        sourceOffsets = state.positions
         do throws(WorkerFailure) { try refreshPartitions() } catch {
             committer.stop()
             throw error
@@ -152,25 +152,25 @@ final class IntakeAssignment {
         (partitionsCountedAt, isReadUntilDue) = (requestedAt, true)
         let names = options.sources.map(\.topic)
         let hasNewPartitions = names.contains {
-            Int(counts[$0] ?? 0) > (records.inputs.isEmpty ? 0 : positions[$0]?.count ?? 0)
+            Int(counts[$0] ?? 0) > (records.inputs.isEmpty ? 0 : sourceOffsets[$0]?.count ?? 0)
         }
         if !hasNewPartitions && !records.inputs.isEmpty { return }
         records.discard(release: member.source.release)
         member.source.unassign()
-        savePositions()
+        updateSourceOffsets()
         var all: [(TopicPartition, Int64)] = []
         for name in names {
             var offsets: [Int64]
-            let isKnown = positions[name] != nil
-            if let known = positions[name] {
+            let isKnown = sourceOffsets[name] != nil
+            if let known = sourceOffsets[name] {
                 offsets = known
             } else if let count = counts[name] {
-                offsets = try directPositions(of: name, count)
+                offsets = try formerDirectOffsets(of: name, count)
             } else {
                 throw .transport(.retriable("the topic '\(name)' is not known to the brokers"))
             }
             // A recreated topic may have fewer partitions.
-            if options.rebuilds && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
+            if options.allowsRebuild && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
                 offsets.removeSubrange(Int(count)...)
             }
             // A broker that has just started may not know all partitions yet. Those with a stored offset exist
@@ -186,8 +186,8 @@ final class IntakeAssignment {
             }
             // Store the offsets even if nothing has been read yet, so that records deleted from now on are detected as
             // lost.
-            if positions[name] != offsets { unsavedSources.insert(name) }
-            positions[name] = offsets
+            if sourceOffsets[name] != offsets { unsavedSources.insert(name) }
+            sourceOffsets[name] = offsets
         }
         records = SourceRecords(all)
         do throws(TransportFailure) {
@@ -197,7 +197,7 @@ final class IntakeAssignment {
 
     /// Returns the offsets at which the shards stopped, if the topic used to be a direct input. They have already
     /// counted the earlier records.
-    private func directPositions(of topic: String, _ partitions: Int32) throws(WorkerFailure) -> [Int64] {
+    private func formerDirectOffsets(of topic: String, _ partitions: Int32) throws(WorkerFailure) -> [Int64] {
         let all = (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
         let known = try IntakeAssignment.offsetsReadByShards(all, options, ports, member, reader)
         if known.isEmpty { return [] }
@@ -224,7 +224,7 @@ final class IntakeAssignment {
         if position >= range.first && position <= range.end { return position }
         // `--rebuild` accepts data loss only the first time that this process takes over the intake, and not any later
         // loss.
-        if options.rebuilds && !control.hasRecovered {
+        if options.allowsRebuild && !control.hasRecovered {
             ports.observer.observe(
                 .sourceLost(partition, from: position, to: range.first), worker: IntakeAssignment.workerNumber)
             return range.first
@@ -241,9 +241,9 @@ final class IntakeAssignment {
 
     private func pause() throws(TransportFailure) { try member.pauseWhileBusy() }
 
-    private func savePositions() {
+    private func updateSourceOffsets() {
         for input in records.inputs {
-            positions[input.partition.topic]?[Int(input.partition.partition)] = input.nextOffset
+            sourceOffsets[input.partition.topic]?[Int(input.partition.partition)] = input.nextOffset
         }
     }
 
@@ -286,34 +286,34 @@ final class IntakeAssignment {
     /// Maps the buffered records, merged by timestamp, into the batch for the next transaction.
     private func makeBatch() throws(TransportFailure) -> IntakeBatch {
         var batch = IntakeBatch()
-        let now = IntakeMapper.Now(ports.clock)
+        let now = IntakeMapper.ClockReading(ports.clock)
         if needsPreamble {
             batch.stateRecords += [.format(IntakeStateRecord.formatVersion), .group(options.group)]
             needsPreamble = false
         }
         // Compute the read-until time before mapping more records, so that it covers only committed events.
-        addReadUntil(records.endedAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
+        addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
         var changed = batch.stateRecords.isEmpty ? [] : records.skipTransactionMarkers()
         var count = 0
         while count < IntakeAssignment.maxRecords, batch.bytes.count + batch.deadLetterBytes < IntakeAssignment.maxBytes
         {
-            guard let index = records.next(reading: now.reading, member.source) else {
+            guard let index = records.next(wallTime: now.wallTime, member.source) else {
                 if try records.read(from: member.source) { continue }
                 break
             }
-            let run = records.run(of: index, reading: now.reading, limit: IntakeAssignment.maxRecords - count)
+            let run = records.run(of: index, wallTime: now.wallTime, limit: IntakeAssignment.maxRecords - count)
             let partition = records.inputs[index].partition
             let (done, reason) = mapper.map(run, of: partition, now, headers: member.source.headers, into: &batch)
             reportBlocked(reason, of: partition, at: done < run.count ? run[run.startIndex + done].offset : 0)
             if done > 0 {
-                records.finish(done, of: index, release: member.source.release)
+                records.markProcessed(done, of: index, release: member.source.release)
                 changed.insert(index)
                 count += done
             }
             if done < run.count { break }
         }
         if !changed.isEmpty {
-            savePositions()
+            updateSourceOffsets()
             unsavedSources.formUnion(changed.map { records.inputs[$0].partition.topic })
         }
         // Commit the offsets of all partitions of a source together, to the consumer group as well. Otherwise a lag
@@ -323,7 +323,7 @@ final class IntakeAssignment {
             batch.inputs = InputOffsets(
                 offsets: inputsToCommit.map { ($0.partition, $0.nextOffset) }, membership: membership)
         }
-        batch.stateRecords += unsavedSources.sorted().map { .positions(source: $0, positions[$0] ?? []) }
+        batch.stateRecords += unsavedSources.sorted().map { .positions(source: $0, sourceOffsets[$0] ?? []) }
         unsavedSources = []
         if !hasStoredPartitioner && !batch.events.isEmpty {
             batch.stateRecords.append(.placement(partitioner))
@@ -337,11 +337,11 @@ final class IntakeAssignment {
     private func reportBlocked(_ reason: String?, of partition: TopicPartition, at offset: Int64) {
         blockedReason = reason
         if let reason {
-            if !problem.isDue(at: ports.clock.elapsed()) { return }
+            if !blockedReminder.isDue(at: ports.clock.elapsed()) { return }
             ports.observer.observe(
                 .intakeBlocked(partition, offset: offset, reason: reason), worker: IntakeAssignment.workerNumber)
         } else {
-            _ = problem.end()
+            _ = blockedReminder.end()
         }
     }
 
@@ -360,12 +360,12 @@ final class IntakeAssignment {
         return status
     }
 
-    private func addReadUntil(_ endedAt: Int64?, _ batch: inout IntakeBatch) {
+    private func addReadUntil(_ caughtUpAt: Int64?, _ batch: inout IntakeBatch) {
         // The time may also move backwards, if the clock was ahead and has been corrected.
-        if let endedAt, endedAt != readUntil, records.hasBufferedRecords || isReadUntilDue {
-            readUntil = endedAt
+        if let caughtUpAt, caughtUpAt != readUntil, records.hasBufferedRecords || isReadUntilDue {
+            readUntil = caughtUpAt
             isReadUntilDue = false
-            batch.stateRecords.append(.readUntil(endedAt))
+            batch.stateRecords.append(.readUntil(caughtUpAt))
         }
     }
 

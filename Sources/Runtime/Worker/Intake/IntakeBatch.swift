@@ -40,7 +40,7 @@ final class IntakeWriter: TransactionWriter {
 
     /// `partitions` is the partition count of both the events topic and the dead-letter topic.
     init(_ sink: any TransactionSink, topics: OutputTopics, partitions: Int32) {
-        run = RunWriter(sink, shared: IntakeWriter.headers)
+        run = RunWriter(sink, sharedHeaders: IntakeWriter.headers)
         deadLetterWriter = DeadLetterWriter(run, topic: topics.deadLetters)
         (self.topics, self.partitions) = (topics, partitions)
     }

@@ -5,14 +5,14 @@ import Model
 
 final class IntakeMapper {
     /// A reading of the wall clock, and whether the clock is steady or may still be corrected.
-    struct Now {
+    struct ClockReading {
         let isSteady: Bool
-        let reading: Int64
+        let wallTime: Int64
 
         init(_ clock: TrustedClock) {
             // Read `isSteady` first, so that if a clock jump is accepted in between, the reading has the new time.
             isSteady = clock.isSteady
-            reading = clock.now()
+            wallTime = clock.now()
         }
     }
 
@@ -39,18 +39,18 @@ final class IntakeMapper {
     /// Maps records of one partition until one is blocked. Returns how many were processed, and why the next one is
     /// blocked.
     func map(
-        _ records: ArraySlice<RawRecord>, of partition: TopicPartition, _ now: Now,
+        _ records: ArraySlice<RawRecord>, of partition: TopicPartition, _ now: ClockReading,
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch
     ) -> (done: Int, blockedReason: String?) {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source has a mapping") }
         for (count, record) in records.enumerated() {
-            let (headers, timestamp) = (headers(record), record.timestamp ?? now.reading)
+            let (headers, timestamp) = (headers(record), record.timestamp ?? now.wallTime)
             // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
             // one may be wrong, and that should not cause a rejection.
-            if usesWallClock && !now.isSteady && timestamp > now.reading + RecordApplier.clockTolerance {
+            if usesWallClock && !now.isSteady && timestamp > now.wallTime + RecordApplier.clockTolerance {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
-            switch read(record, of: partition, headers, now.reading, mapper) {
+            switch read(record, of: partition, headers, now.wallTime, mapper) {
             case .events:
                 used += 1
                 reporter.countUsed(partition.topic)
@@ -75,10 +75,10 @@ final class IntakeMapper {
     }
 
     private func read(
-        _ record: RawRecord, of partition: TopicPartition, _ headers: [RecordHeader], _ reading: Int64,
+        _ record: RawRecord, of partition: TopicPartition, _ headers: [RecordHeader], _ wallTime: Int64,
         _ mapper: RecordMapper
     ) -> RecordMapper.Outcome {
-        let timestamp = record.timestamp ?? reading
+        let timestamp = record.timestamp ?? wallTime
         var source = SourceRecord(
             topic: partition.topic, partition: partition.partition, offset: record.offset, timestamp: timestamp,
             key: record.key, value: record.value)
@@ -93,7 +93,7 @@ final class IntakeMapper {
         guard case .events = outcome else { return outcome }
         // Shards apply the same check (see `RecordApplier`). Doing it here lets the dead letter contain the original
         // record.
-        let latest = usesWallClock ? min(timestamp, reading + RecordApplier.clockTolerance) : timestamp
+        let latest = usesWallClock ? min(timestamp, wallTime + RecordApplier.clockTolerance) : timestamp
         let isAhead = mapper.events.contains { $0.occurredAt > latest + maxFuture }
         return isAhead ? .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name)) : outcome
     }

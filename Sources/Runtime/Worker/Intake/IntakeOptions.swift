@@ -17,18 +17,18 @@ package struct IntakeOptions: Sendable {
     /// The partition count of the events topic.
     package var partitions: Int32
     /// Whether to continue when source records have been lost (`--rebuild`).
-    package var rebuilds: Bool
+    package var allowsRebuild: Bool
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 
     package init(
         sources: [SourceMapping], group: String, directInputs: [String], maxFuture: Int64, topics: OutputTopics,
         partitions: Int32,
-        rebuilds: Bool
+        allowsRebuild: Bool
     ) {
         (self.sources, self.group, self.directInputs) = (sources, group, directInputs)
         self.maxFuture = maxFuture
-        (self.topics, self.partitions, self.rebuilds) = (topics, partitions, rebuilds)
+        (self.topics, self.partitions, self.allowsRebuild) = (topics, partitions, allowsRebuild)
     }
 }
 
@@ -46,7 +46,7 @@ package struct IntakePorts: Sendable {
     package var partitionCounts: @Sendable () throws(TransportFailure) -> [String: Int32]
     /// Returns the committed offsets of the workers' group. Offsets that were never committed or have expired are
     /// omitted.
-    package var directPositions: @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
+    package var committedWorkerOffsets: @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
     package var schemas: (@Sendable () -> any SchemaSource)?
     package var executors: any ExecutorFactory
     package var clock: TrustedClock
@@ -57,12 +57,15 @@ package struct IntakePorts: Sendable {
         sink: @escaping @Sendable () throws(TransportFailure) -> any TransactionSink,
         reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader,
         partitionCounts: @escaping @Sendable () throws(TransportFailure) -> [String: Int32],
-        directPositions: @escaping @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64],
+        committedWorkerOffsets:
+            @escaping @Sendable ([TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64],
         schemas: (@Sendable () -> any SchemaSource)? = nil, executors: any ExecutorFactory, clock: TrustedClock,
         observer: any WorkerObserver
     ) {
         (self.source, self.sink, self.reader) = (source, sink, reader)
-        (self.partitionCounts, self.directPositions, self.schemas) = (partitionCounts, directPositions, schemas)
+        (self.partitionCounts, self.committedWorkerOffsets, self.schemas) = (
+            partitionCounts, committedWorkerOffsets, schemas
+        )
         (self.executors, self.clock, self.observer) = (executors, clock, observer)
     }
 }

@@ -18,7 +18,7 @@ package final class IntakeStage: Sendable {
     /// Applies new mappings for the same sources, starting with the next record.
     package func reconfigure(_ new: IntakeOptions) {
         options.withLock { $0 = new }
-        control.nextSources.put(new)
+        control.nextIntakeOptions.put(new)
     }
 
     package var status: WorkerStatus { control.board.status }
@@ -105,7 +105,7 @@ private final class IntakeSession {
         control.board.update { $0.phase = .joining }
         while !control.stopRequested {
             control.board.tick()
-            if let next = control.nextSources.take() {
+            if let next = control.nextIntakeOptions.take() {
                 options = next
                 activeAssignment?.reconfigure(next)
             }

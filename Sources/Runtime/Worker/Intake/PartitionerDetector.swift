@@ -18,9 +18,9 @@ struct PartitionerDetector {
     /// Returns the partitioner for the intake's events, and throws if a direct input does not match it. `stored` is the
     /// partitioner that was saved with the first event, if any. It cannot change afterwards.
     func partitioner(
-        in inputs: [String], partitions: Int32, fixed: KeyPartitioner?
+        in inputs: [String], partitions: Int32, stored: KeyPartitioner?
     ) throws(WorkerFailure) -> KeyPartitioner {
-        if partitions == 1 { return fixed ?? .murmur2 }
+        if partitions == 1 { return stored ?? .murmur2 }
         for input in inputs {
             let keys = try keys(of: input, partitions)
             let matching = KeyPartitioner.allCases.filter { partitioner in
@@ -28,15 +28,15 @@ struct PartitionerDetector {
                     key.key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) } == key.partition
                 }
             }
-            if matching.contains(fixed ?? .murmur2) { continue }
-            guard fixed == nil, let other = matching.first else {
+            if matching.contains(stored ?? .murmur2) { continue }
+            guard stored == nil, let other = matching.first else {
                 throw .refused(
-                    "the producers of '\(input)' use a different partitioner than the intake\(fixed.map { " (\($0.rawValue))" } ?? ""), which would split "
+                    "the producers of '\(input)' use a different partitioner than the intake\(stored.map { " (\($0.rawValue))" } ?? ""), which would split "
                         + "customers across shards. Route that input through the intake too: set intake: true")
             }
-            return try partitioner(in: inputs, partitions: partitions, fixed: other)
+            return try partitioner(in: inputs, partitions: partitions, stored: other)
         }
-        return fixed ?? .murmur2
+        return stored ?? .murmur2
     }
 
     private func keys(

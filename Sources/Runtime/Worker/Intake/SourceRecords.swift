@@ -13,17 +13,17 @@ struct SourceRecords {
         inputs = positions.map { InputBuffer($0.0, from: $0.1) }
     }
 
-    var hasBufferedRecords: Bool { inputs.contains { $0.waiting > 0 } }
+    var hasBufferedRecords: Bool { inputs.contains { $0.bufferedCount > 0 } }
 
     /// The timestamp of the oldest buffered record, in ms.
-    var oldestTimestamp: Int64? { inputs.compactMap(\.waitingSince).min() }
+    var oldestTimestamp: Int64? { inputs.compactMap(\.oldestTimestamp).min() }
 
     /// Moves fetched records into the buffers that have space. Returns false if no partition advanced.
     mutating func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
         var didRead = false
         for index in inputs.indices {
-            let capacity = SourceRecords.maxBufferedRecords - inputs[index].waiting
-            if capacity <= 0 || inputs[index].waitingBytes >= SourceRecords.maxBufferedBytes { continue }
+            let capacity = SourceRecords.maxBufferedRecords - inputs[index].bufferedCount
+            if capacity <= 0 || inputs[index].bufferedBytes >= SourceRecords.maxBufferedBytes { continue }
             let before = inputs[index].readUpTo
             let end = try source.take(inputs[index].partition, limit: capacity, into: &inputs[index].records)
             inputs[index].noteRead(end: end)
@@ -35,45 +35,45 @@ struct SourceRecords {
     /// Returns the input whose next record has the earliest timestamp. Ties go to the first input. Returns nil if
     /// nothing is buffered, or if an input with an empty buffer is not known to be at its end and so may still deliver
     /// an earlier record.
-    func next(reading: Int64, _ source: any RecordSource) -> Int? {
+    func next(wallTime: Int64, _ source: any RecordSource) -> Int? {
         var first: Int?
         var earliest = Int64.max
         for index in inputs.indices {
-            if inputs[index].waiting == 0 {
-                if inputs[index].caughtUpAt(source.endOffset(of: inputs[index].partition), wallTime: reading) == nil {
+            if inputs[index].bufferedCount == 0 {
+                if inputs[index].caughtUpAt(source.endOffset(of: inputs[index].partition), wallTime: wallTime) == nil {
                     return nil
                 }
                 continue
             }
-            let time = inputs[index].records[inputs[index].head].timestamp ?? reading
+            let time = inputs[index].records[inputs[index].head].timestamp ?? wallTime
             if first == nil || time < earliest { (first, earliest) = (index, time) }
         }
         return first
     }
 
     /// Returns up to `limit` records of this input that are no later than the next record of any other input.
-    func run(of index: Int, reading: Int64, limit: Int) -> ArraySlice<RawRecord> {
+    func run(of index: Int, wallTime: Int64, limit: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
-        for other in inputs.indices where other != index && inputs[other].waiting > 0 {
-            until = min(until, inputs[other].records[inputs[other].head].timestamp ?? reading)
+        for other in inputs.indices where other != index && inputs[other].bufferedCount > 0 {
+            until = min(until, inputs[other].records[inputs[other].head].timestamp ?? wallTime)
         }
         let waiting = inputs[index].records[inputs[index].head...].prefix(limit)
         var count = 1
-        while count < waiting.count, (waiting[waiting.startIndex + count].timestamp ?? reading) <= until { count += 1 }
+        while count < waiting.count, (waiting[waiting.startIndex + count].timestamp ?? wallTime) <= until { count += 1 }
         return waiting.prefix(count)
     }
 
     /// Marks the next `count` records of an input as processed, and releases them.
-    mutating func finish(_ count: Int, of index: Int, release: (ArraySlice<RawRecord>) -> Void) {
+    mutating func markProcessed(_ count: Int, of index: Int, release: (ArraySlice<RawRecord>) -> Void) {
         let head = inputs[index].head
         release(inputs[index].records[head..<head + count])
         inputs[index].head += count
         inputs[index].nextOffset = inputs[index].records[head + count - 1].offset + 1
-        if inputs[index].waiting == 0 {
+        if inputs[index].bufferedCount == 0 {
             inputs[index].records.removeAll(keepingCapacity: true)
             inputs[index].head = 0
             inputs[index].nextOffset = inputs[index].readUpTo
-        } else if inputs[index].head > inputs[index].waiting {
+        } else if inputs[index].head > inputs[index].bufferedCount {
             inputs[index].records.removeSubrange(..<inputs[index].head)
             inputs[index].head = 0
         }
@@ -85,7 +85,7 @@ struct SourceRecords {
     mutating func skipTransactionMarkers() -> Set<Int> {
         var moved: Set<Int> = []
         for index in inputs.indices
-        where inputs[index].waiting == 0 && inputs[index].nextOffset < inputs[index].readUpTo {
+        where inputs[index].bufferedCount == 0 && inputs[index].nextOffset < inputs[index].readUpTo {
             inputs[index].nextOffset = inputs[index].readUpTo
             moved.insert(index)
         }
@@ -98,11 +98,11 @@ struct SourceRecords {
 
     /// Returns a time, in ms, at which every source had been read to its end. Returns nil unless every input has been
     /// processed up to its last known end offset.
-    func endedAt(_ source: any RecordSource) -> Int64? {
+    func caughtUpAt(_ source: any RecordSource) -> Int64? {
         var earliest = Int64.max
         for input in inputs {
             guard let endOffset = source.endOffset(of: input.partition),
-                (input.waiting == 0 ? input.readUpTo : input.nextOffset) >= endOffset.offset
+                (input.bufferedCount == 0 ? input.readUpTo : input.nextOffset) >= endOffset.offset
             else { return nil }
             earliest = min(earliest, endOffset.requestedAt)
         }

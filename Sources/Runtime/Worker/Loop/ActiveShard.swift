@@ -11,7 +11,7 @@ final class ActiveShard {
     private(set) var journalOffsets: [UInt64: Int64]
     var snapshot: SnapshotProgress?
     private var nextSnapshotAt: Int64
-    private let snapshotEvery: Int64
+    private let snapshotInterval: Int64
     private let clock: TrustedClock
     private var isCleanupDue = false
     private(set) var lastWrittenSnapshot: WorkerStatus.Snapshot?
@@ -22,13 +22,13 @@ final class ActiveShard {
     /// The longest delay before the first snapshot of a shard that has batches no snapshot covers, in ms.
     private static let earlySnapshotMilliseconds: Int64 = 30_000
 
-    init(_ recovered: RecoveredShard, snapshotEvery: Int64, clock: TrustedClock) {
+    init(_ recovered: RecoveredShard, snapshotInterval: Int64, clock: TrustedClock) {
         shard = recovered.shard
         // Batches that still have to be replayed are already committed.
         committedBatch = recovered.shard.replayQueue.last?.batch ?? recovered.shard.sealed.batch
         journalOffsets = recovered.journalOffsets
         if case .snapshot(let batch) = recovered.point { shard.lastSnapshotBatch = batch }
-        self.snapshotEvery = snapshotEvery
+        self.snapshotInterval = snapshotInterval
         self.clock = clock
         // Take the first snapshot early if the newest one is out of date. Otherwise a shard that keeps moving between
         // workers before a snapshot is due would never get one, and each recovery would have more to replay.
@@ -36,7 +36,7 @@ final class ActiveShard {
             shard.isReplaying || shard.sealed.batch > 0 && shard.lastSnapshotBatch != shard.sealed.batch
         nextSnapshotAt =
             clock.elapsed()
-            + (hasUnsavedBatches ? min(snapshotEvery, ActiveShard.earlySnapshotMilliseconds) : snapshotEvery)
+            + (hasUnsavedBatches ? min(snapshotInterval, ActiveShard.earlySnapshotMilliseconds) : snapshotInterval)
         if hasUnsavedBatches { unsavedSince = clock.elapsed() }
     }
 
@@ -63,7 +63,7 @@ final class ActiveShard {
     /// Schedules the next snapshot. It is called when a snapshot starts, so one that fails is not retried until the
     /// next is due.
     func scheduleNextSnapshot() {
-        nextSnapshotAt = clock.elapsed() + snapshotEvery
+        nextSnapshotAt = clock.elapsed() + snapshotInterval
         nextUnsavedSince = nil
     }
 

@@ -27,11 +27,12 @@ extension AssignedShards {
         }
         var encoders: [Digest: EventEncoder] = [:]
         for digest in digests { encoders[digest] = session.versions[digest]?.encoder }
-        let new = session.versions.takeUnwritten(digests).map { (digest: $0.digest, bytes: $0.bytes) }
+        let unwrittenVersions = session.versions.takeUnwritten(digests).map { (digest: $0.digest, bytes: $0.bytes) }
         submittedAt = ports.clock.elapsed()
         session.committer.commit(
             SealedBatch(
-                parts: ready.map { makePart($0.shard) }, membership: membership, versions: new, encoders: encoders))
+                parts: ready.map { makePart($0.shard) }, membership: membership, versions: unwrittenVersions,
+                encoders: encoders))
     }
 
     /// Checks whether the batch in flight has been committed, and if so updates the metrics and the shards. Throws if
@@ -87,13 +88,13 @@ extension AssignedShards {
     }
 
     /// Commits the genesis (batch 0) of each new shard in a separate transaction, before any input is read.
-    func commitGeneses(_ new: [ActiveShard]) throws(WorkerFailure) {
-        if new.isEmpty { return }
-        commit(new) { $0.genesisPart }
+    func commitGeneses(_ newShards: [ActiveShard]) throws(WorkerFailure) {
+        if newShards.isEmpty { return }
+        commit(newShards) { $0.genesisPart }
         try drain()
         // Another consumer group may have written a genesis to the same journal at the same time. Reading the journal
         // back makes the group that came second refuse to start.
-        for active in new {
+        for active in newShards {
             _ = try JournalHistory.read(session.journal(of: active.shard.index), of: options.group, session.reader) {
                 () throws(TransportFailure) in try session.member.pollWhileBusy()
             }

@@ -31,7 +31,7 @@ final class AssignedShards {
         (options, ports, source) = (session.options, session.ports, session.member.source)
         self.membership = membership
         shards = recovered.map {
-            ActiveShard($0, snapshotEvery: session.options.snapshotEvery, clock: session.ports.clock)
+            ActiveShard($0, snapshotInterval: session.options.snapshotInterval, clock: session.ports.clock)
         }
         pace = BatchPace(session.options.bounds)
         memoryToucher = MemoryToucher(session.ports.executors, .background)

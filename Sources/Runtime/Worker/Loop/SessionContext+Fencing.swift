@@ -11,7 +11,7 @@ extension SessionContext {
         if !member.isReplaced {
             // Check the member first. A transaction also fails as fenced when the member was replaced and the producer
             // was not.
-            let diagnosis = member.diagnosis(ofFencing: text, within: options.fencedMilliseconds)
+            let diagnosis = member.diagnosis(ofFencing: text, within: options.fencingTimeoutMilliseconds)
             guard case .fenced = diagnosis else { return diagnosis }
         }
         return diagnosis(ofReplacement: text)
@@ -20,7 +20,7 @@ extension SessionContext {
     /// Checks whether the producer was replaced as well as the member. If it was not, a slow network delivered one of
     /// this member's JoinGroup requests after its retry, and a new session can continue.
     private func diagnosis(ofReplacement text: String) -> TransportFailure {
-        let until = ports.clock.elapsed() + options.fencedMilliseconds
+        let until = ports.clock.elapsed() + options.fencingTimeoutMilliseconds
         while !control.stopRequested {
             // The second process may still be starting, so probe one last time after the timeout has expired.
             let isLastProbe = ports.clock.elapsed() >= until

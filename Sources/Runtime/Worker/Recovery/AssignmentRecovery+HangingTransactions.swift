@@ -6,7 +6,7 @@ import Rules
 extension AssignmentRecovery {
     /// Brokers normally write markers almost immediately. A transaction that stays open for this many ms may have lost
     /// its markers.
-    private static let hangingMilliseconds: Int64 = 5_000
+    private static let hangingTimeoutMilliseconds: Int64 = 5_000
     /// The abort that should end a hanging transaction can lose its markers too, so it is attempted up to this many
     /// times.
     private static let maxAborts = 3
@@ -47,7 +47,7 @@ extension AssignmentRecovery {
             checks += 1
             // Require at least two checks. A single request can take the whole timeout, and its response describes the
             // state at the time it was sent.
-            let isOverdue = checks > 1 && clock.elapsed() - since >= AssignmentRecovery.hangingMilliseconds
+            let isOverdue = checks > 1 && clock.elapsed() - since >= AssignmentRecovery.hangingTimeoutMilliseconds
             if isOverdue, let committed, open == nil || abortsLeft == 0 { return committed }
             if isOverdue && abortsLeft > 0 {
                 try abortHangingTransaction(open ?? [], committed == nil ? inputs : [])

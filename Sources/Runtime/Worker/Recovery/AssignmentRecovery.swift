@@ -12,7 +12,7 @@ struct AssignmentRecovery {
     private let options: WorkerOptions
 
     /// How long the brokers may report the journal topic as unknown before it counts as deleted, in ms.
-    private static let missingMilliseconds: Int64 = 10_000
+    private static let missingTopicTimeoutMilliseconds: Int64 = 10_000
 
     init(_ session: SessionContext, _ assignment: Assignment) {
         self.session = session
@@ -23,7 +23,7 @@ struct AssignmentRecovery {
         var options = session.options
         // `--rebuild` only applies to the worker's first recovery in this process. The operator has not accepted any
         // loss that happens later.
-        options.rebuilds = options.rebuilds && !session.control.hasRecovered
+        options.allowsRebuild = options.allowsRebuild && !session.control.hasRecovered
         self.options = options
         let (member, reader) = (session.member, session.reader)
         context = RecoveryContext(
@@ -52,14 +52,15 @@ struct AssignmentRecovery {
         for (index, journal) in zip(shards, journals) {
             let result: RecoveredShard
             do throws(WorkerFailure) {
-                let facts = ShardFacts(index: index, committed: committed, journal: journal, retained: retained[index])
+                let facts = ShardRecoveryInputs(
+                    index: index, committed: committed, journal: journal, retained: retained[index])
                 var recovery = ShardRecovery(context, options, facts, randomID: session.ports.randomID)
                 result = try recovery.recover()
             } catch {
                 if case .refused = error { try checkUnchanged(index, journal, committed) }
                 throw error
             }
-            if let lost = result.lost { session.observe(.rebuilt(shard: index, lost: lost)) }
+            if let lost = result.rebuildReason { session.observe(.rebuilt(shard: index, lost: lost)) }
             session.observe(.recovered(shard: index, from: result.point, batches: result.shard.replayQueue.count))
             recovered.append(result)
         }
@@ -70,7 +71,7 @@ struct AssignmentRecovery {
     /// counts as deleted after a timeout.
     private func journal(of index: Int32) throws(WorkerFailure) -> JournalHistory {
         let journal = session.journal(of: index)
-        let until = session.ports.clock.elapsed() + AssignmentRecovery.missingMilliseconds
+        let until = session.ports.clock.elapsed() + AssignmentRecovery.missingTopicTimeoutMilliseconds
         while true {
             do throws(WorkerFailure) {
                 return try JournalHistory.read(

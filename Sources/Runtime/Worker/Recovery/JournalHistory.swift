@@ -32,7 +32,7 @@ struct JournalHistory {
         progress: () throws(TransportFailure) -> Void
     ) throws(WorkerFailure) -> JournalHistory {
         var history = JournalHistory()
-        var damaged: Int64?
+        var firstDamagedOffset: Int64?
         var otherGroup: String?
         do throws(TransportFailure) {
             let (first, end) = try reader.range(of: partition)
@@ -43,7 +43,7 @@ struct JournalHistory {
                 isEmpty = false
                 guard let value = raw.value, let record = JournalRecord(value), record.shard == partition.partition
                 else {
-                    damaged = damaged ?? raw.offset
+                    firstDamagedOffset = firstDamagedOffset ?? raw.offset
                     return
                 }
                 if record.genesis.group != group {
@@ -57,9 +57,9 @@ struct JournalHistory {
             // but cannot be read.
             history.wasNeverCommitted = isEmpty && first == 0
         } catch { throw .transport(error) }
-        if let damaged {
+        if let firstDamagedOffset {
             throw .refused(
-                "\(partition), offset \(damaged): not a valid journal record for this rfmd; only rfmd may write to this topic"
+                "\(partition), offset \(firstDamagedOffset): not a valid journal record for this rfmd; only rfmd may write to this topic"
             )
         }
         if let otherGroup {

@@ -48,7 +48,7 @@ extension RecoveryContext {
         -> RecoveryError
     {
         let reason =
-            "batch \(record.batch) was written by an rfmd with \(version.engineDescription), but this one has engine \(Engine.number)"
+            "batch \(record.batch) was written by an rfmd with \(version.engineDescription), but this one has engine \(Engine.revision)"
         if try self.version(last.version).version.hasCompatibleEngine {
             return .lost("there is no usable snapshot since the upgrade: \(reason)")
         }
@@ -61,7 +61,7 @@ extension RecoveryContext {
 extension Version {
     /// True if this build makes the same decisions as the build that created this rules version, and can therefore
     /// replay its batches.
-    var hasCompatibleEngine: Bool { engineNumber == Engine.number && programLimits == Version.builtInLimits }
+    var hasCompatibleEngine: Bool { engineNumber == Engine.revision && programLimits == Version.builtInLimits }
 
     /// Describes the engine of the build that created this rules version, for error messages.
     var engineDescription: String {

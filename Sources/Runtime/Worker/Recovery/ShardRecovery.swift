@@ -16,7 +16,7 @@ import Model
 import Rules
 
 /// The inputs to one attempt at recovering a shard, read in the order described above.
-struct ShardFacts {
+struct ShardRecoveryInputs {
     let index: Int32
     /// The group's committed offsets for the shard's inputs. An input is absent if its offset was never committed or
     /// has expired.
@@ -39,7 +39,7 @@ struct RecoveredShard {
     /// The offsets of the journal records, by batch.
     var journalOffsets: [UInt64: Int64] = [:]
     /// The reason why the previous state was discarded, if the shard was rebuilt.
-    var lost: String?
+    var rebuildReason: String?
 }
 
 struct ShardRecovery {
@@ -47,22 +47,23 @@ struct ShardRecovery {
     private let options: WorkerOptions
     /// Generates the id of a new genesis.
     private let randomID: () -> Digest
-    private let facts: ShardFacts
+    private let recoveryInputs: ShardRecoveryInputs
     private var restore: ShardRestore
 
     init(
-        _ context: RecoveryContext, _ options: WorkerOptions, _ facts: ShardFacts, randomID: @escaping () -> Digest
+        _ context: RecoveryContext, _ options: WorkerOptions, _ recoveryInputs: ShardRecoveryInputs,
+        randomID: @escaping () -> Digest
     ) {
-        (self.context, self.options, self.facts, self.randomID) = (context, options, facts, randomID)
+        (self.context, self.options, self.recoveryInputs, self.randomID) = (context, options, recoveryInputs, randomID)
         restore = ShardRestore(
-            context, shard: facts.index, facts.journal,
-            context.storage.list(group: context.group, shard: facts.index))
+            context, shard: recoveryInputs.index, recoveryInputs.journal,
+            context.storage.list(group: context.group, shard: recoveryInputs.index))
     }
 
     mutating func recover() throws(WorkerFailure) -> RecoveredShard {
-        let journal = facts.journal
+        let journal = recoveryInputs.journal
         do throws(RecoveryError) {
-            if journal.wasNeverCommitted && restore.snapshots.isEmpty && facts.committed.isEmpty {
+            if journal.wasNeverCommitted && restore.snapshots.isEmpty && recoveryInputs.committed.isEmpty {
                 return RecoveredShard(shard: try newShard(after: nil), point: .newGenesis)
             }
             let (shard, point) = try restoreCommittedState()
@@ -79,16 +80,17 @@ struct ShardRecovery {
     // MARK: Restoring committed state
 
     private mutating func restoreCommittedState() throws(RecoveryError) -> (Shard, RecoveryPoint) {
-        guard let last = facts.journal.last?.record else {
+        guard let last = recoveryInputs.journal.last?.record else {
             throw .lost(
-                facts.journal.wasNeverCommitted
+                recoveryInputs.journal.wasNeverCommitted
                     ? "its journal is empty, although it has run before (there are committed offsets or snapshots)"
                     : "its journal no longer contains any records")
         }
         try checkCommittedOffsets(last)
         try checkUnreadRecords(last)
         let (shard, point): (Shard, RecoveryPoint)
-        if let retained = facts.retained, retained.genesis == last.genesis, retained.sealed.chain == last.chain {
+        if let retained = recoveryInputs.retained, retained.genesis == last.genesis, retained.sealed.chain == last.chain
+        {
             try restore.planReplay(retained, [], upTo: last)
             (shard, point) = (retained, .memory(batch: retained.sealed.batch))
         } else {
@@ -102,14 +104,16 @@ struct ShardRecovery {
         return (shard, point)
     }
 
-    private func input(_ topic: String) -> TopicPartition { TopicPartition(topic: topic, partition: facts.index) }
+    private func input(_ topic: String) -> TopicPartition {
+        TopicPartition(topic: topic, partition: recoveryInputs.index)
+    }
 
     /// Refuses to continue if a committed offset differs from the last journal record. The journal is the source of
     /// truth, so a different offset means that something other than rfmd changed it.
     private func checkCommittedOffsets(_ last: JournalRecord) throws(RecoveryError) {
         for (topic, offset) in last.offsets.sorted(by: { $0.key < $1.key }) {
             let partition = input(topic)
-            guard let committedOffset = facts.committed[partition], committedOffset != offset else { continue }
+            guard let committedOffset = recoveryInputs.committed[partition], committedOffset != offset else { continue }
             throw .failure(
                 .refused(
                     "\(partition): the group's committed offset is \(committedOffset), but the journal's is \(offset) (batch \(last.batch)). Someone "
@@ -141,29 +145,32 @@ struct ShardRecovery {
     private func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
         // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
         // yet.
-        if let unreadable = restore.unreadable {
+        if let unreadable = restore.transientFailure {
             throw .refused(
-                "shard \(facts.index) cannot be recovered: \(reason). A snapshot that may contain the missing state cannot be read: \(unreadable.text). "
+                "shard \(recoveryInputs.index) cannot be recovered: \(reason). A snapshot that may contain the missing state cannot be read: \(unreadable.text). "
                     + "Fix that problem or delete the file, then start rfmd again")
         }
-        guard options.rebuilds else {
-            throw .refused("shard \(facts.index) cannot be recovered: \(reason). \(Worker.rebuildInstructions)")
+        guard options.allowsRebuild else {
+            throw .refused(
+                "shard \(recoveryInputs.index) cannot be recovered: \(reason). \(Worker.rebuildInstructions)")
         }
         // Without a journal, use the newest snapshot. Compare by genesis first, because batch numbers restart with each
         // genesis.
         let previous =
-            facts.journal.last?.record
+            recoveryInputs.journal.last?.record
             ?? restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
             .max { ($0.genesis.createdAt, $0.batch) < ($1.genesis.createdAt, $1.batch) }
         do throws(RecoveryError) {
             // Without a journal, only the output topics show how far the shard's clock had advanced. Even the newest
             // snapshot is older than the last events.
             let latestSentAt =
-                try facts.journal.last == nil
-                ? context.latestSentAt(facts.index, ladders: context.versions.configured.version.ladders.map(\.name))
+                try recoveryInputs.journal.last == nil
+                ? context.latestSentAt(
+                    recoveryInputs.index, ladders: context.versions.configured.version.ladders.map(\.name))
                 : nil
             return RecoveredShard(
-                shard: try newShard(after: previous, latestSentAt: latestSentAt), point: .newGenesis, lost: reason)
+                shard: try newShard(after: previous, latestSentAt: latestSentAt), point: .newGenesis,
+                rebuildReason: reason)
         } catch {
             guard case .failure(let failure) = error else {
                 preconditionFailure("creating a new genesis failed with an unexpected error")
@@ -185,7 +192,7 @@ struct ShardRecovery {
         var genesis = Genesis(
             id: randomID(), group: options.group, createdAt: now,
             emitFrom: previous?.genesis.emitFrom ?? options.emitFrom ?? now, startOffsets: startOffsets)
-        for (partition, offset) in facts.committed { genesis.rebuiltOffsets[partition.topic] = offset }
+        for (partition, offset) in recoveryInputs.committed { genesis.rebuiltOffsets[partition.topic] = offset }
         if let previous {
             genesis.rebuiltOffsets.merge(previous.offsets) { max($0, $1) }
             genesis.rebuiltOffsets.merge(previous.genesis.rebuiltOffsets) { max($0, $1) }
@@ -198,7 +205,8 @@ struct ShardRecovery {
             _ = try context.range(of: input(topic), readUpTo: offset)
         }
         var record = JournalRecord(
-            genesis: genesis, shard: facts.index, batch: 0, slices: [], offsets: startOffsets, version: version.digest,
+            genesis: genesis, shard: recoveryInputs.index, batch: 0, slices: [], offsets: startOffsets,
+            version: version.digest,
             clock: nil, effects: ShardBatch().digest)
         let bytes = record.seal(after: .zero)
         return context.shard(record, version, sealed: JournalPosition(batch: 0, chain: record.chain, record: bytes))

@@ -15,17 +15,17 @@ struct ShardRestore {
     let snapshots: [SnapshotIdentity]
     /// The failure of a snapshot that is unreadable now but may be readable later. While there is one, the state does
     /// not count as lost.
-    private(set) var unreadable: SnapshotFailure?
+    private(set) var transientFailure: SnapshotFailure?
 
     /// `listing` holds the contents of this shard's snapshot directory.
     init(
         _ context: RecoveryContext, shard index: Int32, _ journal: JournalHistory,
-        _ found: (usable: [SnapshotIdentity], damaged: [SnapshotFailure])
+        _ listing: (usable: [SnapshotIdentity], damaged: [SnapshotFailure])
     ) {
         (self.context, self.index, self.journal) = (context, index, journal)
-        snapshots = found.usable
-        unreadable = found.damaged.first(where: \.mayBeTransient)
-        for failure in found.damaged { reportUnusable(failure.text) }
+        snapshots = listing.usable
+        transientFailure = listing.damaged.first(where: \.mayBeTransient)
+        for failure in listing.damaged { reportUnusable(failure.text) }
     }
 
     private func reportUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
@@ -76,7 +76,7 @@ struct ShardRestore {
             !shard.engine.isSettled
         else { return }
         throw .otherEngine(
-            "shard \(index): an rfmd with \(other.engineDescription) was stopped while timers were due, but this one has engine \(Engine.number)",
+            "shard \(index): an rfmd with \(other.engineDescription) was stopped while timers were due, but this one has engine \(Engine.revision)",
             remedy: "start that rfmd again, let it process them, and stop it gracefully, so that it writes a snapshot"
         )
     }
@@ -144,7 +144,7 @@ struct ShardRestore {
             _ = indexer.wait()
             if let recoveryError { throw recoveryError }
             reportUnusable(error.text)
-            if error.mayBeTransient { unreadable = error }
+            if error.mayBeTransient { transientFailure = error }
             return nil
         }
         return shard

@@ -18,28 +18,28 @@ struct InputBuffer {
         readUpTo = nextOffset
     }
 
-    var waiting: Int { records.count - head }
+    var bufferedCount: Int { records.count - head }
 
     /// The timestamp of the next buffered record in ms, or nil if the buffer is empty.
-    var waitingSince: Int64? { waiting > 0 ? records[head].timestamp : nil }
+    var oldestTimestamp: Int64? { bufferedCount > 0 ? records[head].timestamp : nil }
 
     /// Returns the lag between the applied offset and the end of the partition, or nil if the end offset is unknown.
     func lag(_ source: any RecordSource) -> PartitionLag? {
         guard let end = source.endOffset(of: partition) else { return nil }
         // Control records after the last data record would otherwise look like a permanent lag.
-        let isDone = readUpTo >= end.offset && waiting == 0
+        let isDone = readUpTo >= end.offset && bufferedCount == 0
         return PartitionLag(
-            partition: partition, records: isDone ? 0 : max(0, end.offset - nextOffset), since: waitingSince)
+            partition: partition, records: isDone ? 0 : max(0, end.offset - nextOffset), since: oldestTimestamp)
     }
 
     /// The total size of the buffered keys and values.
-    var waitingBytes: Int { records[head...].reduce(0) { $0 + $1.bytes } }
+    var bufferedBytes: Int { records[head...].reduce(0) { $0 + $1.bytes } }
 
     /// Returns how many of the next records fit into one slice. It counts at most `maxRecords`, and stops after the
     /// record that brings their size to `maxBytes`.
     func count(maxRecords: Int, maxBytes: Int) -> Int {
         var (count, bytesLeft) = (0, maxBytes)
-        while count < min(maxRecords, waiting) && bytesLeft > 0 {
+        while count < min(maxRecords, bufferedCount) && bytesLeft > 0 {
             bytesLeft -= records[head + count].bytes
             count += 1
         }
@@ -54,13 +54,13 @@ struct InputBuffer {
     /// A slice of `maxRecords` records is the exception. On replay it may fill the buffer, which leaves no room for the
     /// next record, and only that record would show that the markers have been passed.
     func end(taking taken: Int, maxRecords: Int) -> Int64 {
-        if taken == waiting && taken < maxRecords { return readUpTo }
+        if taken == bufferedCount && taken < maxRecords { return readUpTo }
         return taken == 0 ? nextOffset : records[head + taken - 1].offset + 1
     }
 
     /// Updates `readUpTo` after records were appended. `end` is the partition's end offset, if the read reached it.
     mutating func noteRead(end: Int64?) {
-        if waiting > 0, let last = records.last { readUpTo = max(readUpTo, last.offset + 1) }
+        if bufferedCount > 0, let last = records.last { readUpTo = max(readUpTo, last.offset + 1) }
         if let end { readUpTo = max(readUpTo, end) }
     }
 

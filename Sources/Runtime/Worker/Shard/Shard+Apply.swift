@@ -43,7 +43,7 @@ extension Shard {
             if inputs[index].head == inputs[index].records.count {
                 inputs[index].records.removeAll(keepingCapacity: true)
                 inputs[index].head = 0
-            } else if inputs[index].head > inputs[index].waiting {
+            } else if inputs[index].head > inputs[index].bufferedCount {
                 // Compact the buffer only once more than half of it has been applied. Doing so after every slice would
                 // move all remaining records each time.
                 inputs[index].records.removeSubrange(..<inputs[index].head)
@@ -126,7 +126,7 @@ extension Shard {
             if announced + Shard.prefetchDistance < records.count {
                 Shard.prefetch(records[announced + Shard.prefetchDistance])
             }
-            if let key = records[announced].key { engine.announce(key) }
+            if let key = records[announced].key { engine.prefetchCustomer(key) }
             announced += 1
         }
     }

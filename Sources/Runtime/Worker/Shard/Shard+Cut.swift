@@ -11,7 +11,7 @@ extension Shard {
         let taken = applicableCounts(wallTime: wallTime, caughtUpTimes: caughtUpTimes)
         let ranges = zip(inputs, taken).map { $0.nextOffset..<$0.end(taking: $1, maxRecords: bounds.recordsPerSlice) }
         var caughtUpAt: Int64?
-        let isAtEnd = inputs.indices.allSatisfy { inputs[$0].waiting == taken[$0] && caughtUpTimes[$0] != nil }
+        let isAtEnd = inputs.indices.allSatisfy { inputs[$0].bufferedCount == taken[$0] && caughtUpTimes[$0] != nil }
         // In event-time mode, only records advance the clock.
         if isAtEnd && applier.version.clockMode == .wall { caughtUpAt = caughtUpTimes.compactMap { $0 }.min() }
         let slice = Slice(version: versionDigest, wallTime: wallTime, caughtUpAt: caughtUpAt, ranges: ranges)
@@ -25,7 +25,7 @@ extension Shard {
     /// end of the backfill period.
     func isInBackfill(wallTime: Int64) -> Bool {
         guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
-        return clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy { $0.waiting == 0 }
+        return clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy { $0.bufferedCount == 0 }
     }
 
     /// Returns an empty slice that advances the clock to the end of the backfill period or beyond. Returns nil until
@@ -40,7 +40,7 @@ extension Shard {
     }
 
     /// True if transaction markers were fetched after an input's last record, and its next offset is still before them.
-    var hasTrailingMarkers: Bool { inputs.contains { $0.waiting == 0 && $0.readUpTo > $0.nextOffset } }
+    var hasTrailingMarkers: Bool { inputs.contains { $0.bufferedCount == 0 && $0.readUpTo > $0.nextOffset } }
 
     /// Returns a slice without records, which only moves the offsets past trailing transaction markers.
     func emptySlice(wallTime: Int64) -> Slice {
@@ -59,8 +59,9 @@ extension Shard {
     /// Returns how many records of each input can be applied now. To merge the inputs by timestamp, a record has to
     /// wait until every other input either has a buffered record or is known to be at its end.
     private func applicableCounts(wallTime: Int64, caughtUpTimes: [Int64?]) -> [Int] {
-        let isDue = engine.clock.map { engine.hasDue(at: $0) } ?? false
-        let maxRecords = isDue ? min(bounds.recordsPerSlice, Limits.recordsPerSliceWhileDue) : bounds.recordsPerSlice
+        let hasDueTimers = engine.clock.map { engine.hasDue(at: $0) } ?? false
+        let maxRecords =
+            hasDueTimers ? min(bounds.recordsPerSlice, Limits.recordsPerSliceWhileDue) : bounds.recordsPerSlice
         if inputs.count == 1 { return [inputs[0].count(maxRecords: maxRecords, maxBytes: bounds.recordBytesPerSlice)] }
         var nextIndex = inputs.map(\.head)
         let ends = inputs.map(\.records.count)

@@ -44,17 +44,19 @@ extension Shard {
     /// Returns the offsets at which fetching starts. They cover the configured inputs, and any removed input that still
     /// has records to replay. Other removed inputs are not fetched, because their records may no longer exist.
     func fetchOffsets(_ configuredTopics: Set<String>, _ versions: VersionCache) -> [TopicPartition: Int64] {
-        var (named, needed) = (configuredTopics, configuredTopics)
+        var (knownTopics, neededTopics) = (configuredTopics, configuredTopics)
         for slice in replayQueue.flatMap(\.slices) {
             let mappings = versions[slice.version]?.version.mappings ?? []
-            if slice.installsVersion { named.formUnion(mappings.map(\.topic)) }
-            for (range, mapping) in zip(slice.ranges, mappings) where !range.isEmpty { needed.insert(mapping.topic) }
+            if slice.installsVersion { knownTopics.formUnion(mappings.map(\.topic)) }
+            for (range, mapping) in zip(slice.ranges, mappings) where !range.isEmpty {
+                neededTopics.insert(mapping.topic)
+            }
         }
-        var offsets = startOffsets.filter { named.contains($0.key) }
-        for (topic, input) in removedInputs where named.contains(topic) { offsets[topic] = input.readUpTo }
+        var offsets = startOffsets.filter { knownTopics.contains($0.key) }
+        for (topic, input) in removedInputs where knownTopics.contains(topic) { offsets[topic] = input.readUpTo }
         for input in inputs { offsets[input.partition.topic] = input.readUpTo }
         return Dictionary(
-            uniqueKeysWithValues: offsets.filter { needed.contains($0.key) }
+            uniqueKeysWithValues: offsets.filter { neededTopics.contains($0.key) }
                 .map { (TopicPartition(topic: $0.key, partition: index), $0.value) })
     }
 }

@@ -14,7 +14,7 @@ extension Shard {
         // customers.
         let hasCustomers = engine.customerCount > 0 || replayQueue.last?.clock != nil
         guard hasCustomers, let previous = versions[lastVersion] else { return }
-        let problem = VersionSuccession.problem(
+        let problem = VersionCompatibility.problem(
             of: (next.version, next.rules), after: (previous.version, previous.rules))
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }

@@ -82,9 +82,9 @@ final class Shard {
     func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
         var didRead = false
         for index in inputs.indices {
-            let room = bounds.recordsWaiting - inputs[index].waiting
+            let room = bounds.maxBufferedRecords - inputs[index].bufferedCount
             if room <= 0 { continue }
-            if !isReplaying && inputs[index].waitingBytes >= bounds.recordBytesWaiting { continue }
+            if !isReplaying && inputs[index].bufferedBytes >= bounds.maxBufferedBytes { continue }
             let before = inputs[index].readUpTo
             let end = try source.take(inputs[index].partition, limit: room, into: &inputs[index].records)
             inputs[index].noteRead(end: end)
@@ -95,8 +95,8 @@ final class Shard {
 
     /// The Kafka timestamp of the oldest buffered record, in ms. If no record is buffered yet, the shard's clock serves
     /// as the estimate of how far behind it is.
-    var waitingSince: Int64? {
-        let known = inputs.compactMap(\.waitingSince).min()
+    var oldestPendingTimestamp: Int64? {
+        let known = inputs.compactMap(\.oldestTimestamp).min()
         return known ?? engine.clock
     }
 

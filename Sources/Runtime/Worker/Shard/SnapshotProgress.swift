@@ -16,7 +16,7 @@ final class SnapshotProgress {
     private let clock: TrustedClock
     private let startedAt: Int64
     /// The number of timers that the engine had fired at the previous step.
-    private var fired: UInt64
+    private var firedAtLastStep: UInt64
     private var isEncoded = false
     private var isPublishing = false
 
@@ -34,7 +34,7 @@ final class SnapshotProgress {
         bounds = shard.bounds
         self.clock = clock
         startedAt = clock.elapsed()
-        fired = shard.engine.firedDeadlines
+        firedAtLastStep = shard.engine.firedDeadlines
         customers = shard.engine.customerCount
         sink = try storage.begin(
             SnapshotIdentity(
@@ -69,9 +69,9 @@ final class SnapshotProgress {
         // Shorten the step after many timers, unless the engine is holding many copies of changed customers. The
         // snapshot must then keep going, or its buffer would fill up and block the worker.
         let shortensStep =
-            engine.firedDeadlines - fired >= SnapshotProgress.manyDeadlines
+            engine.firedDeadlines - firedAtLastStep >= SnapshotProgress.manyDeadlines
             && engine.snapshotBufferedBytes < bounds.snapshotBufferBytes / 8
-        fired = engine.firedDeadlines
+        firedAtLastStep = engine.firedDeadlines
         let until = clock.elapsed() + (shortensStep ? 0 : SnapshotProgress.stepMilliseconds)
         while !isEncoded && sink.pending < bounds.snapshotBufferBytes / 2 {
             encodeChunk(of: engine)

@@ -4,17 +4,17 @@ import Engine
 import Model
 
 struct WorkerReporter {
-    private static let statusMilliseconds: Int64 = 200
-    private static let summaryMilliseconds: Int64 = 10_000
+    private static let statusIntervalMilliseconds: Int64 = 200
+    private static let summaryIntervalMilliseconds: Int64 = 10_000
     /// How long the worker may wait for an assignment before that is reported, in ms.
-    private static let groupMilliseconds: Int64 = 5_000
+    private static let assignmentGraceMilliseconds: Int64 = 5_000
 
     private var nextStatusAt: Int64 = 0
     private var nextSummaryAt: Int64 = 0
     private var unreportedRejections = [UInt64](repeating: 0, count: 32)
     private var jump: TrustedClock.Jump?
-    private var silence = InputSilence()
-    private var withoutGroupSince: Int64?
+    private var silence = UnresponsiveInputDetector()
+    private var joiningSince: Int64?
     private var groupReminder = Reminder()
     /// When the current recovery started, in ms, or nil once all shards are processing new records.
     private var recoveryStartedAt: Int64?
@@ -26,7 +26,7 @@ struct WorkerReporter {
     mutating func report(_ session: WorkerSession) {
         let now = session.context.ports.clock.elapsed()
         guard now >= nextStatusAt else { return }
-        nextStatusAt = now + WorkerReporter.statusMilliseconds
+        nextStatusAt = now + WorkerReporter.statusIntervalMilliseconds
         session.context.reader.serveCallbacks()
         session.context.committer.serveCallbacks()
         publish(session)
@@ -34,7 +34,7 @@ struct WorkerReporter {
         reportGroupWait(session, now)
         reportSilentInputs(session, now)
         guard now >= nextSummaryAt else { return }
-        nextSummaryAt = now + WorkerReporter.summaryMilliseconds
+        nextSummaryAt = now + WorkerReporter.summaryIntervalMilliseconds
         reportRejected(session)
         reportSkipped(session)
         reportIntakeNeeds(session)
@@ -55,7 +55,7 @@ struct WorkerReporter {
             return WorkerStatus.Shard(
                 index: active.shard.index, batch: active.committedBatch, clock: active.shard.engine.clock,
                 customers: active.shard.engine.customerCount, stateBytes: active.shard.engine.stateBytes,
-                lag: lag, waitingSince: lag == 0 ? nil : active.shard.waitingSince,
+                lag: lag, waitingSince: lag == 0 ? nil : active.shard.oldestPendingTimestamp,
                 isReplaying: active.shard.isReplaying,
                 snapshot: active.lastWrittenSnapshot, unsavedSince: active.unsavedSince,
                 inputs: inputs.partitions,
@@ -152,13 +152,13 @@ struct WorkerReporter {
         // Stay quiet while the brokers are unreachable. That explains the missing assignment and has already been
         // reported.
         guard session.stage.isJoining, session.context.control.board.status.connectionProblem == nil else {
-            withoutGroupSince = nil
+            joiningSince = nil
             _ = groupReminder.end()
             return
         }
-        let since = withoutGroupSince ?? now
-        withoutGroupSince = since
-        if now - since >= WorkerReporter.groupMilliseconds && groupReminder.isDue(at: now) {
+        let since = joiningSince ?? now
+        joiningSince = since
+        if now - since >= WorkerReporter.assignmentGraceMilliseconds && groupReminder.isDue(at: now) {
             session.context.observe(.waitingForGroup)
         }
     }

@@ -94,7 +94,7 @@ extension Cockpit {
         let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1) {
             () throws(Problem) in
             try FollowUpSearch(
-                query, options.followUp, format, limit: Cockpit.maxPagedRows, marks: followUpStore?.marks ?? [:],
+                query, options.followUpRule, format, limit: Cockpit.maxPagedRows, marks: followUpStore?.marks ?? [:],
                 isDisconnected: request.isDisconnected
             ).run(shards)
         }

@@ -135,7 +135,7 @@ extension Cockpit {
         (filter.from, filter.to) = (parameter("from"), parameter("to"))
         let aggregates = try aggregatesCache.current()
         let (changes, since) = try readHistory { () throws(DatabaseFailure) in
-            (try history.store.changes(filter, limit: limit), try history.store.firstChange())
+            (try history.store.changes(filter, limit: limit), try history.store.oldestChangeTime())
         }
         let severities = Dictionary(
             aggregates.rules.warnings.map { ($0.source.name, $0.source.severity.rawValue) }, uniquingKeysWith: { $1 })
@@ -200,12 +200,12 @@ extension Cockpit {
     }
 
     func whatIf(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let rulebook: VersionSuccession.CompiledVersion
-        do throws(Options.Failure) { rulebook = try options.rules(request.body).get() } catch {
+        let compiled: VersionCompatibility.CompiledVersion
+        do throws(Options.Failure) { compiled = try options.compileRules(request.body).get() } catch {
             throw Problem(422, "invalid configuration", error.text)
         }
         let search = WhatIfSearch(
-            rulebook.rules, currency: rulebook.version.money.currency, isDisconnected: request.isDisconnected)
+            compiled.rules, currency: compiled.version.money.currency, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
         if request.parameters["as"] == "text" { return HTTPResponse(200, search.text()) }
         return json { json in
@@ -219,7 +219,7 @@ extension Cockpit {
     func operations() throws(Problem) -> HTTPResponse {
         let followers = shards.status
         var report = DaemonReport()
-        if let daemon = options.daemon {
+        if let daemon = options.daemonReport {
             report = daemon()
         } else {
             report.problem = "the daemon's status is not available"
@@ -228,8 +228,8 @@ extension Cockpit {
         let since = options.now() - CivilTime.millisecondsPerDay
         let (reasons, topics) = try readHistory { () throws(DatabaseFailure) in
             (
-                try history?.store.traffic(areReasons: true, since: since) ?? [],
-                try history?.store.traffic(areReasons: false, since: since) ?? []
+                try history?.store.traffic(byDeadLetterReason: true, since: since) ?? [],
+                try history?.store.traffic(byDeadLetterReason: false, since: since) ?? []
             )
         }
         return json { json in

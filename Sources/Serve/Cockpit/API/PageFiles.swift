@@ -3,7 +3,7 @@ import Assets
 import HTTPServer
 
 enum PageFiles {
-    private static let types = [
+    private static let contentTypes = [
         "html": "text/html; charset=utf-8", "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8",
         "json": "application/json", "svg": "image/svg+xml",
     ]
@@ -16,10 +16,10 @@ enum PageFiles {
         (name: "Referrer-Policy", value: "no-referrer"), (name: "Cache-Control", value: "no-cache"),
     ]
 
-    static func answer(_ request: HTTPRequest) -> HTTPResponse {
+    static func response(_ request: HTTPRequest) -> HTTPResponse {
         let name = request.path == "/" ? "index.html" : String(request.path.dropFirst())
         let suffix = name.split(separator: ".").last.map { String($0) } ?? ""
-        guard let file = Assets.file("Page/\(name)"), let type = types[suffix] else {
+        guard let file = Assets.file("Page/\(name)"), let type = contentTypes[suffix] else {
             return HTTPResponse(404, "not found: \(request.path)\n", headers: headers)
         }
         return HTTPResponse(200, .whole(file), type: type, headers: headers)

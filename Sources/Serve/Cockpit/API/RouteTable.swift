@@ -9,7 +9,7 @@ extension Route {
     static let table: [Route] = [
         // Sessions.
         Route(.get, "/enter", parameters: ["token"], role: .anyone, only: .tcp, compatibility: .unchecked) {
-            call throws(Problem) in try call.requireServer().authenticator.enter(call.request)
+            call throws(Problem) in try call.requireServer().authenticator.handleSignInLink(call.request)
         },
         Route(.post, "/v1/session", parameters: [], role: .anyone, compatibility: .unchecked) {
             call in call.signIn()
@@ -119,7 +119,7 @@ extension Route {
     /// Handles the TCP requests outside /v1/ that match no route. The page's files contain no customer data, and a
     /// browser needs them to show the sign-in form.
     static let pageFile = Route(.get, "/{id}", parameters: [], role: .anyone, only: .tcp, compatibility: .unchecked) {
-        call in PageFiles.answer(call.request)
+        call in PageFiles.response(call.request)
     }
 
     /// Handles all other requests that match no route. The session is checked first, so a client without one gets 401

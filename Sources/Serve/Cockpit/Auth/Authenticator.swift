@@ -19,7 +19,7 @@ package final class Authenticator: Sendable {
 
     private let state = Mutex(State())
     private let hostNames: Set<String>
-    private static let cookie = "rfmd"
+    private static let cookieName = "rfmd"
     /// The lifetimes of links and sessions, in milliseconds.
     private static let linkLifetime: Int64 = 15 * 60_000
     private static let sessionLifetime: Int64 = 12 * 3_600_000
@@ -49,7 +49,7 @@ package final class Authenticator: Sendable {
     }
 
     /// Handles `/enter`, which starts a session if the link's token is valid.
-    func enter(_ request: HTTPRequest) -> HTTPResponse {
+    func handleSignInLink(_ request: HTTPRequest) -> HTTPResponse {
         let now = TrustedClock.monotonic()
         let isValid = state.withLock { state in
             request.parameters["token"].flatMap { state.links[$0] }.map { $0 > now } ?? false
@@ -77,7 +77,7 @@ package final class Authenticator: Sendable {
         // Behind a proxy that terminates TLS, the browser must send the cookie over TLS only.
         let isSecure = request.headers["x-forwarded-proto"] == "https"
         return
-            "\(Authenticator.cookie)=\(session); Path=/; Max-Age=\(Authenticator.sessionLifetime / 1_000); HttpOnly; SameSite=Lax"
+            "\(Authenticator.cookieName)=\(session); Path=/; Max-Age=\(Authenticator.sessionLifetime / 1_000); HttpOnly; SameSite=Lax"
             + (isSecure ? "; Secure" : "")
     }
 
@@ -115,7 +115,7 @@ package final class Authenticator: Sendable {
 
     private static func sessions(_ request: HTTPRequest) -> [String] {
         let cookies = (request.headers["cookie"] ?? "").split(separator: ";").map { $0.drop { $0 == " " } }
-        return cookies.filter { $0.hasPrefix(cookie + "=") }.map { String($0.dropFirst(cookie.count + 1)) }
+        return cookies.filter { $0.hasPrefix(cookieName + "=") }.map { String($0.dropFirst(cookieName.count + 1)) }
     }
 
     /// Returns the principal of the request's session, or nil if the request has no valid session.

@@ -116,10 +116,11 @@ package final class UserStore: Sendable {
         let isWritten =
             descriptor >= 0 && Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count
             && fsync(descriptor) == 0
-        let reason = errno
+        let savedErrno = errno
         if descriptor >= 0 { close(descriptor) }
         guard isWritten, rename(temporaryPath, path) == 0 else {
-            throw Failure(text: "\(path) cannot be written: \(String(cString: strerror(isWritten ? errno : reason)))")
+            throw Failure(
+                text: "\(path) cannot be written: \(String(cString: strerror(isWritten ? errno : savedErrno)))")
         }
     }
 

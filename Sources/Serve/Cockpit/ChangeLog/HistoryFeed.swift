@@ -186,8 +186,8 @@ package final class HistoryFeed: Sendable {
     private func recordHistoryStart(_ timestamp: Int64?) throws(FeedError) {
         let day = options.zone.day(of: timestamp ?? ports.clock.now()) + 1
         do throws(DatabaseFailure) {
-            let stored = try store.fact(HistoryFeed.firstDayKey) ?? .min
-            if day > stored { try store.setFact(HistoryFeed.firstDayKey, day) }
+            let stored = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
+            if day > stored { try store.setMetadataValue(HistoryFeed.firstDayKey, day) }
         } catch { throw FeedError(error) }
     }
 
@@ -202,10 +202,12 @@ package final class HistoryFeed: Sendable {
         if options.deadLetters.contains(partition) {
             // Records without a reason header only mark a dead letter as replayed.
             let reason = source.headers(of: record).last { $0.name == HistoryFeed.reasonHeader }?.value
-            if let reason { pending.count(String(decoding: reason, as: UTF8.self), isReason: true, at: timestamp) }
+            if let reason {
+                pending.count(String(decoding: reason, as: UTF8.self), isDeadLetterReason: true, at: timestamp)
+            }
             return
         }
-        pending.count(partition.topic, isReason: false, at: timestamp)
+        pending.count(partition.topic, isDeadLetterReason: false, at: timestamp)
         guard let (change, batch) = parser.parse(record, { source.headers(of: record) }) else { return }
         pending.changes.append(change)
         guard change.kind == .rung, let to = change.to else { return }

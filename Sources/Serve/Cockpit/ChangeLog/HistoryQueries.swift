@@ -84,10 +84,10 @@ package final class HistoryQueries: Sendable {
 
     // MARK: Daily order aggregates
 
-    static func revenue(_ currency: String) -> String { "revenue \(currency)" }
-    static func atRisk(_ currency: String) -> String { "at risk \(currency)" }
-    static func buyers(_ period: Int) -> String { "buyers \(period)d" }
-    static func repeaters(_ period: Int) -> String { "repeaters \(period)d" }
+    static func revenueKey(_ currency: String) -> String { "revenue \(currency)" }
+    static func atRiskKey(_ currency: String) -> String { "at risk \(currency)" }
+    static func buyersKey(_ period: Int) -> String { "buyers \(period)d" }
+    static func repeatersKey(_ period: Int) -> String { "repeaters \(period)d" }
 
     private func saveOrderAggregates(_ aggregates: CustomerAggregates) throws(DatabaseFailure) {
         let hour = TrustedClock.systemClocks().real / 3_600_000
@@ -98,19 +98,20 @@ package final class HistoryQueries: Sendable {
         }
         let first = rewritesAllDays ? Int64.min : aggregates.today - 1
         let days = aggregates.days
-        var revenue: [Int64: Int64] = [:]
+        var revenueByDay: [Int64: Int64] = [:]
         for (index, value) in days.revenue.enumerated() where days.first + Int64(index) >= first {
-            revenue[days.first + Int64(index)] = value
+            revenueByDay[days.first + Int64(index)] = value
         }
-        try store.setDailyValues(HistoryQueries.revenue(aggregates.currency), revenue)
+        try store.setDailyValues(HistoryQueries.revenueKey(aggregates.currency), revenueByDay)
         try store.setDailyValues(
-            HistoryQueries.atRisk(aggregates.currency), [aggregates.today: Int64(clamping: aggregates.followUp.value)])
+            HistoryQueries.atRiskKey(aggregates.currency),
+            [aggregates.today: Int64(clamping: aggregates.followUp.value)])
         for (index, length) in CustomerAggregates.periods.enumerated() {
             let counts = days.buyerCounts(index).filter { $0.day >= first }
             try store.setDailyValues(
-                HistoryQueries.buyers(length), Dictionary(uniqueKeysWithValues: counts.map { ($0.day, $0.buyers) }))
+                HistoryQueries.buyersKey(length), Dictionary(uniqueKeysWithValues: counts.map { ($0.day, $0.buyers) }))
             try store.setDailyValues(
-                HistoryQueries.repeaters(length),
+                HistoryQueries.repeatersKey(length),
                 Dictionary(uniqueKeysWithValues: counts.map { ($0.day, $0.repeaters) })
             )
         }
@@ -135,7 +136,7 @@ package final class HistoryQueries: Sendable {
         let unapplied = feed.recent(after: aggregates.batches)
         let firstEmittedDay =
             aggregates.emitFrom == .min ? Int64.min : aggregates.rules.zone.day(of: aggregates.emitFrom)
-        let firstKnownDay = try store.fact(HistoryFeed.firstDayKey) ?? .min
+        let firstKnownDay = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
         for (index, ladder) in aggregates.rules.ladders.enumerated() {
             let name = ladder.source.name
             var counts = aggregates.counts(index)
@@ -147,7 +148,7 @@ package final class HistoryQueries: Sendable {
                 if let from = change.move.from { counts[from, default: 0] -= 1 }
                 counts[change.move.to, default: 0] += 1
             }
-            let firstChange = try store.firstChange(on: name) ?? aggregates.today
+            let firstChange = try store.firstDayWithChanges(on: name) ?? aggregates.today
             let earliestDay = max(firstEmittedDay, firstKnownDay, firstChange, aggregates.today - 400)
             try store.fillInRungCounts(name, backTo: earliestDay, from: aggregates.today, counts)
         }

@@ -27,7 +27,7 @@ extension CustomerDetails {
         }
         for (ladderIndex, ladder) in rules.ladders.enumerated() {
             lines += ["", ladder.source.name]
-            let actual = features.ladderTexts[ladderIndex]
+            let actual = features.rungStringIDs[ladderIndex]
             for (rungIndex, rung) in ladder.source.rungs.enumerated() {
                 let mark = actual >= 0 && rules.texts[Int(actual)] == rung.name ? "*" : " "
                 lines.append("\(mark) \(rung.name)\(rung.rule.map { ": \($0)" } ?? ": everybody else")")
@@ -35,7 +35,7 @@ extension CustomerDetails {
             }
         }
         if !rules.warnings.isEmpty { lines += ["", "warnings"] }
-        for (warning, since) in zip(rules.warnings, reader.episodes(of: ordinal)) {
+        for (warning, since) in zip(rules.warnings, reader.raiseTimes(of: ordinal)) {
             lines.append(
                 "\(since == nil ? " " : "*") \(warning.source.name)\(since.map { ", since \(day($0))" } ?? ""): \(warning.source.rule)"
             )

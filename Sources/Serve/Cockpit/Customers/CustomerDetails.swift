@@ -64,7 +64,7 @@ struct CustomerDetails {
 
     /// Returns nil if the shard does not have the customer.
     init?(_ id: [UInt8], _ shard: ShardView) {
-        guard let query = try? Query(.init(values: CustomerMetrics.values), to: shard.engine.rules) else {
+        guard let query = try? Query(.init(values: CustomerMetrics.values), against: shard.engine.rules) else {
             return nil
         }
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
@@ -105,7 +105,7 @@ struct CustomerDetails {
         let ladder = rules.ladders[ladderIndex]
         json.object {
             json.string("ladder", ladder.source.name)
-            let text = features.ladderTexts[ladderIndex]
+            let text = features.rungStringIDs[ladderIndex]
             json.string("rung", text < 0 ? nil : rules.texts[Int(text)])
             json.array("rungs") {
                 for (index, rung) in ladder.source.rungs.enumerated() {
@@ -147,7 +147,7 @@ struct CustomerDetails {
     }
 
     private func writeAlerts(_ features: Features, to json: JSONWriter) {
-        for (warning, since) in zip(rules.warnings, reader.episodes(of: ordinal)) {
+        for (warning, since) in zip(rules.warnings, reader.raiseTimes(of: ordinal)) {
             json.object {
                 json.string("warning", warning.source.name)
                 json.string("severity", warning.source.severity.rawValue)

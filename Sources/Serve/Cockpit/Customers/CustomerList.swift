@@ -89,7 +89,7 @@ final class CustomerSearch: @unchecked Sendable {
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
             if criteria.idSubstring != nil && !reader.withID(ordinal, criteria.matches) { continue }
             let features = reader.features(ordinal)
-            guard query.selects(features) else { continue }
+            guard query.matches(features) else { continue }
             matchCount += 1
             if let value = query.sum?.measure(features, query.constants) { sum += Int128(value) }
             if limit > 0 { top.add(ordinal, key: criteria.sortKey(query, features)) }

@@ -39,12 +39,12 @@ struct CustomerQuery: Sendable, Hashable {
 
     /// Compiles the query. Throws if the query is not valid for these rules.
     func compiled(for rules: Ruleset) throws(Problem) -> Query {
-        do throws(Query.Problem) { return try Query(source, to: rules) } catch {
+        do throws(Query.Problem) { return try Query(source, against: rules) } catch {
             let parameter = ["condition": "where", "order": "sort"][error.part.rawValue] ?? error.part.rawValue
-            let sign = parameter == "sort" && isDescending ? 1 : 0
+            let prefixLength = parameter == "sort" && isDescending ? 1 : 0
             throw Problem(
                 422, "invalid query", error.problem.message, parameter: parameter,
-                offset: error.problem.offset + sign)
+                offset: error.problem.offset + prefixLength)
         }
     }
 

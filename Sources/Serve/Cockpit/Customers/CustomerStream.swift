@@ -67,7 +67,7 @@ final class CustomerStream: @unchecked Sendable {
         for index in min(from, end)..<end {
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
             if criteria.idSubstring != nil && !reader.withID(ordinal, criteria.matches) { continue }
-            if !query.selects(reader.features(ordinal)) { continue }
+            if !query.matches(reader.features(ordinal)) { continue }
             let muted = isInitialLoad ? reader.mutedWarnings(of: ordinal) : []
             let fields = { (json: JSONWriter) in
                 json.array("muted_warnings") { for name in muted { json.string(nil, name) } }

@@ -30,7 +30,7 @@ final class WhatIfSearch: @unchecked Sendable {
 
     /// Creates a search. Pass `currency` when the rules come from a complete configuration.
     init(_ rules: Ruleset, currency: String? = nil, isDisconnected: @escaping @Sendable () -> Bool) {
-        query = Query(to: rules)
+        query = Query(against: rules)
         self.currency = currency
         self.isDisconnected = isDisconnected
     }
@@ -93,7 +93,7 @@ final class WhatIfSearch: @unchecked Sendable {
 
     // The members below may only be used after all shards have responded.
 
-    private var sorted: [(key: Move, value: Int)] {
+    private var sortedMoves: [(key: Move, value: Int)] {
         lock.withLock { moves }.sorted {
             ($0.key.ladder, -$0.value, $0.key.before ?? "") < ($1.key.ladder, -$1.value, $1.key.before ?? "")
         }
@@ -109,7 +109,7 @@ final class WhatIfSearch: @unchecked Sendable {
         json.number("moved", Int64(moved))
         json.number("events", Int64(events))
         json.array("moves") {
-            for (move, count) in sorted {
+            for (move, count) in sortedMoves {
                 json.object {
                     json.string("ladder", query.rules.ladders[move.ladder].source.name)
                     json.string("from", move.before)
@@ -145,7 +145,7 @@ final class WhatIfSearch: @unchecked Sendable {
     /// Returns the result for a terminal: one tab-separated line per move, and a summary line.
     func text() -> String {
         let (customers, moved, events) = lock.withLock { (self.customers, self.moved, self.events) }
-        let lines = sorted.map { move, count in
+        let lines = sortedMoves.map { move, count in
             let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
         }

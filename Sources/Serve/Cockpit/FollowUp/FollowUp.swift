@@ -136,7 +136,7 @@ final class FollowUpSearch: @unchecked Sendable {
                 guard let entry = entries.entry(ordinal, reader.features(ordinal)) else { return nil }
                 return Ranking.Row(
                     key: sortKey, id: reader.withID(ordinal) { [UInt8]($0) },
-                    text: text(of: ordinal, entry, names[entry.reason], reader))
+                    text: rowBytes(of: ordinal, entry, names[entry.reason], reader))
             })
         add(partial)
     }
@@ -179,7 +179,9 @@ final class FollowUpSearch: @unchecked Sendable {
 
     private static let columns = ["reason", "due", "then", "value_at_risk", "typical_gap_days", "act_by"]
 
-    private func text(of ordinal: Int, _ entry: FollowUpEntry, _ reason: String, _ reader: CustomerReader) -> [UInt8] {
+    private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ reason: String, _ reader: CustomerReader)
+        -> [UInt8]
+    {
         let rules = reader.query.rules
         let nextRung = entry.due.map { rules.ladders[0].source.rungs[$0.rung].name }
         let metrics = CustomerMetrics(reader.features(ordinal), reader.query)

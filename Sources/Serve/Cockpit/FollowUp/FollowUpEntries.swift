@@ -40,7 +40,7 @@ struct FollowUpEntries {
     static func query(_ condition: String?, to rules: Ruleset) throws(Problem) -> Query {
         let source = Query.Source(
             condition: condition ?? defaultCondition(rules), values: CustomerMetrics.values)
-        do throws(Query.Problem) { return try Query(source, to: rules) } catch {
+        do throws(Query.Problem) { return try Query(source, against: rules) } catch {
             throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
         }
     }
@@ -63,16 +63,16 @@ struct FollowUpEntries {
     /// customers who move later.
     func entry(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool = true) -> FollowUpEntry? {
         guard features.ordersTotal > 0, let ladder = reader.query.rules.ladders.first else { return nil }
-        let isOnTopRung = features.ladderTexts[0] == ladder.code.text(ofRung: 0)
+        let isOnTopRung = features.rungStringIDs[0] == ladder.code.stringID(ofRung: 0)
         let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
         // The customer's timer is set to their earliest change of any kind.
         let changesSoon = (reader.due(ordinal) ?? .max) < now + FollowUpEntries.week
-        guard warning != nil || isOnTopRung && changesSoon, reader.query.selects(features) else { return nil }
+        guard warning != nil || isOnTopRung && changesSoon, reader.query.matches(features) else { return nil }
         let value = CustomerMetrics.valueAtRisk(features) ?? 0
         let end = now + (usesFullHorizon ? FollowUpEntries.horizon : FollowUpEntries.week)
         let due = usesFullHorizon || changesSoon ? reader.nextRungChange(of: ordinal, on: 0, before: end) : nil
         if let warning {
-            let episode = reader.episode(of: ordinal, warning: warning) ?? 0
+            let episode = reader.raiseTime(of: ordinal, warning: warning) ?? 0
             return FollowUpEntry(reason: 1 + warning, episode: episode, due: due, valueAtRisk: value)
         }
         guard let due, due.at < now + FollowUpEntries.week else { return nil }

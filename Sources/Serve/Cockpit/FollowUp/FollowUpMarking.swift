@@ -50,7 +50,7 @@ extension Cockpit {
 
     private func reason(of customer: [UInt8]) throws(Problem) -> (name: String, episode: Int64)? {
         let result = ReasonBox()
-        let metadata = shards.query { [condition = options.followUp] shard in
+        let metadata = shards.query { [condition = options.followUpRule] shard in
             guard let query = try? FollowUpEntries.query(condition, to: shard.engine.rules) else { return }
             let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
             guard let ordinal = customer.withUnsafeBytes({ reader.ordinal(of: $0) }),
@@ -71,9 +71,9 @@ struct FollowUpEffect: Sendable {
         var ordered = 0
     }
 
-    static let days: Int64 = 14
+    static let observationDays: Int64 = 14
     /// The range of ages to evaluate, in days. It relies on orders being retained for at least 90 days.
-    private static let (maxAgeDays, minAgeDays): (Int64, Int64) = (90 - days, days)
+    private static let (maxAgeDays, minAgeDays): (Int64, Int64) = (90 - observationDays, observationDays)
     /// With fewer marks than this, the result is meaningless.
     private static let minMarks = 20
     private static let maxComparisonGroup = 20_000
@@ -110,7 +110,7 @@ struct FollowUpEffect: Sendable {
                 for entry in customers {
                     guard let ordinal = entry.customer.withUnsafeBytes({ reader.ordinal(of: $0) }) else { continue }
                     group.customers += 1
-                    let until = entry.at + FollowUpEffect.days * day
+                    let until = entry.at + FollowUpEffect.observationDays * day
                     if reader.orders(of: ordinal).contains(where: { $0.at > entry.at && $0.at <= until }) {
                         group.ordered += 1
                     }
@@ -130,7 +130,7 @@ struct FollowUpEffect: Sendable {
 
     func write(to json: JSONWriter) {
         json.object("effect") {
-            json.number("days", FollowUpEffect.days)
+            json.number("days", FollowUpEffect.observationDays)
             for (name, group) in [("done", done), ("others", others)] {
                 json.object(name) {
                     json.number("customers", Int64(group.customers))

@@ -75,7 +75,9 @@ extension CustomerAggregates {
             }
             return rungIndices
         }
-        let oneOrderShort = Alerts.oneOrderShortCondition(rules).flatMap { try? Query(.init(condition: $0), to: rules) }
+        let oneOrderShort = Alerts.oneOrderShortCondition(rules).flatMap {
+            try? Query(.init(condition: $0), against: rules)
+        }
         var orderDays: [Int64] = []
         var spent = [Int64](repeating: 0, count: CustomerAggregates.periods.count)
         for ordinal in 0..<reader.customerCount {
@@ -103,18 +105,18 @@ extension CustomerAggregates {
                 }
             }
             for ladder in ladders.indices {
-                let text = features.ladderTexts[ladder]
+                let text = features.rungStringIDs[ladder]
                 guard text >= 0, let index = rungIndices[ladder][Int(text)] else { continue }
                 ladders[ladder][index].customers += 1
                 ladders[ladder][index].orders += recentOrders
                 for period in spent.indices { ladders[ladder][index].spend[period] += Int128(spent[period]) }
                 if features.ordersTotal > 0 {
                     ladders[ladder][index].buyers += 1
-                    ladders[ladder][index].recency += features.recency
+                    ladders[ladder][index].recencySum += features.recency
                 }
             }
             if features.ordersTotal > 0 {
-                let text = ladders.isEmpty ? -1 : features.ladderTexts[0]
+                let text = ladders.isEmpty ? -1 : features.rungStringIDs[0]
                 grid.add(
                     recency: features.recency, spend: features.spendTotal,
                     rung: text < 0 ? nil : rungIndices[0][Int(text)])
@@ -124,7 +126,7 @@ extension CustomerAggregates {
                     warnings[warning] += 1
                 }
             }
-            if oneOrderShort?.selects(features) ?? false { self.oneOrderShort += 1 }
+            if oneOrderShort?.matches(features) ?? false { self.oneOrderShort += 1 }
             if let entry = followUps.entry(ordinal, features, usesFullHorizon: false) {
                 followUp.add(FollowUpSum(customers: 1, value: Int128(entry.valueAtRisk)))
             }

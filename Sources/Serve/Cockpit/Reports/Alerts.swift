@@ -41,7 +41,7 @@ struct Alerts {
     }
 
     /// The index of the 30-day period, over which the churn rate is checked.
-    static let period = 1
+    static let churnPeriodIndex = 1
     /// The past weeks that form the baseline, and how many of them must have data.
     private static let (weeks, minWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
 
@@ -91,14 +91,16 @@ struct Alerts {
     }
 
     private mutating func addChurn(_ aggregates: CustomerAggregates, _ daily: DailyAggregates) {
-        let weeks = Alerts.weeks.compactMap { daily.churnRate(Alerts.period, until: aggregates.today - 7 * $0) }
+        let weeks = Alerts.weeks.compactMap {
+            daily.churnRate(Alerts.churnPeriodIndex, until: aggregates.today - 7 * $0)
+        }
         guard weeks.count >= Alerts.minWeeks, let baseline = Alerts.median(weeks),
             let lost = HistoryQueries.lostRung(aggregates),
-            let value = daily.churnRate(Alerts.period, until: aggregates.today)
+            let value = daily.churnRate(Alerts.churnPeriodIndex, until: aggregates.today)
         else { return }
         let standardDeviation = (baseline * (1 - baseline) / Double(max(1, aggregates.customers))).squareRoot()
         if value > baseline + max(0.005, 3 * standardDeviation) {
-            let days = Int64(CustomerAggregates.periods[Alerts.period])
+            let days = Int64(CustomerAggregates.periods[Alerts.churnPeriodIndex])
             alerts.append(
                 Alert(
                     id: "churn", severity: .high, since: aggregates.today - days + 1, value: value, baseline: baseline,
@@ -110,7 +112,7 @@ struct Alerts {
     private mutating func addRejections(_ history: HistoryQueries) throws(DatabaseFailure) {
         let (now, day) = (TrustedClock.systemClocks().real, CivilTime.millisecondsPerDay)
         func count(_ since: Int64, _ until: Int64) throws(DatabaseFailure) -> Double {
-            let traffic = try history.store.traffic(areReasons: true, since: since, until: until)
+            let traffic = try history.store.traffic(byDeadLetterReason: true, since: since, until: until)
             return traffic.reduce(0) { $0 + Double($1.count) }
         }
         let value = try count(now - day, .max)

@@ -15,14 +15,14 @@ struct CustomerAggregates: Sendable {
         var orders = 0
         /// The number of customers who have ordered, and the sum of their days since the last order.
         var buyers = 0
-        var recency: Int64 = 0
+        var recencySum: Int64 = 0
 
         mutating func add(_ other: Rung) {
             customers += other.customers
             for index in spend.indices { spend[index] += other.spend[index] }
             orders += other.orders
             buyers += other.buyers
-            recency += other.recency
+            recencySum += other.recencySum
         }
     }
 

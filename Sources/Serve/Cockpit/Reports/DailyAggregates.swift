@@ -32,9 +32,9 @@ struct DailyAggregates {
         if let history {
             let earliestDay = today - 2 * DailyAggregates.year
             revenue = try history.store.dailyValues(
-                HistoryQueries.revenue(aggregates.currency), from: earliestDay, to: today)
+                HistoryQueries.revenueKey(aggregates.currency), from: earliestDay, to: today)
             atRisk = try history.store.dailyValues(
-                HistoryQueries.atRisk(aggregates.currency), from: earliestDay, to: today)
+                HistoryQueries.atRiskKey(aggregates.currency), from: earliestDay, to: today)
             first = min(first, revenue.keys.min() ?? first)
         }
         for (index, value) in days.revenue.enumerated() { revenue[days.first + Int64(index)] = value }
@@ -44,9 +44,9 @@ struct DailyAggregates {
             var (ordered, orderedAgain): ([Int64: Int64], [Int64: Int64]) = ([:], [:])
             if let history {
                 ordered = try history.store.dailyValues(
-                    HistoryQueries.buyers(length), from: today - DailyAggregates.year - 90, to: today)
+                    HistoryQueries.buyersKey(length), from: today - DailyAggregates.year - 90, to: today)
                 orderedAgain = try history.store.dailyValues(
-                    HistoryQueries.repeaters(length), from: today - DailyAggregates.year - 90, to: today)
+                    HistoryQueries.repeatersKey(length), from: today - DailyAggregates.year - 90, to: today)
             }
             for entry in days.buyerCounts(index) {
                 (ordered[entry.day], orderedAgain[entry.day]) = (entry.buyers, entry.repeaters)
@@ -64,14 +64,14 @@ struct DailyAggregates {
             byDay[today] = aggregates.counts(index)
             rungCounts.append(byDay)
         }
-        if let history, let at = HistoryQueries.lostRung(aggregates) {
+        if let history, let lostRung = HistoryQueries.lostRung(aggregates) {
             for index in periodIndices {
                 let length = CustomerAggregates.periods[index]
-                let name = HistoryQueries.arrivalsKey(at, length)
+                let name = HistoryQueries.arrivalsKey(lostRung, length)
                 var byDay = try history.store.dailyValues(name, from: today - 2 * DailyAggregates.year, to: today)
                 let after = aggregates.rules.zone.end(of: today - Int64(length))
                 byDay[today] = try history.cached(name) { () throws(DatabaseFailure) in
-                    Int64(try history.store.arrivals(on: at.ladder, at: at.rung, after: after, until: .max))
+                    Int64(try history.store.arrivals(on: lostRung.ladder, at: lostRung.rung, after: after, until: .max))
                 }
                 lost[index] = byDay
             }
@@ -104,11 +104,11 @@ struct DailyAggregates {
 
     /// Returns the share of customers who were not lost at the start of the period and are lost at its end.
     func churnRate(_ index: Int, until day: Int64) -> Double? {
-        guard let at = HistoryQueries.lostRung(aggregates), let arrivals = lost[index]?[day],
-            let ladder = aggregates.rules.ladders.firstIndex(where: { $0.source.name == at.ladder }),
+        guard let lostRung = HistoryQueries.lostRung(aggregates), let arrivals = lost[index]?[day],
+            let ladder = aggregates.rules.ladders.firstIndex(where: { $0.source.name == lostRung.ladder }),
             let before = rungCounts[ladder][day - Int64(CustomerAggregates.periods[index])]
         else { return nil }
-        let others = before.filter { $0.key != at.rung }.values.reduce(0, +)
-        return others > 0 ? Double(arrivals) / Double(others) : nil
+        let notLost = before.filter { $0.key != lostRung.rung }.values.reduce(0, +)
+        return notLost > 0 ? Double(arrivals) / Double(notLost) : nil
     }
 }

@@ -23,7 +23,7 @@ struct Overview {
     }
 
     func write(to json: JSONWriter) throws(DatabaseFailure) {
-        let daily = try DailyAggregates(aggregates, history, churnPeriods: [period.index, Alerts.period])
+        let daily = try DailyAggregates(aggregates, history, churnPeriods: [period.index, Alerts.churnPeriodIndex])
         json.number("period_days", period.days)
         json.object("since") {
             json.string("orders", dayText(daily.firstRevenueDay))

@@ -46,7 +46,7 @@ struct TiersReport {
             json.decimal("spend", rung.spend[period.index], digits: digits)
             ratio("average_order", rung.spend.last ?? 0, rung.orders, digits: digits)
             ratio("orders_per_customer", Int128(rung.orders) * 100, rung.customers, digits: 2)
-            ratio("mean_recency", Int128(rung.recency) * 10, rung.buyers, digits: 1)
+            ratio("mean_recency", Int128(rung.recencySum) * 10, rung.buyers, digits: 1)
             json.number("entered", moves.map { Int64($0.filter { $0.key.to == name }.values.reduce(0, +)) })
             json.number("left", moves.map { Int64($0.filter { $0.key.from == name }.values.reduce(0, +)) })
             json.string("where", RuleExpression.isOn(ladder, name))

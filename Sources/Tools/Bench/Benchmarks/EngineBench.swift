@@ -74,7 +74,7 @@ struct EngineBench {
     private init(customers: Int, events: Int) {
         workload = Workload(customers: customers, mixed: events)
         do throws(RulesetProblem) {
-            engine = Engine(rules: try WorkerRun.version.ruleset(), key: 0x5EED)
+            engine = Engine(rules: try WorkerRun.version.ruleset(), hashKey: 0x5EED)
         } catch { preconditionFailure("the preset rules are invalid: \(error)") }
     }
 
@@ -118,9 +118,11 @@ struct EngineBench {
     }
 
     private mutating func applyBatch() {
-        for index in 0..<min(Engine.lookahead, batch.count) { engine.announce(batch.customer(index)) }
+        for index in 0..<min(Engine.lookahead, batch.count) { engine.prefetchCustomer(batch.customer(index)) }
         for index in 0..<batch.count {
-            if index + Engine.lookahead < batch.count { engine.announce(batch.customer(index + Engine.lookahead)) }
+            if index + Engine.lookahead < batch.count {
+                engine.prefetchCustomer(batch.customer(index + Engine.lookahead))
+            }
             guard case .accepted = engine.apply(batch.input(index), at: batch.time(index)) else {
                 preconditionFailure("the engine rejected a generated event")
             }

@@ -28,7 +28,7 @@ struct QueryBench {
             shards,
             .init(
                 version: "bench", startedAt: 0,
-                rules: { bytes in
+                compileRules: { bytes in
                     guard let version = bytes.withUnsafeBytes({ Version(encoded: $0) }),
                         let rules = try? version.ruleset()
                     else { return .failure(.init(text: "the benchmark's rules are invalid")) }

@@ -46,7 +46,7 @@ final class WorkerRun {
     }
 
     static let version = Version(
-        engineNumber: Engine.number, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
+        engineNumber: Engine.revision, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
         halfLives: [7 * CivilTime.millisecondsPerDay, 28 * CivilTime.millisecondsPerDay], zone: .utc, clockMode: .event,
         maxFuture: 600_000, money: MoneyRules(currency: "CNY", exponent: 2),
         mappings: [.native(topic: MemoryCluster.input)])
@@ -63,8 +63,8 @@ final class WorkerRun {
         partition = TopicPartition(topic: MemoryCluster.input, partition: Int32(number))
         var options = WorkerOptions(
             number: number, group: "bench", partitions: 2, topics: MemoryCluster.outputs, format: .structured,
-            source: "/rfmd/bench/bench", version: WorkerRun.version, emitFrom: .min, snapshotEvery: snapshotEvery,
-            snapshotsKept: 1, rebuilds: false)
+            source: "/rfmd/bench/bench", version: WorkerRun.version, emitFrom: .min, snapshotInterval: snapshotEvery,
+            snapshotsKept: 1, allowsRebuild: false)
         options.bounds = bounds
         worker = Worker(
             options,

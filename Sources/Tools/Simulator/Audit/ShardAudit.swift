@@ -20,7 +20,7 @@ struct ShardAudit {
         self.versions = versions
         let (version, rules) = try ShardAudit.resolveVersion(genesis.version, versions)
         engine = Engine(
-            rules: rules, limits: version.limits, key: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
+            rules: rules, limits: version.limits, hashKey: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(source: World.source, rules: rules, version: genesis.version)
@@ -243,7 +243,7 @@ struct ShardAudit {
     /// given as the JSON text after its id.
     func uninterruptedEvents(_ log: PartitionLog) -> [String: [[UInt8]: ArraySlice<Substring>]] {
         guard let (version, rules) = try? ShardAudit.resolveVersion(last.version, versions) else { return [:] }
-        let engine = Engine(rules: rules, limits: version.limits, key: 1, emitFrom: last.genesis.emitFrom)
+        let engine = Engine(rules: rules, limits: version.limits, hashKey: 1, emitFrom: last.genesis.emitFrom)
         let applier = RecordApplier(engine: engine, version: version)
         var decisions: [String: [[UInt8]: ArraySlice<Substring>]] = [:]
         var position = 0
@@ -273,7 +273,7 @@ struct ShardAudit {
             return .failure(.damaged(file: "", reason: "its rules version is unknown"))
         }
         let engine = Engine(
-            rules: rules, limits: version.limits, key: record.genesis.id.low, emitFrom: record.genesis.emitFrom,
+            rules: rules, limits: version.limits, hashKey: record.genesis.id.low, emitFrom: record.genesis.emitFrom,
             rebuiltUpTo: record.genesis.rebuiltUpTo)
         var hasHeader = false
         do throws(SnapshotFailure) {

@@ -112,7 +112,7 @@ struct Options {
         snapshotEvery = random.pick([100, 400, 1_000, 3_000, 30_000])
         snapshotsKept = random.pick([1, 2, 2, 3])
         bounds.recordsPerSlice = random.pick([1, 3, 10, 20_000])
-        bounds.recordsWaiting = bounds.recordsPerSlice * SeededRandom(seed, 9).pick([1, 2])
+        bounds.maxBufferedRecords = bounds.recordsPerSlice * SeededRandom(seed, 9).pick([1, 2])
         bounds.slices = random.pick([1, 3, 256])
         bounds.records = random.pick([4, 20, 400_000])
         bounds.effectBytes = random.pick([200, 32 << 20])

@@ -19,7 +19,7 @@ enum SimulatedRules {
             mappings[index].clickDeduplication = 5 * second
         }
         return Version(
-            engineNumber: Engine.number, ladders: ladders, warnings: warnings,
+            engineNumber: Engine.revision, ladders: ladders, warnings: warnings,
             halfLives: options.isEventClock ? [7 * day, 28 * day] : [2 * second, 8 * second], zone: .utc,
             clockMode: options.isEventClock ? .event : .wall, maxFuture: 600 * second, limits: options.limits[number],
             money: money, mappings: mappings)

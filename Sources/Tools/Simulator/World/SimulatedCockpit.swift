@@ -101,9 +101,9 @@ final class SimulatedCockpit: @unchecked Sendable {
     private func handle(_ event: FollowerEvent, from name: String) {
         world.trace.record(world.scheduler.now, "\(name): \(event)")
         switch event {
-        case .away: world.statistics.droppedShards += 1
-        case .differs(_, let reason): world.report("the follower: \(reason)")
-        case .follows, .snapshotUnusable, .connection: break
+        case .unavailable: world.statistics.droppedShards += 1
+        case .mismatch(_, let reason): world.report("the follower: \(reason)")
+        case .following, .snapshotUnusable, .connection: break
         }
     }
 
@@ -131,16 +131,16 @@ final class SimulatedCockpit: @unchecked Sendable {
     /// Runs all of the page's queries on a sample of the customers, with either the current rules or another rule set.
     private func runQueries(_ shard: ShardView) {
         let asOf = shard.asOf ?? 0
-        var reader = CustomerReader(shard.engine, Query(to: random.pick([shard.engine.rules] + rules)), at: asOf)
+        var reader = CustomerReader(shard.engine, Query(against: random.pick([shard.engine.rules] + rules)), at: asOf)
         if reader.refusal != nil {
-            reader = CustomerReader(shard.engine, Query(to: shard.engine.rules), at: asOf)
+            reader = CustomerReader(shard.engine, Query(against: shard.engine.rules), at: asOf)
         }
         for ordinal in 0..<reader.customerCount where random.one(in: 4) {
             reader.withCustomer(ordinal) { _ in }
             for ladder in reader.query.rules.ladders.indices {
                 _ = reader.nextRungChange(of: ordinal, on: ladder, before: asOf + 10 * CivilTime.millisecondsPerDay)
             }
-            _ = (reader.orders(of: ordinal), reader.episodes(of: ordinal), reader.change(of: ordinal))
+            _ = (reader.orders(of: ordinal), reader.raiseTimes(of: ordinal), reader.change(of: ordinal))
             let singleCustomer = shard.engine.isolatedCopy(ordinal)
             for _ in 0..<4 where singleCustomer.advanceToNextChange(before: .max) {}
         }
@@ -176,7 +176,8 @@ extension SimulatedProcess {
         let storage: FileSnapshotStorage
         do throws(SnapshotFailure) {
             storage = try FileSnapshotStorage(
-                following: SimulatedDisk.folder, evidence: SimulatedDisk.folder, calls: calls, executors: executors)
+                following: SimulatedDisk.folder, diagnosticsFolder: SimulatedDisk.folder, calls: calls,
+                executors: executors)
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
         let threads = min(Int32(random.int(1...2)), world.options.shards)
         followers = (0..<threads).map { number in
@@ -185,7 +186,7 @@ extension SimulatedProcess {
                 shards: stride(from: number, to: world.options.shards, by: Int(threads)).map { $0 },
                 group: World.group, topics: World.outputs)
             options.bounds = world.options.bounds
-            options.bounds.recordBytesWaiting = random.pick([300, 64 << 10])
+            options.bounds.maxBufferedBytes = random.pick([300, 64 << 10])
             return Follower(
                 options,
                 FollowerPorts(

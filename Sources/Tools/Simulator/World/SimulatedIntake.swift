@@ -14,7 +14,7 @@ enum SimulatedIntake {
             sources: world.sourceOptions.topics.map { mapping($0.name, version.money) },
             group: World.group, directInputs: version.mappings.map(\.topic).filter { $0 != World.outputs.events },
             maxFuture: version.maxFuture, topics: World.outputs, partitions: world.options.shards,
-            rebuilds: process.rebuilds)
+            allowsRebuild: process.rebuilds)
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(
@@ -43,7 +43,7 @@ enum SimulatedIntake {
                     guard let response else { throw .retriable("partition counts: no response") }
                     return response
                 },
-                directPositions: { partitions throws(TransportFailure) in
+                committedWorkerOffsets: { partitions throws(TransportFailure) in
                     process.crashPoint("direct offsets")
                     let group = world.cluster.group
                     let response = process.link.call(5_000) { group.committed.filter { partitions.contains($0.key) } }

@@ -121,8 +121,8 @@ final class SimulatedProcess: @unchecked Sendable {
         var workerOptions = WorkerOptions(
             number: number, group: World.group, partitions: options.shards, topics: World.outputs, format: .structured,
             source: World.source,
-            version: world.versions[version], emitFrom: options.emitFrom, snapshotEvery: options.snapshotEvery,
-            snapshotsKept: options.snapshotsKept, rebuilds: rebuilds)
+            version: world.versions[version], emitFrom: options.emitFrom, snapshotInterval: options.snapshotEvery,
+            snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
         return workerOptions
     }

@@ -164,11 +164,11 @@ struct DLQCommand {
                 counts[deadLetter.reason, default: 0] += 1
                 if deadLetter.isReplayed { replayed += 1 }
                 if isJSON {
-                    DeadLetterText.appendJSON(deadLetter, whole: false, to: output.buffer)
+                    DeadLetterText.appendJSON(deadLetter, includesContents: false, to: output.buffer)
                 } else {
                     DeadLetterText.appendLine(deadLetter, to: output.buffer)
                 }
-                output.flushIfLong()
+                output.flushIfNeeded()
             }
         }
         if counts.isEmpty, let input = invocation.value("input"), !isInput(input) {
@@ -185,11 +185,11 @@ struct DLQCommand {
                 if wantsValue {
                     output.buffer.append(contentsOf: deadLetter.record.value ?? [])
                 } else if isJSON {
-                    DeadLetterText.appendJSON(deadLetter, whole: true, to: output.buffer)
+                    DeadLetterText.appendJSON(deadLetter, includesContents: true, to: output.buffer)
                 } else {
                     DeadLetterText.appendDetails(deadLetter, to: output.buffer)
                 }
-                output.flushIfLong()
+                output.flushIfNeeded()
             }
         }
     }

@@ -48,7 +48,7 @@ package struct CopiedRecord {
     ///
     /// If the rejected record itself came from a dead-letter topic, it already has headers with the same names, and
     /// those come first. rfmd's own headers start with `topic`, so the search starts at the last such header.
-    func error(_ name: String) -> String? {
+    func errorHeader(_ name: String) -> String? {
         let start = headers.lastIndex { $0.name == DeadLetter.headerPrefix + "topic" } ?? 0
         return header(DeadLetter.headerPrefix + name, from: start)
     }
@@ -65,9 +65,9 @@ package struct StoredDeadLetter {
 
     /// Returns nil if the record is not one of rfmd's dead letters.
     package init?(_ record: CopiedRecord, at id: DeadLetterID, isReplayed: Bool) {
-        guard record.error("reason") != nil, let topic = record.error("topic"),
-            let partition = record.error("partition").flatMap({ Int32($0) }),
-            let offset = record.error("offset").flatMap({ Int64($0) }), (0..<Int64.max).contains(offset)
+        guard record.errorHeader("reason") != nil, let topic = record.errorHeader("topic"),
+            let partition = record.errorHeader("partition").flatMap({ Int32($0) }),
+            let offset = record.errorHeader("offset").flatMap({ Int64($0) }), (0..<Int64.max).contains(offset)
         else { return nil }
         self.record = record
         self.id = id
@@ -76,12 +76,12 @@ package struct StoredDeadLetter {
         self.offset = offset
     }
 
-    package var reason: String { record.error("reason") ?? "" }
-    var message: String { record.error("exception.message") ?? "" }
+    package var reason: String { record.errorHeader("reason") ?? "" }
+    var message: String { record.errorHeader("exception.message") ?? "" }
     /// The timestamp of the rejected record, or nil if it had none.
-    var timestamp: Int64? { record.error("timestamp").flatMap { Int64($0) } }
+    var timestamp: Int64? { record.errorHeader("timestamp").flatMap { Int64($0) } }
     /// Whether the original value was replaced by a short note.
-    var isTruncated: Bool { record.error("truncated") == "true" }
+    var isTruncated: Bool { record.errorHeader("truncated") == "true" }
     /// The headers of the rejected record, without those that rfmd added.
     var originalHeaders: [RecordHeader] { StoredDeadLetter.originalHeaders(record.headers) }
 
@@ -119,7 +119,7 @@ final class DeadLetterQueue {
         }
         for partition in 0..<partitions {
             try read(partition) { (offset, record) throws(TransportFailure) in
-                guard record.error("reason") == nil,
+                guard record.errorHeader("reason") == nil,
                     let replayed = record.header(DeadLetterQueue.replayedHeader).flatMap({ Int64($0) })
                 else { return }
                 self.replayed.insert(DeadLetterID(partition: partition, offset: replayed))

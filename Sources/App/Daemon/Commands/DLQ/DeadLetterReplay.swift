@@ -49,33 +49,34 @@ final class DeadLetterReplay {
         case skip(Skipped)
     }
 
-    private func plan(_ letter: StoredDeadLetter) throws(TransportFailure) -> Plan {
-        if letter.isReplayed { return .skip(.replayedBefore) }
-        guard let partitions = inputs[letter.source.topic] else { return .skip(.notAnInput) }
-        guard (0..<partitions).contains(letter.source.partition) else { return .skip(.noSuchPartition) }
-        var record = letter.record
-        if letter.isTruncated {
-            let note = String(decoding: letter.record.value ?? [], as: UTF8.self)
-            guard let whole = try queue.record(of: letter.source, at: letter.offset), let value = whole.value,
+    private func plan(_ deadLetter: StoredDeadLetter) throws(TransportFailure) -> Plan {
+        if deadLetter.isReplayed { return .skip(.replayedBefore) }
+        guard let partitions = inputs[deadLetter.source.topic] else { return .skip(.notAnInput) }
+        guard (0..<partitions).contains(deadLetter.source.partition) else { return .skip(.noSuchPartition) }
+        var record = deadLetter.record
+        if deadLetter.isTruncated {
+            let note = String(decoding: deadLetter.record.value ?? [], as: UTF8.self)
+            guard let original = try queue.record(of: deadLetter.source, at: deadLetter.offset),
+                let value = original.value,
                 note.contains("\(Digest(of: value))")
             else { return .skip(.gone) }
-            record = whole
+            record = original
         } else {
-            record.timestamp = letter.timestamp
+            record.timestamp = deadLetter.timestamp
         }
         record.headers = StoredDeadLetter.originalHeaders(record.headers).filter {
             $0.name != DeadLetterReplay.sourceHeader
         }
-        let location = "\(queue.topic)[\(letter.id.partition)]@\(letter.id.offset)"
+        let location = "\(queue.topic)[\(deadLetter.id.partition)]@\(deadLetter.id.offset)"
         record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(location.utf8)))
         return .send(record)
     }
 
-    func add(_ letter: StoredDeadLetter) throws(TransportFailure) {
-        switch try plan(letter) {
-        case .skip(let reason): skip(letter, reason)
+    func add(_ deadLetter: StoredDeadLetter) throws(TransportFailure) {
+        switch try plan(deadLetter) {
+        case .skip(let reason): skip(deadLetter, reason)
         case .send(let record):
-            pending.append((letter, record))
+            pending.append((deadLetter, record))
             pendingBytes += (record.key?.count ?? 0) + (record.value?.count ?? 0)
             if pending.count >= DeadLetterReplay.maxDeadLetters || pendingBytes >= DeadLetterReplay.maxBytes {
                 try flush()
@@ -83,27 +84,27 @@ final class DeadLetterReplay {
         }
     }
 
-    private func skip(_ letter: StoredDeadLetter, _ reason: Skipped) {
+    private func skip(_ deadLetter: StoredDeadLetter, _ reason: Skipped) {
         skipped[reason, default: 0] += 1
-        onSkip(letter, reason)
+        onSkip(deadLetter, reason)
     }
 
     /// Sends the pending dead letters.
     func flush() throws(TransportFailure) {
-        let letters = pending
+        let deadLetters = pending
         (pending, pendingBytes) = ([], 0)
-        if letters.isEmpty { return }
+        if deadLetters.isEmpty { return }
         guard let producer else {
-            replayed += letters.count
+            replayed += deadLetters.count
             return
         }
-        if try commitWithRetries(letters, producer) {
-            replayed += letters.count
+        if try commitWithRetries(deadLetters, producer) {
+            replayed += deadLetters.count
             return
         }
         // One oversized record makes the broker reject a whole batch. Retry one by one, so that only that record is
         // skipped.
-        for letter in letters {
+        for letter in deadLetters {
             if try commitWithRetries([letter], producer) { replayed += 1 } else { skip(letter.letter, .tooLarge) }
         }
         try producer.abortAbandonedTransaction()
@@ -112,10 +113,10 @@ final class DeadLetterReplay {
     /// Commits the dead letters in one transaction, retrying if needed. Returns false if a broker rejects one as too
     /// large.
     private func commitWithRetries(
-        _ letters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
+        _ deadLetters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> Bool {
         while true {
-            switch try commit(letters, producer) {
+            switch try commit(deadLetters, producer) {
             case .committed: return true
             case .refused: return false
             case .retry: continue
@@ -124,18 +125,18 @@ final class DeadLetterReplay {
     }
 
     private func commit(
-        _ letters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
+        _ deadLetters: [(letter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> CommitOutcome {
         let run = RunWriter(producer)
-        for (letter, record) in letters {
+        for (letter, record) in deadLetters {
             try run.add(
                 topic: run.topicIndex(letter.source.topic), partition: letter.source.partition, key: record.key,
                 value: record.value, headers: run.addHeaders(record.headers), timestamp: record.timestamp)
-            let mark = RecordHeader(
+            let marker = RecordHeader(
                 name: DeadLetterQueue.replayedHeader, value: Array(String(letter.id.offset).utf8))
             try run.add(
                 topic: run.topicIndex(queue.topic), partition: letter.id.partition, key: nil, value: nil,
-                headers: run.addHeaders([mark]))
+                headers: run.addHeaders([marker]))
         }
         return try run.commit(.none)
     }

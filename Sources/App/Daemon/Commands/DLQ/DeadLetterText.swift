@@ -52,7 +52,7 @@ package enum DeadLetterText {
     }
 
     /// Appends a dead letter as one line of JSON. The headers and the value are included only on request.
-    package static func appendJSON(_ deadLetter: StoredDeadLetter, whole: Bool, to buffer: ByteBuffer) {
+    package static func appendJSON(_ deadLetter: StoredDeadLetter, includesContents: Bool, to buffer: ByteBuffer) {
         buffer.append(text: "{\"letter\":\"\(deadLetter.id)\",\"topic\":")
         buffer.appendJSON(deadLetter.source.topic)
         buffer.append(
@@ -64,7 +64,7 @@ package enum DeadLetterText {
         buffer.appendJSON(deadLetter.message)
         buffer.append(text: ",\"truncated\":\(deadLetter.isTruncated),\"replayed\":\(deadLetter.isReplayed)")
         append("key", deadLetter.record.key, to: buffer)
-        if whole {
+        if includesContents {
             buffer.append(contentsOf: ",\"headers\":[")
             for (number, header) in deadLetter.originalHeaders.enumerated() {
                 buffer.append(contentsOf: number == 0 ? "{\"name\":" : ",{\"name\":")

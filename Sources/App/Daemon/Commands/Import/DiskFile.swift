@@ -10,11 +10,11 @@ final class DiskFile: ImportFile {
     private let descriptor: Int32
 
     /// Returns the importable files in a folder, or the path itself if it is not a folder.
-    static func paths(at path: String) throws(FileFailure) -> [String] {
+    static func paths(at path: String) throws(CommandFailure) -> [String] {
         var status = stat()
         guard path != "-", stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return [path] }
         guard let folder = opendir(path) else {
-            throw FileFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+            throw CommandFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         defer { closedir(folder) }
         var names: [String] = []
@@ -27,17 +27,17 @@ final class DiskFile: ImportFile {
             if isTable && !name.hasPrefix(".") && !name.hasPrefix("~$") { names.append(name) }
         }
         if names.isEmpty {
-            throw FileFailure(message: "'\(path)' is a folder without CSV, TSV or XLSX files")
+            throw CommandFailure(message: "'\(path)' is a folder without CSV, TSV or XLSX files")
         }
         return names.sorted().map { path.hasSuffix("/") ? path + $0 : "\(path)/\($0)" }
     }
 
-    init(_ path: String) throws(FileFailure) {
+    init(_ path: String) throws(CommandFailure) {
         name = path == "-" ? "standard input" : path
         let opened = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         var status = stat()
         guard opened >= 0, fstat(opened, &status) == 0 else {
-            throw FileFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+            throw CommandFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         if status.st_mode & S_IFMT != S_IFREG {
             defer { close(opened) }
@@ -51,9 +51,9 @@ final class DiskFile: ImportFile {
 
     deinit { close(descriptor) }
 
-    private static func copyToTemporaryFile(_ source: Int32, _ name: String) throws(FileFailure) -> Int32 {
+    private static func copyToTemporaryFile(_ source: Int32, _ name: String) throws(CommandFailure) -> Int32 {
         guard let file = tmpfile() else {
-            throw FileFailure(
+            throw CommandFailure(
                 message: "cannot create a temporary file for '\(name)': \(String(cString: strerror(errno)))")
         }
         defer { fclose(file) }
@@ -61,16 +61,16 @@ final class DiskFile: ImportFile {
         while true {
             let count = output.buffer.appendBytes(atMost: 1 << 16) { Glibc.read(source, $0, 1 << 16) }
             if count < 0 && errno == EINTR { continue }
-            if count < 0 { throw FileFailure(message: "cannot read '\(name)': \(String(cString: strerror(errno)))") }
+            if count < 0 { throw CommandFailure(message: "cannot read '\(name)': \(String(cString: strerror(errno)))") }
             output.flush()
-            if let failure = output.failure { throw FileFailure(message: failure) }
+            if let failure = output.failure { throw CommandFailure(message: failure) }
             if count == 0 { return dup(fileno(file)) }
         }
     }
 
-    func read(at offset: Int, into room: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
+    func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
         while true {
-            let count = pread(descriptor, room.baseAddress, room.count, off_t(offset))
+            let count = pread(descriptor, buffer.baseAddress, buffer.count, off_t(offset))
             if count >= 0 { return count }
             if errno != EINTR { throw Refusal("cannot read '\(name)': \(String(cString: strerror(errno)))") }
         }

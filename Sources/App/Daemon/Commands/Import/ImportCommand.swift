@@ -16,7 +16,7 @@ enum ImportCommand {
             return ExitCode.usage
         }
         let progress = ImportProgress()
-        var surroundings = ImportEnvironment(
+        var environment = ImportEnvironment(
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
         var configuration: Configuration?
         // The default configuration is optional. It may be missing, or unreadable for this user.
@@ -24,11 +24,11 @@ enum ImportCommand {
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
             configuration = loadConfiguration(path, isForKafka: invocation.flags.contains("send"))
             guard let configuration else { return ExitCode.configuration }
-            configuration.applyDefaults(&surroundings)
+            configuration.applyDefaults(&environment)
         }
-        do throws(FileFailure) {
-            if let shop = invocation.value("shop") { surroundings.prefixes = try prefixes(of: shop, configuration) }
-            try run(invocation, choices, surroundings, configuration, progress)
+        do throws(CommandFailure) {
+            if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
+            try run(invocation, choices, environment, configuration, progress)
         } catch {
             progress.end()
             printError("rfmd import: \(error.message)\n")
@@ -37,16 +37,18 @@ enum ImportCommand {
         return ExitCode.success
     }
 
-    private static func prefixes(of shop: String, _ configuration: Configuration?) throws(FileFailure) -> ShopPrefixes {
+    private static func prefixes(of shop: String, _ configuration: Configuration?) throws(CommandFailure)
+        -> ShopPrefixes
+    {
         guard let sources = configuration?.sources else {
-            throw FileFailure(message: "--shop needs your rfmd configuration: add --config FILE")
+            throw CommandFailure(message: "--shop needs your rfmd configuration: add --config FILE")
         }
         let shops = Set(sources.map(\.shop)).sorted()
         guard shops.contains(shop) else {
             let known =
                 shops.isEmpty
                 ? "no input uses the intake, so omit --shop" : "choose one of \(shops.joined(separator: ", "))"
-            throw FileFailure(message: "--shop: the configuration has no shop '\(shop)'; \(known)")
+            throw CommandFailure(message: "--shop: the configuration has no shop '\(shop)'; \(known)")
         }
         return ShopPrefixes(sources.filter { $0.shop == shop })
     }
@@ -88,9 +90,9 @@ enum ImportCommand {
     }
 
     private static func run(
-        _ invocation: Invocation, _ choices: ImportChoices, _ surroundings: ImportEnvironment,
+        _ invocation: Invocation, _ choices: ImportChoices, _ environment: ImportEnvironment,
         _ configuration: Configuration?, _ progress: ImportProgress
-    ) throws(FileFailure) {
+    ) throws(CommandFailure) {
         var paths: [String] = []
         for path in invocation.operands { paths += try DiskFile.paths(at: path) }
         let target = invocation.flags.contains("dry-run") ? nil : invocation.value("output")
@@ -98,23 +100,23 @@ enum ImportCommand {
         var file: AtomicFile?
         if let target, !isStream {
             for source in paths where AtomicFile.isSame(target, source) {
-                throw FileFailure(message: "--output '\(target)' is also an input file, and would be overwritten")
+                throw CommandFailure(message: "--output '\(target)' is also an input file, and would be overwritten")
             }
             file = try AtomicFile(target)
         }
         var files: [any ImportFile] = []
         for path in paths { files.append(try DiskFile(path)) }
-        let customers = try invocation.value("customers").map { path throws(FileFailure) in try DiskFile(path) }
+        let customers = try invocation.value("customers").map { path throws(CommandFailure) in try DiskFile(path) }
         let importer: Importer
-        do throws(Refusal) { importer = try Importer(files, customers: customers, choices, surroundings) } catch {
-            throw FileFailure(message: error.message)
+        do throws(Refusal) { importer = try Importer(files, customers: customers, choices, environment) } catch {
+            throw CommandFailure(message: error.message)
         }
         progress.end()
         // If the events go to standard output, print the report to standard error so that the two do not mix.
         let printReport = isStream || target == "/dev/stdout" ? printError : printOut
         printReport(importer.report)
         if importer.isEmpty {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "no row is an order that counts; the report lists the rows that were left out, and why\(importer.emptyHint)"
             )
@@ -129,22 +131,24 @@ enum ImportCommand {
         }
         if isStream {
             let output = Output.standard()
-            importer.writeEvents(to: output.buffer) { output.flushIfLong() }
+            importer.writeEvents(to: output.buffer) { output.flushIfNeeded() }
             output.flush()
-            if let failure = output.failure { throw FileFailure(message: failure) }
+            if let failure = output.failure { throw CommandFailure(message: failure) }
         } else if let file, let target {
-            try file.write { output in importer.writeEvents(to: output.buffer) { output.flushIfLong() } }
+            try file.write { output in importer.writeEvents(to: output.buffer) { output.flushIfNeeded() } }
             printReport("Written to \(target)\n")
         }
         if invocation.flags.contains("dry-run") { return }
         if invocation.flags.contains("send") {
             guard let configuration else {
-                throw FileFailure(message: "--send needs your rfmd configuration: add --config FILE")
+                throw CommandFailure(message: "--send needs your rfmd configuration: add --config FILE")
             }
             if let currency = importer.currencies.first(where: { !configuration.supportsCurrency($0) }) {
-                throw FileFailure(message: "nothing was sent: \(currency) needs a rate in money.rates")
+                throw CommandFailure(message: "nothing was sent: \(currency) needs a rate in money.rates")
             }
-            if let undecided = importer.pendingDecision { throw FileFailure(message: "nothing was sent: \(undecided)") }
+            if let undecided = importer.pendingDecision {
+                throw CommandFailure(message: "nothing was sent: \(undecided)")
+            }
             printReport(try ImportSender(configuration, shop: invocation.value("shop"), progress).send(importer))
         } else if target == nil {
             printReport("Nothing was written: add --output FILE or --send\n")
@@ -155,10 +159,10 @@ enum ImportCommand {
 extension Configuration {
     /// Passes the time zone and the currency to the import if the configuration sets them explicitly. The default
     /// values are not passed, because they may not match the shop's files.
-    fileprivate func applyDefaults(_ surroundings: inout ImportEnvironment) {
+    fileprivate func applyDefaults(_ environment: inout ImportEnvironment) {
         let isExplicit = { (location: FileLocation) in location != FileLocation(line: 1, column: 1) }
-        if isExplicit(settings.time.zone.location) { surroundings.zone = version.zone }
-        if isExplicit(settings.money.currency.location) { surroundings.currency = version.money.currency }
+        if isExplicit(settings.time.zone.location) { environment.zone = version.zone }
+        if isExplicit(settings.money.currency.location) { environment.currency = version.money.currency }
     }
 
     /// The shops for which an import needs --shop, because otherwise its orders would not be attributed to them.

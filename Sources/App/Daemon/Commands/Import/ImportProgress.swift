@@ -6,21 +6,21 @@ import Model
 final class ImportProgress {
     private let isShown = isatty(STDERR_FILENO) == 1
     private let clock = ContinuousClock()
-    private var last: ContinuousClock.Instant
-    private var isOpen = false
+    private var lastUpdate: ContinuousClock.Instant
+    private var hasPrintedLine = false
 
-    init() { last = clock.now }
+    init() { lastUpdate = clock.now }
 
     func update(_ table: String, _ rows: Int) {
-        guard isShown, clock.now - last > .seconds(1) else { return }
-        last = clock.now
-        isOpen = true
+        guard isShown, clock.now - lastUpdate > .seconds(1) else { return }
+        lastUpdate = clock.now
+        hasPrintedLine = true
         let name = String(String.UnicodeScalarView(table.unicodeScalars.filter { !$0.isTerminalControl }))
         printError("\r\u{1B}[K\(name): \(rows) rows")
     }
 
     func end() {
-        if isOpen { printError("\r\u{1B}[K") }
-        isOpen = false
+        if hasPrintedLine { printError("\r\u{1B}[K") }
+        hasPrintedLine = false
     }
 }

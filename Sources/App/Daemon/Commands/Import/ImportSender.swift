@@ -22,12 +22,12 @@ struct ImportSender {
     }
 
     /// Sends all events, and returns a report for the user.
-    func send(_ importer: Importer) throws(FileFailure) -> String {
+    func send(_ importer: Importer) throws(CommandFailure) -> String {
         let mappings = configuration.version.mappings
         // Prefer the intake's events topic, because its retention is unlimited.
         let native = mappings.first { $0 == .native(topic: $0.topic) }?.topic
         guard let topic = hasIntake ? configuration.outputs.events : native else {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "nothing was sent: no configured input accepts rfmd's native events. Add one: - { topic: shop.history }"
             )
@@ -35,10 +35,10 @@ struct ImportSender {
         let live = try LiveTopics(configuration)
         defer { live.close() }
         guard let partitions = live.partitions(of: topic) else {
-            throw FileFailure(message: "nothing was sent: there is no topic '\(topic)' yet. Start rfmd first")
+            throw CommandFailure(message: "nothing was sent: there is no topic '\(topic)' yet. Start rfmd first")
         }
         if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "nothing was sent: the intake has not yet read \(count) records, some of them in '\(source)', so the live customer ids are not known. "
                     + "Start rfmd, and send again when `rfmd status` shows no lag")
@@ -48,9 +48,9 @@ struct ImportSender {
             try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
         }
         progress.end()
-        let joined = try scan.join()
-        guard let placement = scan.placement(among: partitions) else {
-            throw FileFailure(
+        let joinReport = try scan.join()
+        guard let partitioner = scan.partitioner(among: partitions) else {
+            throw CommandFailure(
                 message:
                     "nothing was sent: the producers of the inputs use a partitioner that rfmd does not know. Write the "
                     + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
@@ -60,15 +60,15 @@ struct ImportSender {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
             // could be attributed to two customers.
             let isRegistered = try ImportedOwners(configuration, shop: shop, client).register(importer)
-            let count = try write(importer, to: topic, partitions, placement)
+            let count = try write(importer, to: topic, partitions, partitioner)
             let hint =
                 isRegistered
                 ? ""
                 : "The customers of these orders could not be registered with the intake: this user needs Write on '\(configuration.outputs.intake)' and on the transactional ids "
                     + "'\(client.group)/'. Until then, a refund that carries only the id of one of these orders becomes a dead letter\n"
-            return "\(joined)\(count) events were sent to '\(topic)'\n\(hint)"
+            return "\(joinReport)\(count) events were sent to '\(topic)'\n\(hint)"
         } catch {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "\(LiveTopics.failure(error, client.bootstrap).message)\nRun the same command again: events that were already sent are not counted twice."
             )
@@ -78,14 +78,14 @@ struct ImportSender {
     // MARK: Sending
 
     private func write(
-        _ importer: Importer, to topic: String, _ partitions: Int32, _ placement: KeyPartitioner
+        _ importer: Importer, to topic: String, _ partitions: Int32, _ partitioner: KeyPartitioner
     ) throws(TransportFailure) -> Int {
         let producer = try PlainProducer(client, name: "import")
         defer { producer.close() }
         var count = 0
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
-            let index = key.withUnsafeBytes { placement.partition(of: $0, among: partitions) }
+            let index = key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
             // With an intake, use the event time as the Kafka timestamp. If backfill looked current, timers would fire
             // before the live sources were read. Other topics get the current time, because their retention may delete
             // old records.

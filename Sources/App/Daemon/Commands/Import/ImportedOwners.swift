@@ -36,11 +36,11 @@ struct ImportedOwners {
             let value = ByteBuffer()
             var count = 0
             try importer.forEachOrder(since: since) { (order, customer) throws(TransportFailure) in
-                let note = OrderOwnerEncoder.record(shop: shop, order: order, customer: customer)
+                let ownerRecord = OrderOwnerEncoder.record(shop: shop, order: order, customer: customer)
                 count += 1
                 value.removeAll()
-                value.append(contentsOf: note.value)
-                try producer.send(to: partition, key: note.key, value: value.bytes, header: nil, timestamp: nil)
+                value.append(contentsOf: ownerRecord.value)
+                try producer.send(to: partition, key: ownerRecord.key, value: value.bytes, header: nil, timestamp: nil)
             }
             if count == 0 { return true }
             try producer.flush()

@@ -15,7 +15,7 @@ struct IntakeLag {
 
     /// Returns the total number of records that the intake has not read, and one input that has some. Returns nil if
     /// there is no lag.
-    func unreadRecords(in live: LiveTopics) throws(FileFailure) -> (topic: String, count: Int64)? {
+    func unreadRecords(in live: LiveTopics) throws(CommandFailure) -> (topic: String, count: Int64)? {
         do throws(TransportFailure) { return try waitForIntake(live) } catch {
             throw LiveTopics.failure(error, configuration.settings.kafka.bootstrap)
         }

@@ -30,7 +30,8 @@ final class LiveTopicScan {
     }
 
     /// Scans the whole topic. `progress` is called with the number of records read so far.
-    func read(_ topic: String, of live: LiveTopics, by mapping: Mapping, _ progress: (Int) -> Void) throws(FileFailure)
+    func read(_ topic: String, of live: LiveTopics, by mapping: Mapping, _ progress: (Int) -> Void)
+        throws(CommandFailure)
     {
         let decoder = RecordDecoder(mapping, money: money)
         var count = 0
@@ -83,12 +84,12 @@ final class LiveTopicScan {
 
     /// Gives the customers in the files their live ids, and returns a report for the user. Throws if the import would
     /// duplicate a customer or an order.
-    func join() throws(FileFailure) -> String {
+    func join() throws(CommandFailure) -> String {
         let report: String
         do throws(Refusal) { report = try records.join() } catch {
-            throw FileFailure(message: "nothing was sent: \(error.message)")
+            throw CommandFailure(message: "nothing was sent: \(error.message)")
         }
-        if let problem = orderIDMismatch() { throw FileFailure(message: "nothing was sent: \(problem)") }
+        if let problem = orderIDMismatch() { throw CommandFailure(message: "nothing was sent: \(problem)") }
         return report
     }
 
@@ -114,10 +115,10 @@ final class LiveTopicScan {
 
     /// Returns the partitioner that matches all sampled keys, or nil if none does. An existing customer must stay on
     /// the partition that holds their state.
-    func placement(among partitions: Int32) -> KeyPartitioner? {
-        KeyPartitioner.allCases.first { placement in
+    func partitioner(among partitions: Int32) -> KeyPartitioner? {
+        KeyPartitioner.allCases.first { partitioner in
             keys.allSatisfy { key in
-                key.id.withUnsafeBytes { placement.partition(of: $0, among: partitions) } == key.partition
+                key.id.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) } == key.partition
             }
         }
     }

@@ -21,7 +21,7 @@ final class CustomerQueryRunner {
     init(_ configuration: Configuration) { live = (CockpitClient(configuration), configuration) }
 
     /// Queries a state file that `rfmd replay` wrote, instead of a daemon.
-    init(state path: String) throws(FileFailure) {
+    init(state path: String) throws(CommandFailure) {
         live = nil
         let shards = FollowedShards()
         shards.start([try SavedState.read(path)])
@@ -109,9 +109,9 @@ extension Cockpit.Options {
         ends: @escaping EndOffsetFetcher = { _ in .failure(.init(text: "a state file has no event topics")) }
     ) {
         self.init(
-            customerLink: customerLink, followUp: followUp, version: programVersion,
+            customerLink: customerLink, followUpRule: followUp, version: programVersion,
             startedAt: TrustedClock.systemClocks().real,
-            rules: { file in
+            compileRules: { file in
                 if let version = file.withUnsafeBytes({ Version(encoded: $0) }), let rules = try? version.ruleset() {
                     return .success((version, rules))
                 }

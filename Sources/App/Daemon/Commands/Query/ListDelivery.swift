@@ -36,15 +36,15 @@ struct ListDelivery {
     /// Writes to a temporary file and renames it, so that readers of the folder never see a partial file.
     private func write(into folder: String) throws(Failure) -> String {
         let path = "\(folder)/\(fileName)"
-        let new = "\(folder)/.\(fileName).new"
-        let descriptor = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o640)
+        let temporaryPath = "\(folder)/.\(fileName).new"
+        let descriptor = open(temporaryPath, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o640)
         guard descriptor >= 0 else { throw Failure(text: "\(path): \(String(cString: strerror(errno)))") }
         let isWritten = ListDelivery.write(table, to: descriptor) && fsync(descriptor) == 0
         let reason = errno
         close(descriptor)
-        guard isWritten, rename(new, path) == 0 else {
+        guard isWritten, rename(temporaryPath, path) == 0 else {
             let text = String(cString: strerror(isWritten ? errno : reason))
-            unlink(new)
+            unlink(temporaryPath)
             throw Failure(text: "\(path): \(text)")
         }
         return path
@@ -67,7 +67,7 @@ struct ListDelivery {
 
     private func send(to addresses: [String]) throws(Failure) {
         guard
-            let program = ListDelivery.inPath("sendmail")
+            let program = ListDelivery.findInPath("sendmail")
                 ?? ListDelivery.programs.first(where: { access($0, X_OK) == 0 })
         else {
             throw Failure(
@@ -100,7 +100,7 @@ struct ListDelivery {
         guard isWritten, status == 0 else { throw Failure(text: "\(program) did not accept the mail") }
     }
 
-    private static func inPath(_ name: String) -> String? {
+    private static func findInPath(_ name: String) -> String? {
         let folders = (getenv("PATH").map { String(cString: $0) } ?? "").split(separator: ":")
         return folders.map { "\($0)/\(name)" }.first { access($0, X_OK) == 0 }
     }
@@ -133,11 +133,11 @@ enum Base64 {
         for start in stride(from: 0, to: bytes.count, by: bytesPerLine) {
             let line = bytes[start..<min(bytes.count, start + bytesPerLine)]
             for at in stride(from: line.startIndex, to: line.endIndex, by: 3) {
-                let three = line[at..<min(line.endIndex, at + 3)]
-                let value = three.reduce(UInt32(0)) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - three.count))
+                let triplet = line[at..<min(line.endIndex, at + 3)]
+                let value = triplet.reduce(UInt32(0)) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - triplet.count))
                 for index in 0..<4 {
                     out.append(
-                        index > three.count ? UInt8(ascii: "=") : alphabet[Int(value >> UInt32(18 - 6 * index) & 63)])
+                        index > triplet.count ? UInt8(ascii: "=") : alphabet[Int(value >> UInt32(18 - 6 * index) & 63)])
                 }
             }
             out.append(UInt8(ascii: "\n"))

@@ -13,7 +13,7 @@ enum QueryCommand {
     /// Creates the query runner, either for the file given by --state or for the daemon's state.
     private static func makeRunner(_ invocation: Invocation) throws(Stop) -> CustomerQueryRunner {
         if let path = invocation.value("state") {
-            do throws(FileFailure) { return try CustomerQueryRunner(state: path) } catch {
+            do throws(CommandFailure) { return try CustomerQueryRunner(state: path) } catch {
                 printError("rfmd \(invocation.command): \(error.message)\n")
                 throw Stop(code: ExitCode.failure)
             }

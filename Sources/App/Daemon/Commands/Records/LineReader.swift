@@ -24,11 +24,11 @@ final class LineReader {
 
     /// Opens a file, or standard input if `path` is `-`. `command` is the command line that error messages suggest for
     /// reading a converted file.
-    init(_ path: String, allowsArrays: Bool, command: String) throws(FileFailure) {
+    init(_ path: String, allowsArrays: Bool, command: String) throws(CommandFailure) {
         (self.path, self.allowsArrays, self.command) = (path, allowsArrays, command)
         descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
-            throw FileFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+            throw CommandFailure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         bytes = .allocate(byteCount: 2 * LineReader.chunk, alignment: 16)
     }
@@ -40,7 +40,7 @@ final class LineReader {
 
     /// Returns the next line without its terminator, or nil at the end of the file. The bytes are valid until the next
     /// call.
-    func next() throws(FileFailure) -> UnsafeRawBufferPointer? {
+    func next() throws(CommandFailure) -> UnsafeRawBufferPointer? {
         var searched = 0
         while true {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[unread])
@@ -51,7 +51,7 @@ final class LineReader {
             searched = rest.last == 0x0D ? rest.count - 1 : rest.count
             if isAtEnd { return rest.isEmpty ? nil : try takeLine(rest, length: rest.count, consumed: rest.count) }
             if searched > Limits.replayLineBytes {
-                throw FileFailure(
+                throw CommandFailure(
                     message: "'\(path)', line \(number + 1), is longer than \(Limits.replayLineBytes) bytes: "
                         + "expected NDJSON, one event per line")
             }
@@ -76,7 +76,7 @@ final class LineReader {
 
     private func takeLine(
         _ rest: UnsafeRawBufferPointer, length: Int, consumed: Int
-    ) throws(FileFailure) -> UnsafeRawBufferPointer {
+    ) throws(CommandFailure) -> UnsafeRawBufferPointer {
         unread = unread.lowerBound + consumed..<unread.upperBound
         number += 1
         var line = UnsafeRawBufferPointer(rebasing: rest[..<length])
@@ -116,17 +116,17 @@ final class LineReader {
 
     /// Throws if the first line shows that the file is not NDJSON. The user then gets one error instead of one per
     /// line.
-    private func checkFormat(_ first: UnsafeRawBufferPointer) throws(FileFailure) {
+    private func checkFormat(_ first: UnsafeRawBufferPointer) throws(CommandFailure) {
         if allowsArrays, first.first == UInt8(ascii: "["), first.last == UInt8(ascii: "]") { return }
         guard let other = WrongFileFormat(first) else { return }
         let converter = path == "-" ? other.converter : other.converter.replacing("FILE", with: ShellText.word(path))
-        throw FileFailure(
+        throw CommandFailure(
             message:
                 "'\(path)' is \(other.formatName), not NDJSON (one event per line). Convert it: \(converter) | \(command) -"
         )
     }
 
-    private func readMore() throws(FileFailure) {
+    private func readMore() throws(CommandFailure) {
         if bytes.count - unread.upperBound < LineReader.chunk { makeRoom() }
         let free = UnsafeMutableRawBufferPointer(rebasing: bytes[unread.upperBound...])
         var count = try read(into: free)
@@ -142,7 +142,7 @@ final class LineReader {
         }
         isAtEnd = count == 0
         if let text = utf16?.utf8(of: UnsafeRawBufferPointer(rebasing: free[..<count])) {
-            let whole = isAtEnd ? text + (utf16?.end() ?? []) : text
+            let whole = isAtEnd ? text + (utf16?.finish() ?? []) : text
             free.copyBytes(from: whole)
             count = whole.count
         }
@@ -150,12 +150,13 @@ final class LineReader {
     }
 
     /// Reads less than `free` can hold, because converting UTF-16 to UTF-8 can make the text 50% longer.
-    private func read(into free: UnsafeMutableRawBufferPointer) throws(FileFailure) -> Int {
+    private func read(into free: UnsafeMutableRawBufferPointer) throws(CommandFailure) -> Int {
         let limit = min(free.count, LineReader.chunk / 2)
         var count = Glibc.read(descriptor, free.baseAddress, limit)
         while count < 0 && errno == EINTR { count = Glibc.read(descriptor, free.baseAddress, limit) }
         if count < 0 {
-            throw FileFailure(message: "cannot read '\(path)', line \(number + 1): \(String(cString: strerror(errno)))")
+            throw CommandFailure(
+                message: "cannot read '\(path)', line \(number + 1): \(String(cString: strerror(errno)))")
         }
         return count
     }

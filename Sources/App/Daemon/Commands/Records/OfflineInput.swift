@@ -25,8 +25,8 @@ final class OfflineInput {
 extension Configuration {
     func input(_ topic: String) -> OfflineInput? {
         let source = sources.first { $0.topic == topic }
-        let read = source == nil ? topic : Configuration.eventsTopic(settings)
-        return version.mappings.firstIndex { $0.topic == read }.map {
+        let mappedTopic = source == nil ? topic : Configuration.eventsTopic(settings)
+        return version.mappings.firstIndex { $0.topic == mappedTopic }.map {
             OfflineInput(topic: topic, source: source, mappingIndex: $0)
         }
     }
@@ -47,7 +47,7 @@ final class OfflineMapper {
     }
 
     /// Maps one record. `now` is used as the timestamp if the record has none.
-    func read(_ record: OfflineRecord, now: Int64) throws(FileFailure) -> RecordMapper.Outcome {
+    func read(_ record: OfflineRecord, now: Int64) throws(CommandFailure) -> RecordMapper.Outcome {
         let source = source(record, now)
         let until = TrustedClock.monotonic() + OfflineMapper.timeoutMilliseconds
         while true {
@@ -55,7 +55,7 @@ final class OfflineMapper {
             guard case .waiting(let reason) = outcome else { return outcome }
             // Retry until the timeout. The registry client limits how often it sends a request.
             if TrustedClock.monotonic() > until {
-                throw FileFailure(message: "cannot read \(record.location) yet: \(reason)")
+                throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
             }
             usleep(50_000)
         }

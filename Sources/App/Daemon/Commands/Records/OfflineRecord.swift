@@ -35,7 +35,7 @@ struct OfflineRecord {
 /// A source that returns records in order.
 protocol OfflineRecords: AnyObject {
     /// Returns the next record, or nil at the end. Its bytes are valid until the next call.
-    func next() throws(FileFailure) -> OfflineRecord?
+    func next() throws(CommandFailure) -> OfflineRecord?
 }
 
 /// Reads records from several files in sequence. A line is either a JSON object or the output of
@@ -57,7 +57,7 @@ final class FileRecords: OfflineRecords {
         origin = OfflineRecord.Origin(file: "", TopicPartition(topic: input.topic, partition: 0))
     }
 
-    func next() throws(FileFailure) -> OfflineRecord? {
+    func next() throws(CommandFailure) -> OfflineRecord? {
         while true {
             if let line = try lines?.next() {
                 if line.isEmpty { continue }

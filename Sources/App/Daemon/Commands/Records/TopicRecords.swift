@@ -9,7 +9,7 @@ final class LiveTopics {
     private let partitions: [String: Int32]
     private let bootstrap: String
 
-    init(_ configuration: Configuration) throws(FileFailure) {
+    init(_ configuration: Configuration) throws(CommandFailure) {
         let client = ClientOptions(configuration, instance: "look")
         bootstrap = client.bootstrap
         do throws(TransportFailure) {
@@ -22,22 +22,22 @@ final class LiveTopics {
 
     func close() { reader.close() }
 
-    static func failure(_ failure: TransportFailure, _ bootstrap: String) -> FileFailure {
+    static func failure(_ failure: TransportFailure, _ bootstrap: String) -> CommandFailure {
         if case .retriable(let text) = failure {
-            return FileFailure(message: "no response from the brokers at \(bootstrap): \(text)")
+            return CommandFailure(message: "no response from the brokers at \(bootstrap): \(text)")
         }
-        return FileFailure(message: failure.text)
+        return CommandFailure(message: failure.text)
     }
 
     func partitions(of topic: String) -> Int32? { partitions[topic] }
 
     /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
     /// records of its partition, or the last ones if `last` is set.
-    func records(of topic: String, limit: Int = .max, last: Bool = false) throws(FileFailure) -> [PartitionRecords] {
+    func records(of topic: String, limit: Int = .max, last: Bool = false) throws(CommandFailure) -> [PartitionRecords] {
         guard let count = partitions[topic] else {
             let others = partitions.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
-            throw FileFailure(
+            throw CommandFailure(
                 message: "there is no topic '\(topic)' at \(bootstrap), or this user is not authorised to see it\(hint)"
             )
         }
@@ -61,7 +61,7 @@ final class LiveTopics {
     /// if the topic's oldest records have been deleted.
     func forEachRecord(
         of topic: String, _ body: (RawRecord, Int32, [RecordHeader]) -> Void
-    ) throws(FileFailure) -> Bool {
+    ) throws(CommandFailure) -> Bool {
         var isTruncated = false
         for index in 0..<(partitions[topic] ?? 0) {
             let partition = TopicPartition(topic: topic, partition: index)
@@ -89,7 +89,7 @@ extension ClientOptions {
             properties: kafka.properties.map { ($0.name, $0.value.value) },
             onLog: { level, _, text in if level <= 3 { printError("librdkafka: \(text)\n") } })
         // Use the highest client limit, so that the topic's own limit decides whether a record is too large.
-        largestRecord = ClientOptions.maxMessageBytes
+        maxRecordBytes = ClientOptions.maxMessageBytes
     }
 }
 
@@ -148,7 +148,7 @@ final class PartitionRecords: OfflineRecords {
         isTruncated = range.lowerBound > 0
     }
 
-    func next() throws(FileFailure) -> OfflineRecord? {
+    func next() throws(CommandFailure) -> OfflineRecord? {
         while buffered.isEmpty && !remaining.isEmpty { try readAhead() }
         guard let record = buffered.popFirst() else { return nil }
         return OfflineRecord(
@@ -160,7 +160,7 @@ final class PartitionRecords: OfflineRecords {
         UnsafeRawBufferPointer(rebasing: bytes.bytes[range])
     }
 
-    private func readAhead() throws(FileFailure) {
+    private func readAhead() throws(CommandFailure) {
         bytes.removeAll()
         var read: [BufferedRecord] = []
         let end =

@@ -9,7 +9,7 @@ struct AtomicFile {
     private let temporary: String?
 
     /// Checks at once that the file can be written, so that a long run does not fail at its end.
-    init(_ path: String) throws(FileFailure) {
+    init(_ path: String) throws(CommandFailure) {
         self.path = path
         var status = stat()
         // Only a regular file is replaced by renaming. For a symbolic link, renaming would replace the link instead of
@@ -29,18 +29,18 @@ struct AtomicFile {
         return first.st_dev == second.st_dev && first.st_ino == second.st_ino
     }
 
-    private func opened() throws(FileFailure) -> (descriptor: Int32, output: Output) {
+    private func opened() throws(CommandFailure) -> (descriptor: Int32, output: Output) {
         let flags = temporary == nil ? O_WRONLY | O_CREAT | O_CLOEXEC : O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
         let descriptor = open(temporary ?? path, flags, 0o644)
         guard descriptor >= 0 else { throw failure() }
         return (descriptor, Output(descriptor: descriptor, name: "'\(path)'"))
     }
 
-    private func failure() -> FileFailure {
-        FileFailure(message: "cannot write '\(path)': \(String(cString: strerror(errno)))")
+    private func failure() -> CommandFailure {
+        CommandFailure(message: "cannot write '\(path)': \(String(cString: strerror(errno)))")
     }
 
-    func write(_ body: (Output) -> Void) throws(FileFailure) {
+    func write(_ body: (Output) -> Void) throws(CommandFailure) {
         let (descriptor, output) = try opened()
         var status = stat()
         // A regular file that is written in place, such as through a symbolic link, must be truncated first. Pipes and
@@ -50,7 +50,7 @@ struct AtomicFile {
         }
         body(output)
         output.flush()
-        let problem = close(descriptor) == 0 ? output.failure.map { FileFailure(message: $0) } : failure()
+        let problem = close(descriptor) == 0 ? output.failure.map { CommandFailure(message: $0) } : failure()
         if let problem {
             if let temporary { unlink(temporary) }
             throw problem

@@ -37,7 +37,7 @@ final class MergedRecords {
         }
     }
 
-    func next() throws(FileFailure) -> (OfflineRecord, OfflineInput)? {
+    func next() throws(CommandFailure) -> (OfflineRecord, OfflineInput)? {
         if sources.count == 1 { return try sources[0].records.next().map { ($0, sources[0].input) } }
         if let last {
             try advance(last)
@@ -53,7 +53,7 @@ final class MergedRecords {
         return first.flatMap { index in sources[index].next.map { ($0, sources[index].input) } }
     }
 
-    private func advance(_ index: Int) throws(FileFailure) {
+    private func advance(_ index: Int) throws(CommandFailure) {
         sources[index].next = try sources[index].records.next()
         guard let record = sources[index].next else { return }
         // A record without an event time inherits the time of the previous record.
@@ -62,7 +62,7 @@ final class MergedRecords {
     }
 
     /// Returns the event time in milliseconds, or nil if the record is skipped or rejected.
-    private func time(of record: OfflineRecord, _ input: OfflineInput) throws(FileFailure) -> Int64? {
+    private func time(of record: OfflineRecord, _ input: OfflineInput) throws(CommandFailure) -> Int64? {
         let decoder = decoders[input.mappingIndex]
         guard let mapper = mappers[input.topic] else {
             var context = RecordContext(input: input.mappingIndex, key: nil, timestamp: nil, wallTime: now)

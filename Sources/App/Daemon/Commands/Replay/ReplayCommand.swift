@@ -51,7 +51,7 @@ struct ReplayCommand {
             return usage(error.message)
         }
         var replay = ReplayCommand(configuration, plan)
-        do throws(FileFailure) {
+        do throws(CommandFailure) {
             try replay.run(plan, until: until, state: invocation.value("state"))
         } catch {
             replay.output.flush()
@@ -69,15 +69,15 @@ struct ReplayCommand {
 
     /// Runs the replay. As far as possible, it detects unreadable and unwritable files before it applies the first
     /// event.
-    private mutating func run(_ plan: ReplayPlan, until: Int64?, state path: String?) throws(FileFailure) {
+    private mutating func run(_ plan: ReplayPlan, until: Int64?, state path: String?) throws(CommandFailure) {
         let files = plan.files.flatMap(\.files)
         for file in files where file != "-" && access(file, R_OK) != 0 {
-            throw FileFailure(message: "cannot read '\(file)': \(String(cString: strerror(errno)))")
+            throw CommandFailure(message: "cannot read '\(file)': \(String(cString: strerror(errno)))")
         }
         var state: AtomicFile?
         if let path {
             for file in files where file != "-" && AtomicFile.isSame(path, file) {
-                throw FileFailure(message: "--state '\(path)' is also an input file, and would be overwritten")
+                throw CommandFailure(message: "--state '\(path)' is also an input file, and would be overwritten")
             }
             state = try AtomicFile(path)
         }
@@ -86,20 +86,20 @@ struct ReplayCommand {
         let records = MergedRecords(try plan.sources(live), configuration, ReplayCommand.registry(plan, configuration))
         while output.failure == nil, let (record, input) = try records.next() { try process(record, input) }
         finish(until)
-        if let failure = output.failure ?? errors.failure { throw FileFailure(message: failure) }
+        if let failure = output.failure ?? errors.failure { throw CommandFailure(message: failure) }
         if let path, path.hasSuffix(SavedState.suffix) {
             try SavedState.write(engine, applier.version, to: path)
         } else {
             try state?.write(writeState)
         }
         if counts.accepted + counts.duplicates + counts.unmatchedRefunds == 0 {
-            throw FileFailure(message: noUsableRecordsMessage())
+            throw CommandFailure(message: noUsableRecordsMessage())
         }
     }
 
     private init(_ configuration: Configuration, _ plan: ReplayPlan) {
         self.configuration = configuration
-        engine = Engine(rules: configuration.rules, limits: configuration.version.limits, key: 0)
+        engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: 0)
         var version = configuration.version
         version.clockMode = .event
         let owners = InMemoryOrderOwners()
@@ -119,7 +119,7 @@ struct ReplayCommand {
         plan.topics.isEmpty ? nil : configuration.registry
     }
 
-    private mutating func process(_ record: OfflineRecord, _ input: OfflineInput) throws(FileFailure) {
+    private mutating func process(_ record: OfflineRecord, _ input: OfflineInput) throws(CommandFailure) {
         var context = RecordContext(
             input: input.mappingIndex, key: record.key, timestamp: record.timestamp, wallTime: now)
         guard let mapper = input.mapper else {
@@ -145,7 +145,7 @@ struct ReplayCommand {
             if reason == .unnamed { recordUnmappedKind(mapper.mapper) }
             process(.skipped, record)
         case .rejected(let rejection): process(.rejected(rejection), record)
-        case .waiting(let reason): throw FileFailure(message: "cannot read \(record.location) yet: \(reason)")
+        case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
         }
     }
 
@@ -160,7 +160,7 @@ struct ReplayCommand {
 
     private mutating func process(_ disposition: Disposition, _ record: OfflineRecord) {
         counts.count(disposition)
-        if case .rejected(let rejection) = disposition { reject(record, rejection) }
+        if case .rejected(let rejection) = disposition { reportRejection(record, rejection) }
         recordsInSlice += 1
         if recordsInSlice >= 1_000 { finishSlice() }
     }
@@ -191,7 +191,7 @@ struct ReplayCommand {
             encoder.appendStructured(effect, idPrefix: ReplayCommand.idPrefix, position: emitted, to: output.buffer)
             output.buffer.append(UInt8(0x0A))
             emitted += 1
-            output.flushIfLong()
+            output.flushIfNeeded()
         }
         engine.effects.removeAll()
         engine.effectCount = 0
@@ -199,7 +199,7 @@ struct ReplayCommand {
 
     // MARK: Reporting
 
-    private func reject(_ record: OfflineRecord, _ rejection: Rejection) {
+    private func reportRejection(_ record: OfflineRecord, _ rejection: Rejection) {
         if let file = record.origin.file {
             errors.buffer.append(contentsOf: "{\"file\":")
             errors.buffer.appendJSON(file)
@@ -215,7 +215,7 @@ struct ReplayCommand {
         errors.buffer.append(contentsOf: ",\"message\":")
         errors.buffer.appendJSON(rejection.message)
         errors.buffer.append(contentsOf: "}\n")
-        errors.flushIfLong()
+        errors.flushIfNeeded()
     }
 
     /// Remembers the event type of a record that matches no event in the intake's mapping.
@@ -279,7 +279,7 @@ struct ReplayCommand {
         let reader = CustomerReader(engine)
         for ordinal in reader.sortedByID() {
             reader.withCustomer(ordinal) { line.append($0, to: file.buffer) }
-            file.flushIfLong()
+            file.flushIfNeeded()
         }
     }
 }

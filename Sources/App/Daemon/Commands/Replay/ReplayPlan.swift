@@ -61,7 +61,7 @@ struct ReplayPlan {
 
     /// Returns the ordered streams to merge. There is one for the files of each input, and one for each topic
     /// partition.
-    func sources(_ live: LiveTopics?) throws(FileFailure) -> [MergedRecords.Source] {
+    func sources(_ live: LiveTopics?) throws(CommandFailure) -> [MergedRecords.Source] {
         var sources = files.map { input, files in
             let option = input.topic == defaultInput ? "" : " --input \(ShellText.word(input.topic))"
             return MergedRecords.Source(

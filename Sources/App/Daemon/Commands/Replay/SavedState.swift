@@ -15,7 +15,7 @@ enum SavedState {
     static let suffix = ".snapshot"
     private static let chunkBytes = 1 << 20
 
-    static func write(_ engine: Engine, _ version: Version, to path: String) throws(FileFailure) {
+    static func write(_ engine: Engine, _ version: Version, to path: String) throws(CommandFailure) {
         // Where a daemon's snapshot stores its journal record, this file stores the complete rules version.
         let identity = SnapshotIdentity(
             group: "replay", topics: version.mappings.map(\.topic), shard: 0, batch: 0, chain: version.digest,
@@ -36,12 +36,12 @@ enum SavedState {
                 hasMore = engine.continueSnapshot(into: chunk, limit: chunkBytes)
                 return chunk.count > 0 ? chunk : nil
             }
-        } catch { throw FileFailure(message: error.text) }
+        } catch { throw CommandFailure(message: error.text) }
     }
 
-    static func read(_ path: String) throws(FileFailure) -> StaticShard {
+    static func read(_ path: String) throws(CommandFailure) -> StaticShard {
         if isText(path) {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "'\(path)' is an NDJSON export and cannot be queried: give 'rfmd replay --state' a file name that ends with "
                     + "\(suffix)")
@@ -61,12 +61,12 @@ enum SavedState {
                                 "it is a daemon's snapshot of a single partition: query the daemon instead ('rfmd query' without --state)"
                         )
                     }
-                    guard version.engineNumber == Engine.number, let rules = try? version.ruleset() else {
+                    guard version.engineNumber == Engine.revision, let rules = try? version.ruleset() else {
                         throw .io(
                             file: path, reason: "it was written by a different version of rfmd: run 'rfmd replay' again"
                         )
                     }
-                    restored = (Engine(rules: rules, limits: version.limits, key: 0), version)
+                    restored = (Engine(rules: rules, limits: version.limits, hashKey: 0), version)
                 },
                 { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                     guard let engine = restored?.engine else {
@@ -85,7 +85,7 @@ enum SavedState {
                 throw .damaged(file: path, reason: error.reason)
             }
             return StaticShard(engine, version)
-        } catch { throw FileFailure(message: error.text) }
+        } catch { throw CommandFailure(message: error.text) }
     }
 
     private static func isText(_ path: String) -> Bool {

@@ -172,16 +172,16 @@ struct DaemonStatus {
     private static func bytes(_ value: Double?) -> String {
         guard var value else { return "-" }
         for unit in ["B", "KiB", "MiB", "GiB"] {
-            if value < 1_000 { return "\(short(value)) \(unit)" }
+            if value < 1_000 { return "\(roundedText(value)) \(unit)" }
             value /= 1_024
         }
-        return "\(short(value)) TiB"
+        return "\(roundedText(value)) TiB"
     }
 
     /// Formats a duration in at most two units, such as `3 h 20 min`.
     private static func time(_ seconds: Double) -> String {
         if seconds < 1 { return "\(Int64((max(0, seconds) * 1_000).rounded())) ms" }
-        if seconds < 60 { return "\(short(seconds)) s" }
+        if seconds < 60 { return "\(roundedText(seconds)) s" }
         let whole = Int64(seconds)
         if whole < 3_600 { return "\(whole / 60) min \(whole % 60) s" }
         if whole < 86_400 { return "\(whole / 3_600) h \(whole % 3_600 / 60) min" }
@@ -189,7 +189,7 @@ struct DaemonStatus {
     }
 
     /// Rounds a value to one decimal place if it is below 10, and otherwise to an integer.
-    private static func short(_ value: Double) -> String {
+    private static func roundedText(_ value: Double) -> String {
         value < 10 && value != value.rounded() ? "\((value * 10).rounded() / 10)" : "\(Int64(value.rounded()))"
     }
 
@@ -208,7 +208,7 @@ struct DaemonStatus {
         }
         buffer.append(contentsOf: "],\"version\":")
         buffer.appendJSON(scraped.version)
-        for (name, samples) in scraped.named {
+        for (name, samples) in scraped.samplesByName {
             buffer.append(UInt8(ascii: ","))
             buffer.appendJSON(name)
             buffer.append(UInt8(ascii: ":"))

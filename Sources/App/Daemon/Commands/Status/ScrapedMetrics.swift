@@ -38,7 +38,7 @@ struct ScrapedMetrics {
     var version: String { String(samples["rfmd_build_info"]?.first?.label.prefix { $0 != "/" } ?? "") }
 
     /// All metrics by name, without the `rfmd_` prefix. Histogram buckets, `build_info` and `ready` are omitted.
-    var named: [(name: String, samples: [(label: String, value: Double)])] {
+    var samplesByName: [(name: String, samples: [(label: String, value: Double)])] {
         samples.keys.sorted().filter { !$0.hasSuffix("_bucket") && $0 != "rfmd_build_info" && $0 != "rfmd_ready" }.map {
             ($0.hasPrefix("rfmd_") ? String($0.dropFirst(5)) : $0, samples[$0] ?? [])
         }

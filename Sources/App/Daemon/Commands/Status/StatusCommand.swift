@@ -14,23 +14,23 @@ struct StatusCommand {
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         // A user who only checks the status does not need permission to read the Kafka password.
         guard let configuration = loadConfiguration(path, isForKafka: false) else { return ExitCode.configuration }
-        do throws(FileFailure) {
+        do throws(CommandFailure) {
             guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
-                throw FileFailure(
+                throw CommandFailure(
                     message:
                         "\(path) does not set the daemon's HTTP address. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
                 )
             }
             if address.port == 0 {
-                throw FileFailure(
+                throw CommandFailure(
                     message:
                         "http.listen has port 0, so the port changes at each start. Set a fixed port such as 9469, and restart rfmd"
                 )
             }
             let command = StatusCommand(address: address)
             if invocation.command == "top" { return try command.top() }
-            let view = try command.fetch()
-            printOut(invocation.flags.contains("json") ? view.json : view.text(at: command.url, rows: .max))
+            let status = try command.fetch()
+            printOut(invocation.flags.contains("json") ? status.json : status.text(at: command.url, rows: .max))
             return ExitCode.success
         } catch {
             printError("rfmd \(invocation.command): \(error.message)\n")
@@ -42,7 +42,7 @@ struct StatusCommand {
     /// The timeout of one HTTP request, in milliseconds.
     private static let timeoutMilliseconds = 5_000
 
-    private func fetch() throws(FileFailure) -> DaemonStatus {
+    private func fetch() throws(CommandFailure) -> DaemonStatus {
         do throws(WebClient.Failure) {
             let metrics = try fetch("/metrics")
             guard metrics.contains("rfmd_build_info") else {
@@ -52,7 +52,7 @@ struct StatusCommand {
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
                 readiness: try fetch("/readyz?verbose"))
         } catch {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "cannot reach the daemon at \(url): \(error.text). Is it running (systemctl status rfmd), and was it restarted after "
                     + "http.listen was set?")
@@ -68,9 +68,9 @@ struct StatusCommand {
 
     // MARK: rfmd top
 
-    private func top() throws(FileFailure) -> Int32 {
+    private func top() throws(CommandFailure) -> Int32 {
         guard isatty(STDOUT_FILENO) == 1 else {
-            throw FileFailure(
+            throw CommandFailure(
                 message:
                     "needs a terminal; use 'rfmd status' to print the status once, or 'rfmd status --json' in scripts")
         }
@@ -80,10 +80,10 @@ struct StatusCommand {
         defer { screen.close() }
         screen.show(previous.text(at: url, rows: screen.rows))
         while !screen.waitForQuit(milliseconds: 1_000, signals) {
-            do throws(FileFailure) {
-                let view = try fetch()
-                screen.show(view.text(at: url, since: previous, rows: screen.rows))
-                previous = view
+            do throws(CommandFailure) {
+                let status = try fetch()
+                screen.show(status.text(at: url, since: previous, rows: screen.rows))
+                previous = status
             } catch { screen.show("\(error.message)\n\nRetrying every second. Press q to quit.\n") }
             if hasOutputFailed { break }
         }

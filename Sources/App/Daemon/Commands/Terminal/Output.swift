@@ -4,7 +4,7 @@ import Model
 import Synchronization
 
 /// An I/O error or other failure of a command, with a message for the user.
-struct FileFailure: Error {
+struct CommandFailure: Error {
     var message: String
 }
 
@@ -25,7 +25,7 @@ final class Output {
     static func error() -> Output { Output(descriptor: STDERR_FILENO, name: "standard error") }
 
     /// Flushes the buffer if it holds more than 64 KiB.
-    func flushIfLong() { if buffer.count > 1 << 16 { flush() } }
+    func flushIfNeeded() { if buffer.count > 1 << 16 { flush() } }
 
     func flush() {
         var written = 0

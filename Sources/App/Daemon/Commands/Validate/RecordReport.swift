@@ -28,7 +28,7 @@ struct RecordReport {
         case .event(let kind): kind
         case .skipped(let explanation): "skipped: \(explanation)"
         // Many refunds may each name a different unknown order. Count them as one category.
-        case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true:
+        case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true:
             "rejected: \(rejection.reason.name): it refers to an order that is not in the records read"
         case .rejected: "rejected: \(explanation)"
         }
@@ -81,31 +81,31 @@ final class RecordInspector {
     }
 
     /// Returns one report for each event in the record.
-    func reports(of record: OfflineRecord) throws(FileFailure) -> [RecordReport] {
-        guard let mapper else { return [direct(record)] }
+    func reports(of record: OfflineRecord) throws(CommandFailure) -> [RecordReport] {
+        guard let mapper else { return [directReport(record)] }
         switch try mapper.read(record, now: now) {
         case .rejected(let rejection):
             // If the mapper set `expected`, its message already contains the path.
             let field = rejection.expected == nil ? Field.allCases.first { $0.name == rejection.field } : nil
             let finding = mapper.mapper.explanations.first
             // A refund may refer to an order that precedes the sample. That is not a fault of the mapping.
-            let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrder) == true
+            let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true
             if rejection.reason == .missingField, !lacksOrder, missing == nil, let finding {
                 missing = missingFields(finding)
             }
             let path = field.flatMap { finding?.paths[$0] }
             return [RecordReport(outcome: .rejected(rejection, at: path.map { "at \($0)" } ?? ""))]
         case .skipped(let reason): return [skipped(reason, mapper.mapper.explanations)]
-        case .waiting(let reason): throw FileFailure(message: "cannot read \(record.location) yet: \(reason)")
+        case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
         case .events:
             let findings = mapper.mapper.explanations
-            return mapper.mapper.events.map { mapped($0, findings[$0.index], record) }
+            return mapper.mapper.events.map { mappedReport($0, findings[$0.index], record) }
         }
     }
 
     // MARK: Inputs that go through the intake
 
-    private func mapped(
+    private func mappedReport(
         _ event: RecordMapper.Event, _ finding: RecordMapper.Explanation, _ record: OfflineRecord
     ) -> RecordReport {
         // Decode the native event that the mapper produced.
@@ -156,13 +156,13 @@ final class RecordInspector {
     }
 
     private static func text(_ observed: RecordMapper.PathValue) -> String {
-        let what = observed.value.map { "'\($0.prefix(64))'" } ?? (observed.isPresent ? "present" : "missing")
-        return "\(observed.path) is \(what)"
+        let valueText = observed.value.map { "'\($0.prefix(64))'" } ?? (observed.isPresent ? "present" : "missing")
+        return "\(observed.path) is \(valueText)"
     }
 
     // MARK: Inputs that are read directly
 
-    private func direct(_ record: OfflineRecord) -> RecordReport {
+    private func directReport(_ record: OfflineRecord) -> RecordReport {
         var context = RecordContext(input: 0, key: record.key, timestamp: record.timestamp, wallTime: now)
         context.readHeaders(record.headers, decoder.mapping)
         switch decoder.decode(record.value, headers: context.attributes) {
@@ -254,8 +254,8 @@ final class RecordInspector {
         if event.kind != .click { add("amount", amount(event), .amount, .currency) }
         if event.kind == .order {
             let orderState = decoder.orderState.pointee
-            add("status", orderState.isGone ? "gone" : "counts", .status)
-            if let returned = orderState.returned { add("returned", paid(returned), .returned) }
+            add("status", orderState.isVoided ? "gone" : "counts", .status)
+            if let returned = orderState.returned { add("returned", formatInRecordCurrency(returned), .returned) }
             if let updatedAt = orderState.updatedAt { add("updated", CivilTime.text(updatedAt), .updatedAt) }
         }
         add("time", CivilTime.text(event.occurredAt), .occurredAt)
@@ -265,13 +265,13 @@ final class RecordInspector {
     private func amount(_ event: DecodedEvent) -> String {
         guard let amount = event.amount else { return "the remaining amount of the order" }
         let base = money(amount)
-        return isForeign ? "\(base) for \(paid(decoder.paid.pointee.units))" : base
+        return isForeign ? "\(base) for \(formatInRecordCurrency(decoder.paid.pointee.units))" : base
     }
 
     private var isForeign: Bool { decoder.event.pointee.isForeign && !decoder.paid.pointee.rate.isOrderCurrency }
 
     /// Formats an amount in the record's own currency.
-    private func paid(_ units: Int64) -> String {
+    private func formatInRecordCurrency(_ units: Int64) -> String {
         guard isForeign else { return money(units) }
         let rate = decoder.paid.pointee.rate
         let code = (0..<4).reversed().map { UInt8(truncatingIfNeeded: rate.currency >> (8 * $0)) }.filter { $0 != 0 }

@@ -12,7 +12,7 @@ struct ValidateCommand {
     /// The maximum number of records to inspect.
     private static let records = 1_000
     /// The number of leading records that are shown even if they resemble earlier ones.
-    private static let alwaysShown = 3
+    private static let alwaysShownCount = 3
     /// The maximum number of record categories that are shown and counted separately.
     private static let maxCategories = 12
 
@@ -44,7 +44,7 @@ struct ValidateCommand {
                 "\(option): '\(name)' is not a configured input; the inputs are \(topics.sorted().joined(separator: ", "))\(advice)"
             )
         }
-        do throws(FileFailure) {
+        do throws(CommandFailure) {
             let validate = ValidateCommand(path: path, configuration: configuration, input: input)
             if let sample { return try validate.inspect(file: sample) }
             return try validate.inspect(topic: topic ?? name)
@@ -59,14 +59,14 @@ struct ValidateCommand {
         return ExitCode.usage
     }
 
-    private func inspect(file: String) throws(FileFailure) -> Int32 {
+    private func inspect(file: String) throws(CommandFailure) -> Int32 {
         let option = input.topic == configuration.inputTopics[0] ? "" : "--input \(ShellText.word(input.topic)) "
         let records = FileRecords(
             [file], input, command: "rfmd validate \(ShellText.word(path)) \(option)--sample")
         return try inspectRecords([records], "'\(file)'")
     }
 
-    private func inspect(topic: String) throws(FileFailure) -> Int32 {
+    private func inspect(topic: String) throws(CommandFailure) -> Int32 {
         let live = try LiveTopics(configuration)
         defer { live.close() }
         return try inspectRecords(try live.records(of: topic, limit: ValidateCommand.records), "the topic '\(topic)'")
@@ -74,7 +74,7 @@ struct ValidateCommand {
 
     // MARK: Inspecting records
 
-    private func inspectRecords(_ sources: [any OfflineRecords], _ name: String) throws(FileFailure) -> Int32 {
+    private func inspectRecords(_ sources: [any OfflineRecords], _ name: String) throws(CommandFailure) -> Int32 {
         let inspector = RecordInspector(configuration, input)
         var (read, used) = (0, 0)
         var categories: [(category: String, count: Int)] = []
@@ -91,7 +91,7 @@ struct ValidateCommand {
             guard let first, let record = next[first] else { break }
             read += 1
             let reports = try inspector.reports(of: record)
-            var isNew = read <= ValidateCommand.alwaysShown
+            var isNew = read <= ValidateCommand.alwaysShownCount
             for report in reports {
                 if case .event = report.outcome { used += 1 }
                 if let index = categories.firstIndex(where: { $0.category == report.category }) {
@@ -106,7 +106,7 @@ struct ValidateCommand {
             if isNew { show(record, reports) }
             next[first] = try sources[first].next()
         }
-        if read == 0 { throw FileFailure(message: "\(name) holds no records") }
+        if read == 0 { throw CommandFailure(message: "\(name) holds no records") }
         printOut("\n\(read) \(read == 1 ? "record" : "records"):\n")
         for (category, count) in categories + (others > 0 ? [("others", others)] : []) {
             let number = String(count)
@@ -114,7 +114,7 @@ struct ValidateCommand {
             printOut("\(padding)\(number)  \(TextTable.wrapped(DeadLetterText.escaped(category), indent: 8))\n")
         }
         advise(inspector)
-        if used == 0 { throw FileFailure(message: "none of these records can be used") }
+        if used == 0 { throw CommandFailure(message: "none of these records can be used") }
         return ExitCode.success
     }
 
@@ -153,9 +153,9 @@ struct ValidateCommand {
     private func advise(_ inspector: RecordInspector) {
         guard input.source == nil else { return printOut(MappingAdvice(inspector).text) }
         var reason: String?
-        if let other = inspector.firstKeyMismatch {
+        if let mismatch = inspector.firstKeyMismatch {
             reason =
-                "\(inspector.keyMismatches) have a key that is not the customer id. For example, the key is '\(other.key)' and the customer is '\(other.customer)'."
+                "\(inspector.keyMismatches) have a key that is not the customer id. For example, the key is '\(mismatch.key)' and the customer is '\(mismatch.customer)'."
         } else if let need = IntakeNeed.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
             let count = inspector.intakeNeeds[need] ?? 0
             reason =

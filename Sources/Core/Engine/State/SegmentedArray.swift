@@ -66,7 +66,7 @@ struct SegmentedArray<Element: BitwiseCopyable> {
     /// Appends the huge pages that this array will grow into next, once half of the previous lead is in use. Each page
     /// is handed out only once. After a jump in size, some may already be in use, which is harmless. An array with
     /// segments smaller than a huge page appends nothing.
-    mutating func takePages(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
+    mutating func takePagesToPrefault(_ policy: PrefaultRequest.Lead, into pages: inout [UnsafeRawBufferPointer]) {
         let lead = policy.bytes(beyond: bytes)
         if lead == 0 || prefaultedBytes - bytes > lead / 2 { return }
         let stride = MemoryLayout<Element>.stride

@@ -2,7 +2,7 @@
 // after a grace period, and then at growing intervals.
 import Model
 
-struct InputSilence {
+struct UnresponsiveInputDetector {
     /// How long an input may go without a fresh end offset before that is reported, in ms.
     private static let graceMilliseconds: Int64 = 15_000
 
@@ -26,7 +26,7 @@ struct InputSilence {
                 age = now - (missingSince[partition] ?? now)
                 missingSince[partition] = now - age
             }
-            if age <= InputSilence.graceMilliseconds { continue }
+            if age <= UnresponsiveInputDetector.graceMilliseconds { continue }
             silent.append(partition)
             longest = max(longest, age)
         }

@@ -3,7 +3,7 @@ import Model
 
 /// The byte array is built once for each rules version. Events then copy their constant parts from it in as few pieces
 /// as possible.
-struct FixedTexts {
+struct JSONFragments {
     /// The location of one piece in `bytes`.
     struct Piece {
         fileprivate var start: Int
@@ -28,14 +28,14 @@ struct FixedTexts {
 }
 
 /// A borrowed view of the bytes of `JSONFragments`, used while an event is written.
-struct FixedBytes {
+struct JSONFragmentBytes {
     private let base: UnsafeRawBufferPointer
 
     @inline(__always)
     init(_ base: UnsafeRawBufferPointer) { self.base = base }
 
     @inline(__always)
-    subscript(piece: FixedTexts.Piece) -> UnsafeRawBufferPointer {
+    subscript(piece: JSONFragments.Piece) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: base[piece.start..<piece.start + piece.count])
     }
 }

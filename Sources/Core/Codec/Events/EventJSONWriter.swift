@@ -3,13 +3,13 @@ import Model
 import Rules
 
 /// Writes a single event. It must not outlive the bytes that `fixed` points to.
-struct EventText {
+struct EventJSONWriter {
     let encoder: EventEncoder
-    let fixed: FixedBytes
+    let fixed: JSONFragmentBytes
     let out: ByteBuffer
 
     @inline(__always)
-    private func append(_ piece: FixedTexts.Piece) { out.append(contentsOf: fixed[piece]) }
+    private func append(_ piece: JSONFragments.Piece) { out.append(contentsOf: fixed[piece]) }
 
     func appendStructured(_ effect: Effect, _ subject: Int, _ idPrefix: [UInt8], _ position: Int) {
         out.append(contentsOf: "{\"specversion\":\"1.0\",\"id\":\"")
@@ -39,11 +39,11 @@ struct EventText {
     }
 
     @inline(__always)
-    private func head(_ kind: EffectKind, _ subject: Int) -> FixedTexts.Piece {
+    private func head(_ kind: EffectKind, _ subject: Int) -> JSONFragments.Piece {
         switch kind {
-        case .rungChanged: encoder.texts.ladders[subject].head
-        case .warningRaised: encoder.texts.warnings[subject - encoder.texts.ladders.count].raisedHead
-        case .warningResolved: encoder.texts.warnings[subject - encoder.texts.ladders.count].resolvedHead
+        case .rungChanged: encoder.templates.ladders[subject].head
+        case .warningRaised: encoder.templates.warnings[subject - encoder.templates.ladders.count].raisedHead
+        case .warningResolved: encoder.templates.warnings[subject - encoder.templates.ladders.count].resolvedHead
         }
     }
 
@@ -56,9 +56,9 @@ struct EventText {
             if let from = effect.from { out.appendJSON(from) } else { out.append(contentsOf: "null") }
             out.append(contentsOf: ",\"to\":")
             out.appendJSON(effect.to)
-            appendRule(ofRung: effect.from, encoder.texts.ladders[subject])
+            appendRule(ofRung: effect.from, encoder.templates.ladders[subject])
         case .warningRaised, .warningResolved:
-            append(encoder.texts.warnings[subject - encoder.texts.ladders.count].severity)
+            append(encoder.templates.warnings[subject - encoder.templates.ladders.count].severity)
             out.appendJSON(effect.to)
             appendEpisode(effect)
         }
@@ -66,9 +66,10 @@ struct EventText {
         appendCause(effect, decidedAt)
         switch effect.kind {
         case .rungChanged:
-            appendDistance(effect, encoder.texts.rungs[encoder.texts.ladders[subject].firstRung + Int(effect.rung)])
+            appendDistance(
+                effect, encoder.templates.rungs[encoder.templates.ladders[subject].firstRung + Int(effect.rung)])
         case .warningRaised, .warningResolved:
-            append(encoder.texts.warnings[subject - encoder.texts.ladders.count].rule)
+            append(encoder.templates.warnings[subject - encoder.templates.ladders.count].rule)
         }
         appendDecisionTime(effect, decidedAt)
         out.append(contentsOf: "}")
@@ -76,7 +77,7 @@ struct EventText {
 
     /// Appends the rule of the rung that the customer left. After a downgrade, this is the rule that no longer holds.
     /// It is null if the customer had no rung, or if that rung has no rule or is not in this rules version.
-    private func appendRule(ofRung name: UnsafeRawBufferPointer?, _ ladder: LadderText) {
+    private func appendRule(ofRung name: UnsafeRawBufferPointer?, _ ladder: LadderTemplate) {
         out.append(contentsOf: ",\"from_rule\":")
         if let name, let known = ladder.rules.first(where: { $0.rung.elementsEqual(name) }) {
             return append(known.rule)
@@ -108,14 +109,14 @@ struct EventText {
         out.append(contentsOf: ",\"values\":{\"recency\":")
         if let recency = effect.recency { out.appendDecimal(Int64(recency)) } else { out.append(contentsOf: "null") }
         out.append(contentsOf: ",\"orders\":{")
-        for index in encoder.texts.windows.indices {
-            append(encoder.texts.windows[index].key)
-            out.appendDecimal(effect.windows[encoder.texts.windows[index].number].orders)
+        for index in encoder.templates.windows.indices {
+            append(encoder.templates.windows[index].key)
+            out.appendDecimal(effect.windows[encoder.templates.windows[index].number].orders)
         }
         out.append(contentsOf: "},\"spend\":{")
-        for index in encoder.texts.windows.indices {
-            append(encoder.texts.windows[index].key)
-            out.appendMoney(effect.windows[encoder.texts.windows[index].number].spend, exponent: encoder.exponent)
+        for index in encoder.templates.windows.indices {
+            append(encoder.templates.windows[index].key)
+            out.appendMoney(effect.windows[encoder.templates.windows[index].number].spend, exponent: encoder.exponent)
         }
     }
 
@@ -129,11 +130,11 @@ struct EventText {
             appendDecisionTime(effect, decidedAt)
         case .version:
             out.append(contentsOf: "}},\"cause\":{\"kind\":\"version\",\"version\":")
-            append(encoder.texts.version)
+            append(encoder.templates.version)
         }
     }
 
-    private func appendDistance(_ effect: Effect, _ rung: RungText) {
+    private func appendDistance(_ effect: Effect, _ rung: RungTemplate) {
         append(rung.rule)
         append(rung.next, effect.distance.next)
         append(rung.between)
@@ -144,7 +145,7 @@ struct EventText {
     private func append(_ indexes: Range<Int>, _ values: EffectConditions) {
         precondition(indexes.count == values.count, "an effect must be encoded with the rules version that produced it")
         for index in 0..<indexes.count {
-            let condition = encoder.texts.conditions[indexes.lowerBound + index]
+            let condition = encoder.templates.conditions[indexes.lowerBound + index]
             let measured = values[index]
             append(condition.head)
             append(measured.value, condition.unit)
@@ -160,7 +161,7 @@ struct EventText {
         case .number: appendMillionths(value)
         case .money: out.appendMoney(value, exponent: encoder.exponent)
         case .duration: out.appendDecimal(value)
-        case .text: append(encoder.texts.comparedStrings[Int(value)])
+        case .text: append(encoder.templates.comparedStrings[Int(value)])
         case .boolean: preconditionFailure("a comparison cannot have conditions as its sides")
         }
     }

@@ -4,79 +4,79 @@ import Model
 import Rules
 
 /// The constant parts of one ladder's events.
-struct LadderText {
+struct LadderTemplate {
     /// The ladder's name as it appears in effects. `type` is the CloudEvents `type` attribute.
     var name: [UInt8]
     var type: String
     /// The JSON between the event id and the customer id, in structured mode.
-    var head: FixedTexts.Piece
+    var head: JSONFragments.Piece
     /// The index of the ladder's first rung in `EventTemplates.rungs`.
     var firstRung: Int
     /// For each rung, its name as it appears in effects and its rule as JSON.
-    var rules: [(rung: [UInt8], rule: FixedTexts.Piece)]
+    var rules: [(rung: [UInt8], rule: JSONFragments.Piece)]
 }
 
 /// The JSON that follows the cause in the event for a change to one rung. The pieces for a neighbouring rung are empty
 /// if there is no such rung or its rule has no comparisons.
-struct RungText {
+struct RungTemplate {
     /// The rule, and the start of the distance to the rung above, up to its first value.
-    var rule = FixedTexts.Piece.none
+    var rule = JSONFragments.Piece.none
     /// The conditions of the rung above, as indexes into `EventTemplates.conditions`.
     var next = 0..<0
     /// The JSON between those conditions and the first value of the distance to the rung below.
-    var between = FixedTexts.Piece.none
+    var between = JSONFragments.Piece.none
     var previous = 0..<0
     /// The JSON between the last condition and the decision time.
-    var end = FixedTexts.Piece.none
+    var end = JSONFragments.Piece.none
 }
 
 /// The JSON that surrounds the values of one comparison.
-struct ConditionText {
+struct ConditionTemplate {
     /// The JSON before the value, including the comma after the previous condition.
-    var head: FixedTexts.Piece
+    var head: JSONFragments.Piece
     var unit: ValueType
     /// The JSON after the threshold, in one variant for each result.
-    var holds: FixedTexts.Piece
-    var fails: FixedTexts.Piece
+    var holds: JSONFragments.Piece
+    var fails: JSONFragments.Piece
 }
 
 /// The constant parts of one warning's events.
-struct WarningText {
+struct WarningTemplate {
     var name: [UInt8]
-    var raisedHead: FixedTexts.Piece
-    var resolvedHead: FixedTexts.Piece
+    var raisedHead: JSONFragments.Piece
+    var resolvedHead: JSONFragments.Piece
     /// The JSON between the customer id and the severity.
-    var severity: FixedTexts.Piece
+    var severity: JSONFragments.Piece
     /// The JSON between the cause and the decision time.
-    var rule: FixedTexts.Piece
+    var rule: JSONFragments.Piece
 
     static let raisedType = "rfm.churn.warning.raised.v1"
     static let resolvedType = "rfm.churn.warning.resolved.v1"
 }
 
 /// All constant parts of the events of one rules version. It is immutable after `init`.
-struct EventTexts {
-    private(set) var fixed = FixedTexts()
-    private(set) var ladders: [LadderText] = []
-    private(set) var rungs: [RungText] = []
-    private(set) var conditions: [ConditionText] = []
-    private(set) var warnings: [WarningText] = []
+struct EventTemplates {
+    private(set) var fixed = JSONFragments()
+    private(set) var ladders: [LadderTemplate] = []
+    private(set) var rungs: [RungTemplate] = []
+    private(set) var conditions: [ConditionTemplate] = []
+    private(set) var warnings: [WarningTemplate] = []
     /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
-    private(set) var comparedStrings: [FixedTexts.Piece] = []
+    private(set) var comparedStrings: [JSONFragments.Piece] = []
     /// The index and the JSON key of each window, shortest window first. Each key includes the comma before it.
-    private(set) var windows: [(number: Int, key: FixedTexts.Piece)] = []
+    private(set) var windows: [(number: Int, key: JSONFragments.Piece)] = []
     /// The short digest of the rules version, as JSON.
-    private(set) var version = FixedTexts.Piece.none
+    private(set) var version = JSONFragments.Piece.none
     /// The JSON that comes directly before the decision time.
     private let beforeDecisionTime: String
     private let source: String
 
     init(_ rules: Ruleset, source: String, version: Digest) {
-        self.source = FixedTexts.json(source)
-        let name = FixedTexts.json(version.short)
+        self.source = JSONFragments.json(source)
+        let name = JSONFragments.json(version.short)
         beforeDecisionTime = ",\"rules_version\":\(name),\"decided_at\":"
         self.version = fixed.add(name)
-        comparedStrings = rules.texts.map { fixed.add(FixedTexts.json($0)) }
+        comparedStrings = rules.texts.map { fixed.add(JSONFragments.json($0)) }
         windows = WindowKeys(rules).keys.map { number, key in
             (number, fixed.add(String(decoding: key, as: UTF8.self)))
         }
@@ -86,48 +86,49 @@ struct EventTexts {
 
     /// Creates the templates for a warning that a new rules version has removed. Its open episodes must still be
     /// resolved.
-    init(removed name: String, of other: EventTexts) {
+    init(removed name: String, of other: EventTemplates) {
         self = other
         warnings = []
         addWarning(name, nil)
     }
 
     private func head(_ type: String) -> String {
-        "\",\"source\":\(source),\"type\":\(FixedTexts.json(type)),\"subject\":"
+        "\",\"source\":\(source),\"type\":\(JSONFragments.json(type)),\"subject\":"
     }
 
     private static func rule(_ names: KeyValuePairs<String, String>, _ expression: String?) -> String {
-        let named = names.map { "\"\($0)\":\(FixedTexts.json($1))," }.joined()
-        return "},\"rule\":{\(named)\"expression\":\(expression.map(FixedTexts.json) ?? "null")}"
+        let named = names.map { "\"\($0)\":\(JSONFragments.json($1))," }.joined()
+        return "},\"rule\":{\(named)\"expression\":\(expression.map(JSONFragments.json) ?? "null")}"
     }
 
     private mutating func addWarning(_ name: String, _ expression: String?) {
         warnings.append(
-            WarningText(
-                name: Array(name.utf8), raisedHead: fixed.add(head(WarningText.raisedType)),
-                resolvedHead: fixed.add(head(WarningText.resolvedType)),
-                severity: fixed.add(",\"warning\":\(FixedTexts.json(name)),\"severity\":"),
-                rule: fixed.add(EventTexts.rule(["warning": name], expression) + beforeDecisionTime)))
+            WarningTemplate(
+                name: Array(name.utf8), raisedHead: fixed.add(head(WarningTemplate.raisedType)),
+                resolvedHead: fixed.add(head(WarningTemplate.resolvedType)),
+                severity: fixed.add(",\"warning\":\(JSONFragments.json(name)),\"severity\":"),
+                rule: fixed.add(EventTemplates.rule(["warning": name], expression) + beforeDecisionTime)))
     }
 
     private mutating func add(_ ladder: Ladder) {
         let name = ladder.source.name
         let type = "rfm.\(name).changed.v1"
         let sources = ladder.source.rungs
-        let rules = sources.map { (Array($0.name.utf8), fixed.add($0.rule.map(FixedTexts.json) ?? "null")) }
+        let rules = sources.map { (Array($0.name.utf8), fixed.add($0.rule.map(JSONFragments.json) ?? "null")) }
         ladders.append(
-            LadderText(
+            LadderTemplate(
                 name: Array(name.utf8), type: type, head: fixed.add(head(type)), firstRung: rungs.count, rules: rules))
         // Each rule appears twice: in the distance up to its rung, and in the distance down from it. The last rung has
         // no rule.
         let ranges = sources.indices.map { add(ladder.rule(of: $0)) }
         for (index, rung) in sources.enumerated() {
-            var text = RungText()
-            var pending = EventTexts.rule(["ladder": name, "rung": rung.name], rung.rule) + ",\"distance\":{\"next\":"
+            var text = RungTemplate()
+            var pending =
+                EventTemplates.rule(["ladder": name, "rung": rung.name], rung.rule) + ",\"distance\":{\"next\":"
             // A customer moves up when the rule of the rung above starts to hold, and down when their own rung's rule
             // stops holding.
             if index > 0, let above = sources[index - 1].rule {
-                text.rule = fixed.add(pending + EventTexts.distanceHead(sources[index - 1].name, above))
+                text.rule = fixed.add(pending + EventTemplates.distanceHead(sources[index - 1].name, above))
                 text.next = ranges[index - 1]
                 pending = "]}"
             } else {
@@ -135,7 +136,7 @@ struct EventTexts {
             }
             pending += ",\"previous\":"
             if index + 1 < sources.count, let own = rung.rule {
-                text.between = fixed.add(pending + EventTexts.distanceHead(sources[index + 1].name, own))
+                text.between = fixed.add(pending + EventTemplates.distanceHead(sources[index + 1].name, own))
                 text.previous = ranges[index]
                 pending = "]}"
             } else {
@@ -147,7 +148,7 @@ struct EventTexts {
     }
 
     private static func distanceHead(_ rung: String, _ expression: String) -> String {
-        "{\"rung\":\(FixedTexts.json(rung)),\"expression\":\(FixedTexts.json(expression)),\"conditions\":["
+        "{\"rung\":\(JSONFragments.json(rung)),\"expression\":\(JSONFragments.json(expression)),\"conditions\":["
     }
 
     private mutating func add(_ rule: CompiledRule?) -> Range<Int> {
@@ -157,8 +158,8 @@ struct EventTexts {
             let separator = conditions.count == start ? "" : ","
             let unit = condition.unit.name
             conditions.append(
-                ConditionText(
-                    head: fixed.add("\(separator){\"condition\":\(FixedTexts.json(text)),\"value\":"),
+                ConditionTemplate(
+                    head: fixed.add("\(separator){\"condition\":\(JSONFragments.json(text)),\"value\":"),
                     unit: condition.unit,
                     holds: fixed.add(",\"unit\":\"\(unit)\",\"holds\":true}"),
                     fails: fixed.add(",\"unit\":\"\(unit)\",\"holds\":false}")))

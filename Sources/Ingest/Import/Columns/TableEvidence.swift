@@ -1,26 +1,26 @@
 // Scans a whole table to establish its date order and decimal separator, and to check that no id was truncated.
 import Model
 
-struct TableProof {
-    private(set) var dates = DateProof()
-    private var decimals: [Int: DecimalProof] = [:]
+struct TableEvidence {
+    private(set) var dates = DateOrderEvidence()
+    private var decimals: [Int: DecimalSeparatorEvidence] = [:]
     /// True if some row has a negative amount or quantity.
     private(set) var hasReturns = false
-    private var learned: DateOrder?
+    private var inheritedDateOrder: DateOrder?
     private let table: Table
     private let columns: Columns
 
     init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
         (self.table, self.columns) = (table, columns)
-        for column in columns.amounts { decimals[column] = DecimalProof() }
+        for column in columns.amounts { decimals[column] = DecimalSeparatorEvidence() }
         // Other amount columns use the same format as the order amount, so they are evidence too.
         let others = table.columns.indices.filter {
             decimals[$0] == nil && table.profiles[$0].isAmount
                 && table.columns[$0].hasAny([.amount, .shipping, .tax, .price])
         }.prefix(6)
-        for column in others { decimals[column] = DecimalProof() }
+        for column in others { decimals[column] = DecimalSeparatorEvidence() }
         let numbers = [columns.key, columns.id].compactMap { $0 } + columns.customers.prefix(1)
-        var detectors = numbers.map { TruncatedNumbers($0) }
+        var detectors = numbers.map { TruncationDetector($0) }
         let amountColumns = Array(decimals.keys)
         let signed = columns.amounts.prefix(1) + [columns.quantity].compactMap { $0 }
         try table.rewind()
@@ -42,10 +42,10 @@ struct TableProof {
     }
 
     /// Adopts the date order and decimal separators that another table of the same export has established.
-    mutating func learn(from other: TableProof) {
-        learned = learned ?? other.dates.order
-        for (column, proof) in other.decimals where proof.sign != nil && decimals[column]?.sign == nil {
-            decimals[column]?.add(proof)
+    mutating func learn(from other: TableEvidence) {
+        inheritedDateOrder = inheritedDateOrder ?? other.dates.order
+        for (column, evidence) in other.decimals where evidence.separator != nil && decimals[column]?.separator == nil {
+            decimals[column]?.add(evidence)
         }
     }
 
@@ -66,7 +66,7 @@ struct TableProof {
                     + "the dates are correct after all, confirm it with --dates dmy or --dates mdy")
         }
         guard let ambiguous = dates.ambiguous else { return nil }
-        if let order = choices.dateOrder ?? dates.order ?? learned { return order }
+        if let order = choices.dateOrder ?? dates.order ?? inheritedDateOrder { return order }
         if WrittenTime.isDotted(ambiguous.text) { return .dayFirst }
         let name = table.columns[ambiguous.column].text
         throw Refusal(
@@ -78,28 +78,28 @@ struct TableProof {
     /// Returns the decimal separator of each amount column.
     func decimalSeparators(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
         if let sign = choices.decimalSeparator { return decimals.mapValues { _ in sign } }
-        var all = DecimalProof()
-        for proof in decimals.values { all.add(proof) }
-        var signs: [Int: UInt8] = [:]
+        var all = DecimalSeparatorEvidence()
+        for evidence in decimals.values { all.add(evidence) }
+        var separators: [Int: UInt8] = [:]
         for column in columns.amounts {
-            guard let proof = decimals[column] else { continue }
-            if let sign = proof.sign ?? (proof.points + proof.commas == 0 ? all.sign : nil) {
-                signs[column] = sign
-            } else if let ambiguous = proof.ambiguous, !hasCents || areThousands(column) {
-                signs[column] = ambiguous.text.contains(",") ? 0x2E : 0x2C
-            } else if let ambiguous = proof.ambiguous {
+            guard let evidence = decimals[column] else { continue }
+            if let sign = evidence.separator ?? (evidence.points + evidence.commas == 0 ? all.separator : nil) {
+                separators[column] = sign
+            } else if let ambiguous = evidence.ambiguous, !hasCents || usesThousandsSeparator(column) {
+                separators[column] = ambiguous.text.contains(",") ? 0x2E : 0x2C
+            } else if let ambiguous = evidence.ambiguous {
                 throw Refusal(
                     "\(table.name): '\(ambiguous.text)' in '\(table.columns[column].text)', row \(ambiguous.row), may have a thousands separator or "
                         + "a decimal separator, and no other amount settles it. Specify the decimal separator: --decimal , or --decimal ."
                 )
             }
         }
-        return signs
+        return separators
     }
 
     /// Returns true if price times quantity shows that the separator groups thousands, as with 2,000 for four items at
     /// 500 each.
-    private func areThousands(_ column: Int) -> Bool {
+    private func usesThousandsSeparator(_ column: Int) -> Bool {
         guard columns.amount == .column(column), let price = columns.price, let quantity = columns.quantity else {
             return false
         }
@@ -114,7 +114,7 @@ struct TableProof {
 }
 
 /// Determines from all dates in a table whether the day or the month comes first.
-struct DateProof {
+struct DateOrderEvidence {
     private(set) var ambiguous: (text: String, row: Int, column: Int)?
     private var onlyDayFirst = 0
     private var onlyMonthFirst = 0
@@ -148,7 +148,7 @@ struct DateProof {
         } else if time.dayFirst == nil {
             onlyMonthFirst += 1
         }
-        guard isFirst, days.count < DateProof.maxDays, onlyDayFirst + onlyMonthFirst == 0,
+        guard isFirst, days.count < DateOrderEvidence.maxDays, onlyDayFirst + onlyMonthFirst == 0,
             let one = time.dayFirst, let other = time.monthFirst
         else { return }
         let digits = key.map { row[$0].filter { $0 &- 0x30 < 10 } } ?? []
@@ -168,7 +168,7 @@ struct DateProof {
         }
         // Exports are usually sorted by time, or their orders are numbered in sequence. Use the interpretation that
         // puts the dates in order, if only one does.
-        return DateProof.sorted(days) ?? DateProof.sorted(days.sorted { $0.number < $1.number })
+        return DateOrderEvidence.sorted(days) ?? DateOrderEvidence.sorted(days.sorted { $0.number < $1.number })
     }
 
     private static func sorted(_ days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)]) -> DateOrder? {
@@ -187,7 +187,7 @@ struct DateProof {
 }
 
 /// Detects numbers that have lost their last digits, such as 2.31085E+18 or 2310845517064390000.
-private struct TruncatedNumbers {
+private struct TruncationDetector {
     let column: Int
     private var scientific: (text: String, row: Int)?
     private var zeros: (text: String, row: Int)?
@@ -200,7 +200,7 @@ private struct TruncatedNumbers {
         let bytes = row[column]
         guard bytes.count >= 5, bytes[0] &- 0x30 < 10 else { return }
         if bytes.contains(where: { $0 | 0x20 == 0x65 }) {
-            if scientific == nil, TruncatedNumbers.isScientific(bytes) { scientific = (row.text(column), row.number) }
+            if scientific == nil, TruncationDetector.isScientific(bytes) { scientific = (row.text(column), row.number) }
             return
         }
         guard bytes.count > 15, bytes.allSatisfy({ $0 &- 0x30 < 10 }) else { return }

@@ -4,7 +4,7 @@ import Codec
 import Engine
 import Rules
 
-package enum VersionSuccession {
+package enum VersionCompatibility {
     package typealias CompiledVersion = (version: Version, rules: Ruleset)
 
     /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are
