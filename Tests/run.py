@@ -42,7 +42,9 @@ SHARES = [
 
 
 # Brokers and Kafka's tools live for so short that optimizing them costs more than it saves.
-JAVA = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.awt.headless=true"
+# Some distributions read only KAFKA_OPTS.
+NO_C2 = "-XX:TieredStopAtLevel=1"
+JAVA = f"{NO_C2} -XX:+UseSerialGC -Djava.awt.headless=true"
 
 
 class Result(typing.NamedTuple):
@@ -67,7 +69,7 @@ class Lane:
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                env={"KAFKA_JVM_PERFORMANCE_OPTS": JAVA} | os.environ)
+                env={"KAFKA_JVM_PERFORMANCE_OPTS": JAVA, "KAFKA_OPTS": NO_C2} | os.environ)
 
     def ends(self) -> bool:
         """True once, when its process has ended."""

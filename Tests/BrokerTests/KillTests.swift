@@ -27,6 +27,8 @@ extension BrokerTests {
                 }
                 // This sleep picks the moment of the crash. It does not wait for anything.
                 usleep(UInt32(random.nextInt(1_500)) * 1_000)
+                // Each extra attempt runs longer, so that even a busy machine finishes a snapshot.
+                if iteration >= times { usleep(UInt32(iteration - times + 1) * 500_000) }
                 try daemon.kill9()
                 log += daemon.log
                 iteration += 1

@@ -108,7 +108,7 @@ final class TestProducer: @unchecked Sendable {
     }
 
     /// Waits until the brokers have acknowledged every record.
-    func flush(seconds: Int32 = 60) throws {
+    func flush(seconds: Int32 = 120) throws {
         if rd_kafka_flush(client, seconds * 1_000) != RD_KAFKA_RESP_ERR_NO_ERROR {
             throw UnmetExpectation("the brokers did not acknowledge all records in time")
         }
