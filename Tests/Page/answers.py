@@ -83,7 +83,7 @@ def customers(query: Query, state: str) -> Answer:
     """Those of a filter."""
     found, of = shop(state).found(query), rule_of(query, "sum", True)
     place, people = paged(found, query)
-    total = round(sum(float(of.whole.toBase(c.today) or 0) for c in found), 2) if of else None
+    total = round(sum(float(of.whole.worth(c.today) or 0) for c in found), 2) if of else None
     return {"total": len(found), "sum": total, **place, "rows": [row(c) for c in people]}
 
 

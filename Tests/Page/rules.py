@@ -60,8 +60,8 @@ class Condition(typing.NamedTuple):
         unit = value.unit
         return {
             "condition": self.text,
-            "value": told(value.toBase(subject), unit),
-            "threshold": told(threshold.toBase(subject), unit),
+            "value": told(value.worth(subject), unit),
+            "threshold": told(threshold.worth(subject), unit),
             "unit": unit,
             "holds": bool(self.holds(subject)),
         }
@@ -116,7 +116,7 @@ class Rule:
 
     def holds(self, subject: Subject) -> bool:
         """Whether it does."""
-        return bool(self.whole.toBase(subject))
+        return bool(self.whole.worth(subject))
 
     def problem(self, detail: str) -> Problem:
         """One at the next word."""
@@ -138,7 +138,7 @@ class Rule:
         if len(parts) == 1:
             return parts[0]
         decide = all if isAll else any
-        return Node(parts[0].start, parts[-1].end, "condition", lambda s: decide(p.toBase(s) for p in parts), True)
+        return Node(parts[0].start, parts[-1].end, "condition", lambda s: decide(p.worth(s) for p in parts), True)
 
     def either(self) -> Node:
         """A whole rule."""
@@ -154,7 +154,7 @@ class Rule:
         compare = COMPARE[sign]
 
         def holds(subject: Subject) -> bool:
-            return compare(left.toBase(subject), right.toBase(subject))
+            return compare(left.worth(subject), right.worth(subject))
 
         self.conditions.append(Condition(self.text[left.start : right.end], left, right, holds))
         return Node(left.start, right.end, "condition", holds, True)
@@ -174,13 +174,13 @@ class Rule:
     def pair(a: Node, b: Node, operation: typing.Callable[[Value, Value], Value]) -> Node:
         """Two parts as one."""
         unit = a.unit if a.unit != "number" else b.unit
-        return Node(a.start, b.end, unit, lambda s: operation(a.toBase(s), b.toBase(s)), a.depends or b.depends)
+        return Node(a.start, b.end, unit, lambda s: operation(a.worth(s), b.worth(s)), a.depends or b.depends)
 
     def one(self) -> Node:
         """A feature, a literal, or what stands in parentheses."""
         if self.take("!"):
             start, kid = self.tokens[self.at - 1].start(5), self.one()
-            return Node(start, kid.end, "condition", lambda s: not kid.toBase(s), True)
+            return Node(start, kid.end, "condition", lambda s: not kid.worth(s), True)
         if self.take("("):
             start, inner = self.tokens[self.at - 1].start(5), self.either()
             if not self.take(")"):

@@ -173,9 +173,9 @@ class Shop:
         found.sort(key=lambda c: c.name)
         if sort:
             isDown = query["sort"].startswith("-")  # pylint: disable=invalid-name
-            known = [(float(x), c) for c in found if (x := sort.whole.toBase(c.today)) is not None]
+            known = [(float(x), c) for c in found if (x := sort.whole.worth(c.today)) is not None]
             found = [c for _, c in sorted(known, key=lambda pair: pair[0], reverse=isDown)] + [
-                c for c in found if sort.whole.toBase(c.today) is None
+                c for c in found if sort.whole.worth(c.today) is None
             ]
         return found
 
