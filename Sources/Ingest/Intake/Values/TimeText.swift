@@ -13,7 +13,7 @@ package enum TimeText {
         if let timestamp = CivilTime.parse(text.trimmed) {
             self = .timestamp(timestamp)
         } else {
-            self.init(TimeText.withoutRegion(text.trimmed)) { $0.date() ?? $0.rfc5322Date() }
+            self.init(TimeText.withoutRegion(text.trimmed)) { $0.date() ?? $0.rfc5322DatePart() }
         }
     }
 
@@ -25,7 +25,7 @@ package enum TimeText {
     }
 
     /// Parses a time such as `14.09.2025 10:12`. Every country that writes dates with dots puts the day first.
-    package init?(dotted text: UnsafeRawBufferPointer) { self.init(text) { $0.dottedDate() } }
+    package init?(dotted text: UnsafeRawBufferPointer) { self.init(text) { $0.dottedDatePart() } }
 
     private init?(_ text: UnsafeRawBufferPointer, _ date: (inout Reader) -> Int64?) {
         var reader = Reader(bytes: text.trimmed)
@@ -85,7 +85,7 @@ package enum TimeText {
 
         /// Reads a date such as `Sun, 14 Sep 2025`, as used in email and HTTP (RFC 5322). It restarts at the beginning
         /// of the text.
-        mutating func rfc5322Date() -> Int64? {
+        mutating func rfc5322DatePart() -> Int64? {
             cursor = 0
             if let comma = bytes.firstIndex(of: UInt8(ascii: ",")), comma <= 9 { cursor = comma + 1 }
             while take(" ") {}
@@ -105,7 +105,7 @@ package enum TimeText {
             return Int64(index) + 1
         }
 
-        mutating func dottedDate() -> Int64? {
+        mutating func dottedDatePart() -> Int64? {
             guard let day = number(1...2), take("."), let month = number(1...2), take("."), let year = number(4...4)
             else { return nil }
             return Reader.startOfDay(year, month, day)
