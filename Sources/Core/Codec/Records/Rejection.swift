@@ -61,7 +61,8 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .tooManyDigits:
             "the amount has more decimal places than its currency allows, or has a fraction although it is in cents"
         case .amountOutOfRange: "the amount is larger than rfmd supports"
-        case .unknownCurrency: "the currency is neither money.currency nor in money.rates: add it to one of them"
+        case .unknownCurrency:
+            "the currency is neither money.currency nor in money.rates: add a rate for it to money.rates"
         case .customerIDLength: "the customer id is empty or longer than 255 bytes"
         case .eventIDLength: "an event or order id is empty or longer than 1024 bytes"
         case .keyMismatch:
@@ -94,7 +95,7 @@ package struct Rejection: Error, Equatable, Sendable {
         self.init(
             .unknownCurrency, field: Field.currency.name,
             expected:
-                "\(money.currency) (money.currency) or a currency in money.rates, but found \(code): add it to one of them"
+                "\(money.currency) (money.currency) or a currency in money.rates, but found \(code): add a rate for it, or change money.currency"
         )
     }
 

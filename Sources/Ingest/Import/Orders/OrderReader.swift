@@ -11,7 +11,7 @@ package enum ExclusionReason: String, CaseIterable, Sendable {
     case noNumber = "no order number"
     case noTime = "no time that can be read"
     case noAmount = "no amount that can be read"
-    case orphan = "refunds an order that is not in the files"
+    case orphan = "refund of an order that is not in the files"
     case future = "lies in the future"
     case test = "a test"
 }
