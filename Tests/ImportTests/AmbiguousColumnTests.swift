@@ -199,7 +199,7 @@ import Testing
         let table =
             "Date,Customer,Amount,Xyzzy\n2025-01-14,ann,1.00,1\n"
             + String(repeating: "2025-01-15,bo,-2.00,2\n", count: 12)
-        #expect(Imported.refusal(table).contains("12 of 13 rows would be left out, such as row 3: refunds an order"))
+        #expect(Imported.refusal(table).contains("12 of 13 rows would be left out, such as row 3: refund of an order"))
         #expect(Imported.orders(try Imported.events(table) { $0.columns[.amount] = "Amount" }) == ["ann 1.00"])
     }
 
