@@ -92,7 +92,7 @@ page:
 long: deps-test
 	$(RELEASE) --product rfmd
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_LONG=1 RFMD_TEST_RELEASE=1 swift test --no-parallel --disable-xctest \
-	    --filter 'Kills|CrashPoints|Storms|BackPressure|Outages|Group|Chaos|EndToEndBench|OracleTests|SeedTests|CostTests'
+	    --filter 'RandomKills|CrashPoints|RebalanceStorms|BackPressure|BrokerOutages|Group|Chaos|EndToEndBench|OracleTests|SeedTests|CostTests'
 
 # Runs SEEDS seeds from FIRST on all cores, or one SEED with its trace. MUTATION adds a deliberate bug (docs/development/simulation.md).
 SEEDS ?= 1000

@@ -26,11 +26,11 @@ class Share(typing.NamedTuple):
 # Move suites when the table says that one lane ends long before another.
 BROKER = r"^BrokerTests\.BrokerTests/"
 BROKER_LANES = [f"{BROKER}({suites})/" for suites in (
-    "Intakes|RealData",
-    "BackPressure|Outages|Doubts",
-    "Followers|CrashPoints|Asking|Kills",
-    "Credentials|Edges|Contract|Refusals|Group",
-    "RenewedTopics|LiveTopics|Cockpits|Poison|Imports|BadInput",
+    "IntakePipeline|RealData",
+    "BackPressure|BrokerOutages|TransactionFailures",
+    "CockpitFollower|CrashPoints|CockpitAPI|RandomKills",
+    "Credentials|ExternalChanges|BrokerContract|StartupErrors|ConsumerGroups",
+    "DeletedTopics|ValidateAndReplay|CockpitReports|PoisonRecords|OrderImport|BadInput",
 )]
 HEAVY = r"^(SimulatorTests|DaemonTests|SystemdTests|DemoTests|OracleTests)\."
 SHARES = [

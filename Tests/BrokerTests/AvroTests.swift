@@ -22,22 +22,22 @@ extension BrokerTests {
         @Test func recordsWaitForTheirSchemas() throws {
             let registry = try MockSchemaRegistry(
                 ["schemas/ids/7": Repository.text("\(AvroRecords.topics)/registry/schemas/ids/7")], ["--failures", "3"])
-            let scene = try Scene("avro", partitions: 2)
-            let producer = try scene.producer()
-            for record in try records() { try producer.send(record, to: scene.inputs[0], partition: 0) }
+            let fixture = try DaemonFixture("avro", partitions: 2)
+            let producer = try fixture.producer()
+            for record in try records() { try producer.send(record, to: fixture.inputs[0], partition: 0) }
             try producer.flush()
             let mapping = try Repository.text("\(AvroRecords.topics)/input.yaml").split(separator: "\n")
-            let daemon = try scene.start {
-                $0.inputYAML = "  - topic: \(scene.inputs[0])\n" + mapping.map { "    \($0)\n" }.joined()
+            let daemon = try fixture.startDaemon {
+                $0.inputYAML = "  - topic: \(fixture.inputs[0])\n" + mapping.map { "    \($0)\n" }.joined()
                 $0.extraYAML += """
 
                     schema_registry: { url: "\(registry.url())" }
                     money: { currency: EUR }
-                    partitions: \(scene.partitions)
+                    partitions: \(fixture.partitions)
                     """
             }.awaitReady()
             func mappedEvents() throws -> [String] {
-                try scene.read(scene.outputs.events).compactMap { record in
+                try fixture.read(fixture.outputs.events).compactMap { record in
                     let event = try JSONSerialization.jsonObject(with: Data(record.valueText.utf8)) as? [String: Any]
                     guard let event, let id = event["order_id"] as? String else { return nil }
                     return "\(event["type"] ?? "") \(id) \(event["customer_id"] ?? "") \(event["amount"] ?? "")"
@@ -46,7 +46,7 @@ extension BrokerTests {
             let expected = ["purchase V-1 501 59.90", "purchase V-2 502 1.28", "refund V-1 501 9.90"]
             try wait(for: "the events", context: daemon.status + daemon.log) { try mappedEvents() == expected }
             #expect(try registry.requestedPaths().count { $0 == "/schemas/ids/7" } >= 4)
-            let deadLetters = try scene.read(scene.outputs.deadLetters)
+            let deadLetters = try fixture.read(fixture.outputs.deadLetters)
             #expect(deadLetters.map { $0.header("__rfmd.errors.reason") } == ["unknown_schema"])
             try daemon.stop()
         }

@@ -8,9 +8,9 @@ import Worker
 
 extension BrokerTests {
     @Suite struct BackPressure {
-        private static let records = TestForm.choose(short: 120_000, long: 400_000)
+        private static let records = TestMode.choose(short: 120_000, long: 400_000)
         /// The size of one record.
-        private static let bytes = 2_000
+        private static let recordBytes = 2_000
         private static let start: Int64 = 1_735_689_600_000
 
         private static func record(_ number: Int) -> NewRecord {
@@ -18,41 +18,43 @@ extension BrokerTests {
             let at = start + Int64(number) * 60_000
             let text =
                 "{\"type\":\"click\",\"event_id\":\"e\(number)\",\"customer_id\":\"\(customer)\",\"occurred_at\":\"\(CivilTime.text(at))\",\"note\":\""
-            let padding = String(repeating: "x", count: bytes - text.utf8.count - 2)
+            let padding = String(repeating: "x", count: recordBytes - text.utf8.count - 2)
             return NewRecord(customer, "\(text)\(padding)\"}", timestamp: at)
         }
 
-        /// The KiB that may be queued for each of the two partitions in the short form. Exceeding the default limit
+        /// The KiB that may be queued for each of the two partitions in short mode. Exceeding the default limit
         /// would take minutes.
-        private static let waitingKilobytes = 16_384
+        private static let queuedKilobytes = 16_384
 
         /// The memory bound. It adds up what docs/limits.md allows for the client's queue, the snapshot buffer and the
         /// two batches that exist at a time, plus the rest of the process.
-        private static let bound =
-            TestForm.choose(short: 2 * waitingKilobytes, long: Limits.waitingKilobytes) << 10
+        private static let memoryBound =
+            TestMode.choose(short: 2 * queuedKilobytes, long: Limits.waitingKilobytes) << 10
             + Limits.snapshotBufferBytes + 2 * Limits.effectBytesPerBatch
-            + TestForm.choose(short: 100, long: 200) << 20
+            + TestMode.choose(short: 100, long: 200) << 20
 
         @Test func memoryStaysBoundedWhenCommitsOrSyncsAreSlow() throws {
-            let first = try Scene("commits")
-            let producer = try first.producer()
+            let slowCommits = try DaemonFixture("commits")
+            let producer = try slowCommits.producer()
             for number in 0..<BackPressure.records {
-                try producer.send(BackPressure.record(number), to: first.inputs[0])
+                try producer.send(BackPressure.record(number), to: slowCommits.inputs[0])
             }
             try producer.flush()
-            #expect(BackPressure.bound < BackPressure.records * BackPressure.bytes)
-            let second = try Scene("syncs", inputs: first.inputs, createsInputs: false)
-            for (scene, point) in [(first, "before rd_kafka_commit_transaction"), (second, "before fsync of a file")] {
+            #expect(BackPressure.memoryBound < BackPressure.records * BackPressure.recordBytes)
+            let slowSyncs = try DaemonFixture("syncs", inputs: slowCommits.inputs, createsInputs: false)
+            for (fixture, point) in [
+                (slowCommits, "before rd_kafka_commit_transaction"), (slowSyncs, "before fsync of a file"),
+            ] {
                 let slow = PlannedFault(action: .sleep, point: point, times: 1_000_000, milliseconds: 700)
-                let daemon = try scene.start(
+                let daemon = try fixture.startDaemon(
                     {
-                        if TestForm.isLong { return }
-                        $0.properties.append(("queued.max.messages.kbytes", "\(BackPressure.waitingKilobytes)"))
+                        if TestMode.isLong { return }
+                        $0.properties.append(("queued.max.messages.kbytes", "\(BackPressure.queuedKilobytes)"))
                     }, fault: slow)
-                try scene.awaitDrained(daemon, seconds: 240)
+                try fixture.awaitDrained(daemon, seconds: 240)
                 let peak = try daemon.memory().peak
-                print("back-pressure: \(point): peak \(peak >> 20) MiB, bound \(BackPressure.bound >> 20) MiB")
-                #expect(peak < BackPressure.bound, "\(point): \(peak >> 20) MiB")
+                print("back-pressure: \(point): peak \(peak >> 20) MiB, bound \(BackPressure.memoryBound >> 20) MiB")
+                #expect(peak < BackPressure.memoryBound, "\(point): \(peak >> 20) MiB")
                 try daemon.stop()
                 #expect(daemon.log.contains(slow.logLine))
             }

@@ -5,11 +5,11 @@ import Testing
 import Worker
 
 /// These tests run serially, because the machine has few cores and time limits must be meaningful.
-@Suite(.serialized, .enabled(if: Kafka.home != nil, Comment(rawValue: Kafka.howToEnable))) struct BrokerTests {}
+@Suite(.serialized, .enabled(if: Kafka.home != nil, Comment(rawValue: Kafka.skipReason))) struct BrokerTests {}
 
 /// Returns a purchase record: `{"type":"purchase",…}`.
-func purchase(_ customer: String, _ event: String, _ amount: String, _ at: String, more: String = "") -> String {
-    "{\"type\":\"purchase\",\"event_id\":\"\(event)\",\"customer_id\":\"\(customer)\",\"amount\":\"\(amount)\",\"occurred_at\":\"\(at)\"\(more)}"
+func purchase(_ customer: String, _ event: String, _ amount: String, _ at: String, extraFields: String = "") -> String {
+    "{\"type\":\"purchase\",\"event_id\":\"\(event)\",\"customer_id\":\"\(customer)\",\"amount\":\"\(amount)\",\"occurred_at\":\"\(at)\"\(extraFields)}"
 }
 
 func click(_ customer: String, _ event: String, _ at: String) -> String {
@@ -17,7 +17,7 @@ func click(_ customer: String, _ event: String, _ at: String) -> String {
 }
 
 /// Groups events by topic and customer. Keeps their order and strips the fields that identify the run (id and source).
-func decisions(_ records: [StoredRecord], topic: (String) -> String) -> [String: [String]] {
+func eventsByCustomer(_ records: [StoredRecord], topic: (String) -> String) -> [String: [String]] {
     var result: [String: [String]] = [:]
     for record in records {
         let text = record.valueText
@@ -29,7 +29,7 @@ func decisions(_ records: [StoredRecord], topic: (String) -> String) -> [String:
 }
 
 /// Describes the first difference between two runs, or returns nil if there is none.
-func difference(_ one: [String: [String]], _ other: [String: [String]]) -> String? {
+func firstDifference(_ one: [String: [String]], _ other: [String: [String]]) -> String? {
     for key in Set(one.keys).union(other.keys).sorted() {
         let (left, right) = (one[key] ?? [], other[key] ?? [])
         if left == right { continue }

@@ -28,59 +28,62 @@ extension BrokerTests {
 
         @Test func aCrashAtAnyNamedPointChangesNothing() throws {
             var random = TestRandom("aCrashAtAnyNamedPointChangesNothing")
-            let scene = try Scene("points", partitions: 4)
+            let fixture = try DaemonFixture("points", partitions: 4)
             let load = LoadGenerator(
-                EventGenerator(seed: random.seed, customers: 3_000, step: 240_000), try scene.producer(),
-                topics: scene.inputs, count: 400_000, perSecond: 1_000)
-            let first = try scene.start().awaitReady()
-            let collector = try JournalCollector(scene)
+                EventGenerator(seed: random.seed, customers: 3_000, meanInterval: 240_000), try fixture.producer(),
+                topics: fixture.inputs, count: 400_000, perSecond: 1_000)
+            let first = try fixture.startDaemon().awaitReady()
+            let collector = try JournalCollector(fixture)
             try first.kill9()
-            // The short form tests every fourth point, starting from a random one.
-            let (step, from) = TestForm.isLong ? (1, 0) : (4, random.nextInt(4))
-            for (point, maxHits) in stride(from: from, to: CrashPoints.points.count, by: step).map({
+            // The short mode tests every fourth point, starting from a random one.
+            let (pointStep, from) = TestMode.isLong ? (1, 0) : (4, random.nextInt(4))
+            for (point, maxHits) in stride(from: from, to: CrashPoints.points.count, by: pointStep).map({
                 CrashPoints.points[$0]
             }) {
                 let fault = PlannedFault(action: .kill, point: point, every: 1 + random.nextInt(maxHits))
-                let daemon = try scene.start(fault: fault)
-                let code = try daemon.waitForEnd(seconds: 60)
+                let daemon = try fixture.startDaemon(fault: fault)
+                let code = try daemon.waitForExit(seconds: 60)
                 #expect(code == -SIGKILL && daemon.log.contains(fault.logLine), "\(fault): \(daemon.log.suffix(1_000))")
                 if point.hasSuffix(" write") {
-                    let files = try FileManager.default.subpathsOfDirectory(atPath: scene.folder.url.path)
+                    let files = try FileManager.default.subpathsOfDirectory(atPath: fixture.folder.url.path)
                     #expect(files.contains { $0.hasSuffix(".tmp") }, "\(fault) did not hit a snapshot write: \(files)")
                 }
             }
             try load.stop()
-            let last = try scene.start().awaitReady()
-            try scene.awaitDrained(last)
+            let last = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(last)
             try last.stop()
-            let audit = try Auditor(scene).run(collector)
+            let audit = try Auditor(fixture).run(collector)
             #expect(audit.causes[.deadline, default: 0] > 0 && audit.counts.rejected > 0, "seed \(random.seed)")
 
-            let baseline = try Scene("calmpoints", inputs: scene.inputs, partitions: 4, createsInputs: false)
-            let uninterrupted = try baseline.start().awaitReady()
+            let baseline = try DaemonFixture("baseline", inputs: fixture.inputs, partitions: 4, createsInputs: false)
+            let uninterrupted = try baseline.startDaemon().awaitReady()
             try baseline.awaitDrained(uninterrupted)
             try uninterrupted.stop()
-            let withCrashes = decisions(try scene.events()) { $0.replacingOccurrences(of: scene.name, with: "") }
-            let withoutCrashes = decisions(try baseline.events()) {
+            let withCrashes = eventsByCustomer(try fixture.events()) {
+                $0.replacingOccurrences(of: fixture.name, with: "")
+            }
+            let withoutCrashes = eventsByCustomer(try baseline.events()) {
                 $0.replacingOccurrences(of: baseline.name, with: "")
             }
             #expect(!withCrashes.isEmpty)
-            #expect(difference(withCrashes, withoutCrashes) == nil, "seed \(random.seed)")
+            #expect(firstDifference(withCrashes, withoutCrashes) == nil, "seed \(random.seed)")
         }
 
         /// Swift terminates a process when an allocation fails, wherever that happens.
         @Test func failedAllocationIsRecoveredLikeAnyCrash() throws {
             var random = TestRandom("failedAllocationIsRecoveredLikeAnyCrash")
-            let scene = try Scene("memory", partitions: 2)
+            let fixture = try DaemonFixture("memory", partitions: 2)
             let load = LoadGenerator(
-                EventGenerator(seed: random.seed, customers: 1_000, step: 240_000), try scene.producer(),
-                topics: scene.inputs, count: 400_000, perSecond: 1_000)
-            let first = try scene.start().awaitReady()
-            let collector = try JournalCollector(scene)
+                EventGenerator(seed: random.seed, customers: 1_000, meanInterval: 240_000), try fixture.producer(),
+                topics: fixture.inputs, count: 400_000, perSecond: 1_000)
+            let first = try fixture.startDaemon().awaitReady()
+            let collector = try JournalCollector(fixture)
             try first.kill9()
-            for _ in 0..<TestForm.choose(short: 3, long: 8) {
-                let fault = PlannedFault(action: .fail, point: "malloc", every: 1_000 + random.nextInt(60_000))
-                let daemon = try scene.start(fault: fault)
+            for _ in 0..<TestMode.choose(short: 3, long: 8) {
+                let fault = PlannedFault(
+                    action: .failAllocation, point: "malloc", every: 1_000 + random.nextInt(60_000))
+                let daemon = try fixture.startDaemon(fault: fault)
                 try daemon.awaitLog(fault.logLine)
                 // A library may tolerate the failed allocation, in which case the daemon keeps running.
                 try wait(for: "the daemon to exit or become ready", seconds: 60, context: "\(fault): \(daemon.log)") {
@@ -89,20 +92,21 @@ extension BrokerTests {
                 if daemon.isRunning { try daemon.kill9() }
             }
             try load.stop()
-            let last = try scene.start().awaitReady()
-            try scene.awaitDrained(last)
+            let last = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(last)
             try last.stop()
-            try Auditor(scene).run(collector)
+            try Auditor(fixture).run(collector)
         }
 
         /// A worker is killed, or suspended for longer than its session timeout, after it has sent its offsets but
         /// before its commit completes. Its shards move to another worker, and then it rejoins.
         @Test func shardsMoveWhenAWorkerFailsBetweenOffsetsAndCommit() throws {
-            let scene = try Scene("between", partitions: 4)
+            let fixture = try DaemonFixture("mid-commit", partitions: 4)
             let load = LoadGenerator(
-                EventGenerator(seed: 17, customers: 1_000, step: 240_000), try scene.producer(), topics: scene.inputs,
+                EventGenerator(seed: 17, customers: 1_000, meanInterval: 240_000), try fixture.producer(),
+                topics: fixture.inputs,
                 count: 400_000, perSecond: 1_000)
-            func options(_ name: String) -> (inout Scene.Options) -> Void {
+            func options(_ name: String) -> (inout DaemonFixture.Options) -> Void {
                 {
                     $0.instance = name
                     $0.properties = [
@@ -111,17 +115,17 @@ extension BrokerTests {
                     ]
                 }
             }
-            let other = try scene.start(options("other")).awaitReady()
-            let collector = try JournalCollector(scene)
+            let other = try fixture.startDaemon(options("other")).awaitReady()
+            let collector = try JournalCollector(fixture)
             for point in ["after rd_kafka_send_offsets_to_transaction", "sent EndTxn"] {
                 let kill = PlannedFault(action: .kill, point: point, every: 15)
-                let killed = try scene.start(options("one"), fault: kill)
-                #expect(try killed.waitForEnd() == -SIGKILL)
+                let killed = try fixture.startDaemon(options("one"), fault: kill)
+                #expect(try killed.waitForExit() == -SIGKILL)
                 #expect(killed.log.contains(kill.logLine))
                 try other.awaitCurrentStatus("running; 4 shards")
 
                 let stop = PlannedFault(action: .stop, point: point, every: 15)
-                let stopped = try scene.start(options("one"), fault: stop)
+                let stopped = try fixture.startDaemon(options("one"), fault: stop)
                 try stopped.awaitLog(stop.logLine)
                 try other.awaitCurrentStatus("running; 4 shards")
                 stopped.signal(SIGCONT)
@@ -131,9 +135,9 @@ extension BrokerTests {
             }
             try other.awaitCurrentStatus("running; 4 shards")
             try load.stop()
-            try scene.awaitDrained(other)
+            try fixture.awaitDrained(other)
             try other.stop()
-            try Auditor(scene).run(collector)
+            try Auditor(fixture).run(collector)
         }
     }
 }

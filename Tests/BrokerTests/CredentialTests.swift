@@ -7,10 +7,10 @@ import Worker
 
 extension BrokerTests {
     @Suite struct Credentials {
-        private func start(_ scene: Scene, password file: String) throws -> DaemonProcess {
+        private func startDaemon(_ fixture: DaemonFixture, password file: String) throws -> DaemonProcess {
             try DaemonProcess(
-                scene.yaml {
-                    $0.bootstrap = scene.cluster.saslBootstrap
+                fixture.yaml {
+                    $0.bootstrap = fixture.cluster.saslBootstrap
                     $0.properties += [
                         ("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "PLAIN"),
                         ("sasl.username", "rfmd"), ("sasl.password", "@"),
@@ -18,8 +18,8 @@ extension BrokerTests {
                 }.replacing("\"@\"", with: "{ file: \(file) }"))
         }
 
-        private func secret(_ scene: Scene, _ password: String) throws -> String {
-            let path = try scene.folder.write(password + "\n", to: "password-\(UUID().uuidString)")
+        private func writePasswordFile(_ fixture: DaemonFixture, _ password: String) throws -> String {
+            let path = try fixture.folder.write(password + "\n", to: "password-\(UUID().uuidString)")
             try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
             return path
         }
@@ -27,41 +27,41 @@ extension BrokerTests {
         @Test func authenticationIsRetriedAndSurvivesPasswordChanges() throws {
             let cluster = try TestCluster(brokers: 1, password: "first-one")
             try cluster.start()
-            let scene = try Scene("password", cluster: cluster)
-            var generator = EventGenerator(seed: 45, customers: 100, step: 240_000)
+            let fixture = try DaemonFixture("password", cluster: cluster)
+            var generator = EventGenerator(seed: 45, customers: 100, meanInterval: 240_000)
 
             // The daemon waits and logs the reason. It connects as soon as the broker accepts its password.
-            let early = try start(scene, password: try secret(scene, "second-one"))
-            try early.awaitLog("code=brokers_unreachable")
-            try early.awaitLog("uthentication failed")
-            try early.awaitCurrentStatus("waiting for the brokers")
-            #expect(!early.isReady)
+            let first = try startDaemon(fixture, password: try writePasswordFile(fixture, "second-one"))
+            try first.awaitLog("code=brokers_unreachable")
+            try first.awaitLog("uthentication failed")
+            try first.awaitCurrentStatus("waiting for the brokers")
+            #expect(!first.isReady)
             try cluster.setPassword("second-one")
-            try early.awaitReady()
-            let collector = try JournalCollector(scene)
+            try first.awaitReady()
+            let collector = try JournalCollector(fixture)
 
             // In this time, each connection expires and is re-established at least twice.
-            let producer = try scene.producer()
+            let producer = try fixture.producer()
             let startedAt = Date()
             while Date().timeIntervalSince(startedAt) < 8 {
-                try producer.send((0..<100).map { _ in generator.next() }, to: scene.inputs[0])
-                try scene.awaitDrained(early)
+                try producer.send((0..<100).map { _ in generator.next() }, to: fixture.inputs[0])
+                try fixture.awaitDrained(first)
             }
-            try early.awaitCurrentStatus("running; 2 shards")
+            try first.awaitCurrentStatus("running; 2 shards")
 
             try cluster.setPassword("third-one")
-            try early.awaitCurrentStatus("waiting for a broker", seconds: 90)
-            try wait(for: "a status with the authentication error", context: early.log) {
-                early.status.contains("uthentication failed")
+            try first.awaitCurrentStatus("waiting for a broker", seconds: 90)
+            try wait(for: "a status with the authentication error", context: first.log) {
+                first.status.contains("uthentication failed")
             }
-            early.signal(SIGTERM)
-            #expect(try early.waitForEnd() == 0)
-            let late = try start(scene, password: try secret(scene, "third-one")).awaitReady()
-            try producer.send((0..<100).map { _ in generator.next() }, to: scene.inputs[0])
-            try scene.awaitDrained(late)
-            try late.stop()
-            try Auditor(scene).run(collector)
-            for log in [early.log, late.log] { #expect(!log.contains("-one"), "\(log)") }
+            first.signal(SIGTERM)
+            #expect(try first.waitForExit() == 0)
+            let restarted = try startDaemon(fixture, password: try writePasswordFile(fixture, "third-one")).awaitReady()
+            try producer.send((0..<100).map { _ in generator.next() }, to: fixture.inputs[0])
+            try fixture.awaitDrained(restarted)
+            try restarted.stop()
+            try Auditor(fixture).run(collector)
+            for log in [first.log, restarted.log] { #expect(!log.contains("-one"), "\(log)") }
         }
     }
 }

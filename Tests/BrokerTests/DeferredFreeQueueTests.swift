@@ -7,18 +7,18 @@ import Worker
 @testable import KafkaTransport
 
 extension BrokerTests {
-    @Suite struct Returned {
+    @Suite struct DeferredFreeing {
         /// A consumer in its own group that has fetched `count` records and not released them.
         private final class RecordHolder {
             let source: GroupConsumer
             private(set) var held: [RawRecord] = []
 
             init(_ cluster: TestCluster, _ count: Int) throws {
-                let bench = try KafkaBench(cluster)
-                let partition = TopicPartition(topic: bench.input, partition: 0)
-                try bench.send(
+                let harness = try KafkaHarness(cluster)
+                let partition = TopicPartition(topic: harness.input, partition: 0)
+                try harness.send(
                     (0..<count).map { ContractRecord(key: [0x63], value: Array("record \($0)".utf8)) }, to: partition)
-                source = try #require(bench.source("returned") as? GroupConsumer)
+                source = try #require(harness.source("holder") as? GroupConsumer)
                 let deadline = ContinuousClock.now + .seconds(30)
                 while held.count < count {
                     if case .assigned = source.poll(timeout: 0) { try source.assign([partition: 0]) }

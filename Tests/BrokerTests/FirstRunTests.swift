@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension BrokerTests {
-    @Suite struct FirstRun {
+    @Suite struct ReadmeFirstRun {
         /// Returns the section's code lines.
         private func commands() throws -> [String] {
             let text = try Repository.text("README.md")
@@ -33,7 +33,7 @@ extension BrokerTests {
             let log = folder.url("log")
             var environment = ProcessInfo.processInfo.environment
             environment["BOOTSTRAP"] = cluster.bootstrap
-            let daemon = try Child("/bin/bash", ["-c", commands[3]], environment: environment, log: log)
+            let daemon = try BackgroundProcess("/bin/bash", ["-c", commands[3]], environment: environment, log: log)
             func logText() -> String { (try? String(contentsOf: log, encoding: .utf8)) ?? "" }
             try wait(for: "rfmd to be ready", seconds: 60, context: logText()) { logText().contains("code=ready") }
 

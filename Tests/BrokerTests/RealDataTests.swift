@@ -1,4 +1,4 @@
-// Sends a real shop's data through Kafka, and checks that the daemon makes the same decisions as `rfmd replay`.
+// Sends a real shop's data through Kafka, and checks that the daemon emits the same events as `rfmd replay`.
 import Foundation
 import TestSupport
 import Testing
@@ -23,7 +23,9 @@ extension BrokerTests {
                 number, row in
                 let date = row.date
                 let at = "\(date.prefix(4))-\(date.dropFirst(4).prefix(2))-\(date.suffix(2))T00:00:00Z"
-                guard let timestamp = formatter.date(from: at) else { throw UnmetExpectation("a date in '\(row)'") }
+                guard let timestamp = formatter.date(from: at) else {
+                    throw UnmetExpectation("invalid date in '\(row)'")
+                }
                 return (
                     row.customer, purchase(row.customer, "\(number)", row.amount, at),
                     Int64(timestamp.timeIntervalSince1970) * 1_000
@@ -34,11 +36,11 @@ extension BrokerTests {
         @Test func cdnowThroughKafkaEqualsReplay() throws {
             let rows = try cdnow()
             #expect(rows.count > 60_000)
-            let scene = try Scene("cdnow", partitions: 1)
-            try scene.producer().send(
-                rows.map { NewRecord($0.customer, $0.json, timestamp: $0.time) }, to: scene.inputs[0])
-            let file = try scene.folder.write(rows.map(\.json).joined(separator: "\n") + "\n", to: "cdnow.ndjson")
-            let config = try scene.folder.write(scene.yaml(), to: "replay.yaml")
+            let fixture = try DaemonFixture("cdnow", partitions: 1)
+            try fixture.producer().send(
+                rows.map { NewRecord($0.customer, $0.json, timestamp: $0.time) }, to: fixture.inputs[0])
+            let file = try fixture.folder.write(rows.map(\.json).joined(separator: "\n") + "\n", to: "cdnow.ndjson")
+            let config = try fixture.folder.write(fixture.yaml(), to: "replay.yaml")
             let replay = try Command.run(try Repository.binary(), ["replay", "--config", config, file])
             #expect(replay.status == 0, "\(replay.errorText)")
             var expected: [StoredRecord] = []
@@ -46,7 +48,8 @@ extension BrokerTests {
                 let object = try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
                 let type = try #require(object["type"] as? String)
                 let topic =
-                    type.contains("warning") ? scene.outputs.warnings : "\(scene.name).\(type.split(separator: ".")[1])"
+                    type.contains("warning")
+                    ? fixture.outputs.warnings : "\(fixture.name).\(type.split(separator: ".")[1])"
                 expected.append(
                     StoredRecord(
                         partition: TopicPartition(topic: topic, partition: 0), offset: 0, timestamp: nil,
@@ -54,17 +57,17 @@ extension BrokerTests {
                     ))
             }
 
-            let daemon = try scene.start().awaitReady()
-            let collector = try JournalCollector(scene)
-            try scene.awaitDrained(daemon)
+            let daemon = try fixture.startDaemon().awaitReady()
+            let collector = try JournalCollector(fixture)
+            try fixture.awaitDrained(daemon)
             // Some timers may still be due after the last record, because only a limited number fire in each slice.
-            try scene.awaitEvents("as many events as the replay has", daemon) { $0.count >= expected.count }
+            try fixture.awaitEvents("as many events as the replay has", daemon) { $0.count >= expected.count }
             try daemon.stop()
-            let actual = try scene.events()
+            let actual = try fixture.events()
             print("cdnowThroughKafkaEqualsReplay: \(rows.count) records, \(actual.count) events")
             #expect(actual.count > 100_000)
-            #expect(difference(decisions(actual) { $0 }, decisions(expected) { $0 }) == nil)
-            try Auditor(scene).run(collector)
+            #expect(firstDifference(eventsByCustomer(actual) { $0 }, eventsByCustomer(expected) { $0 }) == nil)
+            try Auditor(fixture).run(collector)
         }
     }
 }

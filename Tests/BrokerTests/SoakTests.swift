@@ -11,7 +11,7 @@ extension BrokerTests {
         private static let customers = 2_001
         /// The time between two events, in ms. It makes 90 days pass in a twelfth of the shortest run, after which
         /// orders start to leave the longest window.
-        private static let step: Int64 = 230_000
+        private static let eventInterval: Int64 = 230_000
         private static let blocks = 12
 
         /// The number of events, set by `make soak EVENTS=…`. `make test` uses the short default.
@@ -19,7 +19,7 @@ extension BrokerTests {
             ProcessInfo.processInfo.environment["RFMD_SOAK_EVENTS"].flatMap { Int($0) } ?? 420_000
 
         /// Event time ends with 2025, because an event whose time is ahead of its Kafka timestamp is rejected.
-        private static let start = 1_767_225_600_000 - Int64(events) * step
+        private static let start = 1_767_225_600_000 - Int64(events) * eventInterval
 
         /// The allowed growth in bytes after twice as many events. The allocator's free memory varies by a few MB. A
         /// long run detects a leak of one byte per ten events, and the short run detects one small allocation per
@@ -29,7 +29,7 @@ extension BrokerTests {
         /// Returns a purchase, refund, click, duplicate or invalid record, cycling through all customers.
         private static func record(_ number: Int) -> NewRecord {
             let customer = "c\(number &* 7_919 % customers)"
-            let at = start + Int64(number) * step
+            let at = start + Int64(number) * eventInterval
             let time = CivilTime.text(at)
             switch number % 16 {
             case 0..<3:
@@ -46,17 +46,17 @@ extension BrokerTests {
         }
 
         @Test func memoryDoesNotGrowAfterWarmUp() throws {
-            let scene = try Scene("soak")
-            let producer = try scene.producer()
-            let daemon = try scene.start { $0.snapshotEvery = "2s" }.awaitReady()
+            let fixture = try DaemonFixture("soak")
+            let producer = try fixture.producer()
+            let daemon = try fixture.startDaemon { $0.snapshotEvery = "2s" }.awaitReady()
             let events = Soak.events
             var resident: [Int] = []
             for block in 0..<Soak.blocks {
                 for number in block * events / Soak.blocks..<(block + 1) * events / Soak.blocks {
-                    try producer.send(Soak.record(number), to: scene.inputs[0])
+                    try producer.send(Soak.record(number), to: fixture.inputs[0])
                 }
                 try producer.flush()
-                try scene.awaitDrained(daemon, seconds: 600)
+                try fixture.awaitDrained(daemon, seconds: 600)
                 resident.append(try daemon.memory().current)
             }
             let peak = try daemon.memory().peak
@@ -65,9 +65,10 @@ extension BrokerTests {
             print("soak: \(events) events; resident KiB after each twelfth: \(samples); peak \(peak >> 10)")
             // Compare the median of the last third of the run with that of the middle third. The first third is
             // warm-up.
-            let warm = Array(resident[4..<8]).sorted()[2]
-            let end = Array(resident[8..<12]).sorted()[2]
-            #expect(end - warm < Soak.tolerance, "KiB after each twelfth of \(events) events: \(samples)")
+            let middleMedian = Array(resident[4..<8]).sorted()[2]
+            let finalMedian = Array(resident[8..<12]).sorted()[2]
+            #expect(
+                finalMedian - middleMedian < Soak.tolerance, "KiB after each twelfth of \(events) events: \(samples)")
             let last = try #require(daemon.log.split(separator: "\n").last { $0.contains("refused_at_limits=") })
             #expect(last.contains("records=\(events) "), "\(daemon.log.suffix(4_000))")
         }

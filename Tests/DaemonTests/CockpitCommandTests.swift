@@ -21,7 +21,8 @@ import Testing
     private func withCockpit(listen: String, _ body: (_ path: String, _ log: () -> String) throws -> Void) throws {
         let path = try configuration(listen: listen)
         let log = folder.url("log")
-        let child = try Child(Repository.binary(), ["cockpit", "--config", path], environment: [:], log: log)
+        let child = try BackgroundProcess(
+            Repository.binary(), ["cockpit", "--config", path], environment: [:], log: log)
         defer {
             child.signal(SIGKILL)
             child.process.pollUntilExit()

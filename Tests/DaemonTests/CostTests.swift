@@ -7,7 +7,7 @@ import Testing
 private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin/valgrind")
 
 @Suite(
-    .enabled(if: TestForm.isRelease, "the limits are those of the optimised build: run `make test-release`"),
+    .enabled(if: TestMode.isRelease, "the limits are those of the optimised build: run `make test-release`"),
     .enabled(if: hasValgrind, "valgrind counts the instructions, and make installs it"))
 struct CostTests {
     /// A part of the hot path and its limits per event. Each limit is 10 % above the cost that was last measured.

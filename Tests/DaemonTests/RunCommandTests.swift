@@ -10,7 +10,7 @@ import Testing
 
     /// A running `rfmd` process and its log file.
     private struct RunningProcess {
-        let child: Child
+        let child: BackgroundProcess
         let log: URL
 
         func output() throws -> String { try String(contentsOf: log, encoding: .utf8) }
@@ -35,7 +35,8 @@ import Testing
     {
         let log = folder.url("log")
         return RunningProcess(
-            child: try Child(try program ?? Repository.binary(), arguments, environment: environment, log: log),
+            child: try BackgroundProcess(
+                try program ?? Repository.binary(), arguments, environment: environment, log: log),
             log: log)
     }
 

@@ -47,7 +47,7 @@ import Worker
         let plain = try String(contentsOfFile: config, encoding: .utf8)
             .replacing(", properties: { sasl.password: { file: /nowhere } }", with: "")
         let running = try folder.write(plain, to: "running.yaml")
-        let child = try Child(
+        let child = try BackgroundProcess(
             Repository.binary(), ["run", "--config", running], environment: [:], log: folder.url("log"))
         defer {
             child.signal(SIGKILL)

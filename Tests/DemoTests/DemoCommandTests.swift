@@ -19,7 +19,7 @@ import Testing
     @Test func demoShowsItsShopInTheCockpit() throws {
         let folder = try TemporaryFolder()
         let log = folder.url("log")
-        let demo = try Child(
+        let demo = try BackgroundProcess(
             Repository.binary(), ["demo", "--duration", "5s", "--stay"], environment: [:], log: log)
         defer { demo.signal(SIGKILL) }
         var link = ""

@@ -18,7 +18,7 @@ struct OracleTests {
     /// Covers every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py can generate.
     @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)])
     func randomWorkloads(firstSeeds: (Int, Int)) async throws {
-        let seeds = TestForm.choose(short: "3", long: "10")
+        let seeds = TestMode.choose(short: "3", long: "10")
         try await expectAgreement(
             ["--seed", "\(firstSeeds.0)", "--seeds", seeds], ["--seed", "\(firstSeeds.1)", "--seeds", seeds])
     }
@@ -27,7 +27,7 @@ struct OracleTests {
         "real data",
         .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
     func realData() async throws {
-        let share = ["--of", TestForm.choose(short: "6", long: "1")]
+        let share = ["--of", TestMode.choose(short: "6", long: "1")]
         try await expectAgreement(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
     }
 

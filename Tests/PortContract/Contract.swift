@@ -9,12 +9,12 @@ package struct ContractViolation: Error, CustomStringConvertible {
 }
 
 /// One guarantee of a port, together with the code that tests it.
-package struct Clause<Bench>: Sendable, CustomStringConvertible {
+package struct Clause<Harness>: Sendable, CustomStringConvertible {
     package var guarantee: String
     package var description: String { guarantee }
-    package var run: @Sendable (Bench) throws -> Void
+    package var run: @Sendable (Harness) throws -> Void
 
-    init(_ guarantee: String, _ run: @escaping @Sendable (Bench) throws -> Void) {
+    init(_ guarantee: String, _ run: @escaping @Sendable (Harness) throws -> Void) {
         self.guarantee = guarantee
         self.run = run
     }
@@ -42,7 +42,7 @@ package struct ContractRecord: Equatable, Sendable {
 package enum ContractOutcome: Sendable { case committed, aborted }
 
 /// A test environment that gives one clause an empty Kafka cluster.
-package protocol BrokerBench: AnyObject {
+package protocol BrokerHarness: AnyObject {
     /// The names of three topics with two partitions each: an input, an output, and one that rejects messages of 2,000
     /// bytes as too large.
     var input: String { get }
@@ -66,13 +66,13 @@ package protocol BrokerBench: AnyObject {
     func pause()
 }
 
-extension BrokerBench {
+extension BrokerHarness {
     var first: TopicPartition { TopicPartition(topic: input, partition: 0) }
     var second: TopicPartition { TopicPartition(topic: input, partition: 1) }
 
     /// Polls until `condition` is true, for at most 30 seconds.
     func waitFor(_ what: String, _ condition: () throws -> Bool) throws {
-        let timeout = BenchTimeout(self)
+        let timeout = HarnessTimeout(self)
         while !(try condition()) {
             if timeout.hasExpired { throw ContractViolation("timed out waiting for \(what)") }
             pause()
@@ -80,17 +80,17 @@ extension BrokerBench {
     }
 }
 
-/// A 30-second timeout on the bench's clock.
-struct BenchTimeout {
-    private let bench: any BrokerBench
+/// A 30-second timeout on the harness's clock.
+struct HarnessTimeout {
+    private let harness: any BrokerHarness
     private let end: Int64
 
-    init(_ bench: any BrokerBench) {
-        self.bench = bench
-        end = bench.clock + 30_000
+    init(_ harness: any BrokerHarness) {
+        self.harness = harness
+        end = harness.clock + 30_000
     }
 
-    var hasExpired: Bool { bench.clock > end }
+    var hasExpired: Bool { harness.clock > end }
 }
 
 func require(_ condition: Bool, _ message: @autoclosure () throws -> String) throws {

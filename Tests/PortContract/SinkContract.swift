@@ -46,7 +46,7 @@ struct ContractTransaction {
     }
 }
 
-extension BrokerBench {
+extension BrokerHarness {
     /// Returns a group member that is assigned both partitions, and an initialised producer.
     func memberAndSink(_ instance: String) throws -> (member: Member, sink: any TransactionSink) {
         let member = try Member(self, instance, acceptsAssignments: true)
@@ -75,163 +75,164 @@ private func incompressible(_ count: Int) -> [UInt8] {
     }
 }
 
-package let sinkContract: [Clause<any BrokerBench>] = [
-    Clause("a committed transaction is visible in full and in order, at the reported offsets") { bench in
-        let (member, sink) = try bench.memberAndSink("a")
+package let sinkContract: [Clause<any BrokerHarness>] = [
+    Clause("a committed transaction is visible in full and in order, at the reported offsets") { harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         let header = RecordHeader(name: "h", value: nil)
-        let limitedPartition = TopicPartition(topic: bench.sizeLimited, partition: 1)
+        let limitedPartition = TopicPartition(topic: harness.sizeLimited, partition: 1)
         let transaction = ContractTransaction(
             messages: [
-                (bench.outputs[0], ContractRecord(key: [1], value: [2], headers: [header])),
+                (harness.outputs[0], ContractRecord(key: [1], value: [2], headers: [header])),
                 (limitedPartition, ContractRecord(key: nil, value: [3])),
-                (bench.outputs[0], ContractRecord(key: [4], value: nil, timestamp: 1_700_000_000_000)),
-                (bench.outputs[1], ContractRecord(key: [], value: [])),
+                (harness.outputs[0], ContractRecord(key: [4], value: nil, timestamp: 1_700_000_000_000)),
+                (harness.outputs[1], ContractRecord(key: [], value: [])),
             ], tracked: [1, 2])
         for iteration in 0...1 {
             // The previous iteration left a transaction marker after its messages in each partition.
             let before = Int64(iteration * 3)
-            let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
+            let outcome = try transaction.commit(to: sink, as: try harness.membership(member))
             try require(
                 outcome == .committed(offsets: [Int64(iteration * 2), before + 1]),
                 "transaction \(iteration): \(outcome)")
         }
-        let seen = try bench.read(bench.outputs[0])
+        let seen = try harness.read(harness.outputs[0])
         try require(seen.map(\.offset) == [0, 1, 3, 4], "offsets \(seen.map(\.offset))")
         try require(seen.map(\.key) == [[1], [4], [1], [4]] && seen.map(\.value) == [[2], nil, [2], nil], "\(seen)")
         try require(seen[1].timestamp == 1_700_000_000_000, "timestamp \(seen[1].timestamp ?? -1)")
-        let empty = try bench.read(bench.outputs[1])
+        let empty = try harness.read(harness.outputs[1])
         try require(
             empty.map(\.key) == [[], []] && empty.map(\.value) == [[], []], "an empty key or value was not preserved")
-        try require(try bench.read(limitedPartition).map(\.key) == [nil, nil], "a null key was not preserved")
+        try require(try harness.read(limitedPartition).map(\.key) == [nil, nil], "a null key was not preserved")
     },
-    Clause("offsets are committed with their transaction") { bench in
-        let (member, sink) = try bench.memberAndSink("a")
+    Clause("offsets are committed with their transaction") { harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
         try require(
-            try member.source.committedOffsets([bench.first, bench.second]).isEmpty,
+            try member.source.committedOffsets([harness.first, harness.second]).isEmpty,
             "the group already has committed offsets")
         let transaction = ContractTransaction(
-            messages: [(bench.outputs[0], ContractRecord("a"))], offsets: [(bench.first, 7)])
-        _ = try transaction.commit(to: sink, as: try bench.membership(member))
-        let committed = try member.source.committedOffsets([bench.first, bench.second])
-        try require(committed == [bench.first: 7], "committed \(committed)")
+            messages: [(harness.outputs[0], ContractRecord("a"))], offsets: [(harness.first, 7)])
+        _ = try transaction.commit(to: sink, as: try harness.membership(member))
+        let committed = try member.source.committedOffsets([harness.first, harness.second])
+        try require(committed == [harness.first: 7], "committed \(committed)")
     },
-    Clause("an aborted transaction reaches the broker but is invisible, and the producer stays usable") { bench in
-        let (member, sink) = try bench.memberAndSink("a")
+    Clause("an aborted transaction reaches the broker but is invisible, and the producer stays usable") { harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let reader = try bench.reader()
+        let reader = try harness.reader()
         defer { reader.close() }
         let transaction = ContractTransaction(
             messages: [
-                (bench.outputs[0], ContractRecord("no")), (bench.outputs[1], ContractRecord(key: [1], value: nil)),
+                (harness.outputs[0], ContractRecord("no")), (harness.outputs[1], ContractRecord(key: [1], value: nil)),
             ],
-            offsets: [(bench.first, 7)], tracked: [0])
-        try transaction.abort(on: sink, as: try bench.membership(member))
-        let outcome = try transaction.commit(to: sink, as: try bench.membership(member))
+            offsets: [(harness.first, 7)], tracked: [0])
+        try transaction.abort(on: sink, as: try harness.membership(member))
+        let outcome = try transaction.commit(to: sink, as: try harness.membership(member))
         // Offsets 0 and 1 hold the aborted message and its marker.
         try require(outcome == .committed(offsets: [2]), "\(outcome)")
-        try require(try bench.read(bench.outputs[0]).map(\.offset) == [2], "an aborted message is visible")
-        try transaction.abort(on: sink, as: try bench.membership(member))
-        try bench.waitFor("the abort marker") { try reader.openTransactions(in: bench.outputs).isEmpty }
-        try require(try bench.read(bench.outputs[1]).count == 1, "an aborted message is visible")
-        let committed = try member.source.committedOffsets([bench.first])
-        try require(committed == [bench.first: 7], "committed \(committed)")
+        try require(try harness.read(harness.outputs[0]).map(\.offset) == [2], "an aborted message is visible")
+        try transaction.abort(on: sink, as: try harness.membership(member))
+        try harness.waitFor("the abort marker") { try reader.openTransactions(in: harness.outputs).isEmpty }
+        try require(try harness.read(harness.outputs[1]).count == 1, "an aborted message is visible")
+        let committed = try member.source.committedOffsets([harness.first])
+        try require(committed == [harness.first: 7], "committed \(committed)")
     },
-    Clause("offsets from an earlier generation are rejected, which fails their transaction") { bench in
-        let (member, sink) = try bench.memberAndSink("a")
+    Clause("offsets from an earlier generation are rejected, which fails their transaction") { harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let old = try bench.membership(member)
-        let other = try Member(bench, "b", acceptsAssignments: true)
+        let old = try harness.membership(member)
+        let other = try Member(harness, "b", acceptsAssignments: true)
         defer { other.source.close() }
-        try bench.waitFor("the next generation") {
+        try harness.waitFor("the next generation") {
             try member.poll()
             try other.poll()
             return member.assigned.count == 1 && other.assigned.count == 1
         }
         let transaction = ContractTransaction(
-            messages: [(bench.outputs[0], ContractRecord("no"))], offsets: [(bench.first, 7)])
+            messages: [(harness.outputs[0], ContractRecord("no"))], offsets: [(harness.first, 7)])
         try mustFail("a commit of an earlier generation", { if case .abort = $0 { true } else { false } }) {
             _ = try transaction.commit(to: sink, as: old)
         }
         // Initialising the next producer aborts the transaction that this one left open.
         sink.close()
-        let next = try bench.sink("a")
+        let next = try harness.sink("a")
         defer { next.close() }
         try next.initialize { false }
-        try require(try bench.read(bench.outputs[0]).isEmpty, "the rejected transaction is visible")
+        try require(try harness.read(harness.outputs[0]).isEmpty, "the rejected transaction is visible")
         try require(
-            try member.source.committedOffsets([bench.first, bench.second]).isEmpty, "its offsets were committed")
-        _ = try transaction.commit(to: next, as: try bench.membership(member))
+            try member.source.committedOffsets([harness.first, harness.second]).isEmpty, "its offsets were committed")
+        _ = try transaction.commit(to: next, as: try harness.membership(member))
         try require(
-            try bench.read(bench.outputs[0]).map(\.text) == ["no"], "the current generation's commit is missing")
+            try harness.read(harness.outputs[0]).map(\.text) == ["no"], "the current generation's commit is missing")
     },
-    Clause("a second producer with the same transactional id fences the first") { bench in
-        let (member, sink) = try bench.memberAndSink("a")
+    Clause("a second producer with the same transactional id fences the first") { harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let second = try bench.sink("a")
+        let second = try harness.sink("a")
         defer { second.close() }
         try second.initialize { false }
         let transaction = ContractTransaction(
-            messages: [(bench.outputs[0], ContractRecord("x"))], offsets: [(bench.first, 1)])
+            messages: [(harness.outputs[0], ContractRecord("x"))], offsets: [(harness.first, 1)])
         try mustFail("a commit by the first producer", { if case .fenced = $0 { true } else { false } }) {
-            _ = try transaction.commit(to: sink, as: try bench.membership(member))
+            _ = try transaction.commit(to: sink, as: try harness.membership(member))
         }
-        _ = try transaction.commit(to: second, as: try bench.membership(member))
+        _ = try transaction.commit(to: second, as: try harness.membership(member))
         try require(
-            try bench.read(bench.outputs[0]).map(\.text) == ["x"], "expected only the second producer's message")
+            try harness.read(harness.outputs[0]).map(\.text) == ["x"], "expected only the second producer's message")
     },
-    Clause("an oversized message is reported, nothing is committed, and the producer stays usable") { bench in
-        let (member, sink) = try bench.memberAndSink("a")
+    Clause("an oversized message is reported, nothing is committed, and the producer stays usable") { harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let limitedPartition = TopicPartition(topic: bench.sizeLimited, partition: 0)
+        let limitedPartition = TopicPartition(topic: harness.sizeLimited, partition: 0)
         var transaction = ContractTransaction(
             messages: [
-                (bench.outputs[0], ContractRecord("small")),
+                (harness.outputs[0], ContractRecord("small")),
                 (limitedPartition, ContractRecord(key: [1], value: incompressible(3_000))),
-            ], offsets: [(bench.first, 3)], tracked: [0])
-        guard case .refused(let large) = try transaction.commit(to: sink, as: try bench.membership(member)) else {
+            ], offsets: [(harness.first, 3)], tracked: [0])
+        guard case .refused(let large) = try transaction.commit(to: sink, as: try harness.membership(member)) else {
             throw ContractViolation("the oversized message was not rejected")
         }
         try require(large.contains(1), "\(large)")
-        try require(try bench.read(bench.outputs[0]).isEmpty, "the small message is visible")
-        try require(try member.source.committedOffsets([bench.first]).isEmpty, "the offsets were committed")
+        try require(try harness.read(harness.outputs[0]).isEmpty, "the small message is visible")
+        try require(try member.source.committedOffsets([harness.first]).isEmpty, "the offsets were committed")
         transaction.messages[1].record.value = [120]
-        guard case .committed = try transaction.commit(to: sink, as: try bench.membership(member)) else {
+        guard case .committed = try transaction.commit(to: sink, as: try harness.membership(member)) else {
             throw ContractViolation("the retry was not committed")
         }
-        try require(try bench.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
-        try require(try bench.read(bench.outputs[0]).map(\.text) == ["small"], "expected the small message once")
+        try require(try harness.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
+        try require(try harness.read(harness.outputs[0]).map(\.text) == ["small"], "expected the small message once")
     },
     Clause("an oversized message is reported even if many messages follow it, and those stay invisible") {
-        bench in
-        let (member, sink) = try bench.memberAndSink("a")
+        harness in
+        let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
-        let limitedPartition = TopicPartition(topic: bench.sizeLimited, partition: 0)
+        let limitedPartition = TopicPartition(topic: harness.sizeLimited, partition: 0)
         // Send more than the client can buffer, so that the broker rejects the first message long before the last is
         // produced.
         let filler = ContractRecord(key: nil, value: incompressible(1_000))
         var transaction = ContractTransaction(
             messages: [(limitedPartition, ContractRecord(key: [1], value: incompressible(3_000)))]
-                + (0..<40_000).map { _ in (bench.outputs[0], filler) }, offsets: [(bench.first, 3)])
-        guard case .refused(let large) = try transaction.commit(to: sink, as: try bench.membership(member)) else {
+                + (0..<40_000).map { _ in (harness.outputs[0], filler) }, offsets: [(harness.first, 3)])
+        guard case .refused(let large) = try transaction.commit(to: sink, as: try harness.membership(member)) else {
             throw ContractViolation("the oversized message was not rejected")
         }
         try require(large == [0], "\(large)")
         transaction.messages.removeLast(39_999)
         transaction.messages[0].record.value = [120]
-        guard case .committed = try transaction.commit(to: sink, as: try bench.membership(member)) else {
+        guard case .committed = try transaction.commit(to: sink, as: try harness.membership(member)) else {
             throw ContractViolation("the retry was not committed")
         }
-        try require(try bench.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
+        try require(try harness.read(limitedPartition).map(\.value) == [[120]], "expected only the shortened message")
         try require(
-            try bench.read(bench.outputs[0]).map(\.value) == [filler.value], "expected only the message from the retry")
+            try harness.read(harness.outputs[0]).map(\.value) == [filler.value],
+            "expected only the message from the retry")
     },
 ]

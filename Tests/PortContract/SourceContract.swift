@@ -23,7 +23,7 @@ struct ReadRecord: Equatable {
 /// A consumer group member that keeps track of the group events and records from its source.
 final class Member {
     let source: any RecordSource
-    private let bench: any BrokerBench
+    private let harness: any BrokerHarness
     /// Whether to accept each assignment immediately. A rebalance only completes once the member has accepted it.
     private let acceptsAssignments: Bool
     private(set) var membership: (any Membership)?
@@ -33,10 +33,10 @@ final class Member {
     private(set) var records: [TopicPartition: [ReadRecord]] = [:]
     private(set) var endOffsets: [TopicPartition: Int64] = [:]
 
-    init(_ bench: any BrokerBench, _ instance: String, acceptsAssignments: Bool = false) throws {
-        self.bench = bench
+    init(_ harness: any BrokerHarness, _ instance: String, acceptsAssignments: Bool = false) throws {
+        self.harness = harness
         self.acceptsAssignments = acceptsAssignments
-        source = try bench.source(instance)
+        source = try harness.source(instance)
     }
 
     /// Polls the group once, and unassigns any revoked partitions.
@@ -55,7 +55,7 @@ final class Member {
     }
 
     func awaitAssignment(of count: Int) throws {
-        try bench.waitFor("an assignment of \(count) partitions") {
+        try harness.waitFor("an assignment of \(count) partitions") {
             try poll()
             if let failure { throw failure }
             return membership != nil && assigned.count == count
@@ -72,7 +72,7 @@ final class Member {
 
     /// Reads until the source reports `end` as the partition's end offset.
     func read(_ partition: TopicPartition, to end: Int64) throws -> [ReadRecord] {
-        try bench.waitFor("the end of \(partition) at \(end) (last reported: \(endOffsets[partition] ?? -1))") {
+        try harness.waitFor("the end of \(partition) at \(end) (last reported: \(endOffsets[partition] ?? -1))") {
             try poll(timeout: 0)
             source.wait(timeout: 50)
             try take(partition)
@@ -82,7 +82,7 @@ final class Member {
     }
 }
 
-extension BrokerBench {
+extension BrokerHarness {
     func range(of partition: TopicPartition) throws -> (first: Int64, end: Int64) {
         let reader = try reader()
         defer { reader.close() }
@@ -109,23 +109,23 @@ extension BrokerBench {
     }
 }
 
-package let sourceContract: [Clause<any BrokerBench>] = [
-    Clause("a partition is reported as open while it has an open transaction") { bench in
-        let reader = try bench.reader()
+package let sourceContract: [Clause<any BrokerHarness>] = [
+    Clause("a partition is reported as open while it has an open transaction") { harness in
+        let reader = try harness.reader()
         defer { reader.close() }
-        let partitions = [bench.first, bench.second]
-        try bench.send([ContractRecord("a")], to: bench.first)
-        try bench.send([ContractRecord("a")], to: bench.second)
+        let partitions = [harness.first, harness.second]
+        try harness.send([ContractRecord("a")], to: harness.first)
+        try harness.send([ContractRecord("a")], to: harness.second)
         try require(try reader.openTransactions(in: partitions).isEmpty, "open without a transaction")
         for outcome in [ContractOutcome.committed, .aborted] {
-            let end = try bench.sendInOpenTransaction([ContractRecord("b")], to: bench.second)
+            let end = try harness.sendInOpenTransaction([ContractRecord("b")], to: harness.second)
             let open = try reader.openTransactions(in: partitions)
-            try require(open == [bench.second], "open: \(open)")
+            try require(open == [harness.second], "open: \(open)")
             try end(outcome)
-            try bench.waitFor("the end of the transaction") { try reader.openTransactions(in: partitions).isEmpty }
+            try harness.waitFor("the end of the transaction") { try reader.openTransactions(in: partitions).isEmpty }
         }
     },
-    Clause("records arrive in offset order, with their key, value, timestamp and headers") { bench in
+    Clause("records arrive in offset order, with their key, value, timestamp and headers") { harness in
         let header = RecordHeader(name: "h", value: [1, 2])
         let sent = [
             ContractRecord(key: [1], value: [2], timestamp: 1_700_000_000_000, headers: [header]),
@@ -134,12 +134,12 @@ package let sourceContract: [Clause<any BrokerBench>] = [
                 key: [], value: [],
                 headers: [RecordHeader(name: "n", value: nil), RecordHeader(name: "e", value: []), header]),
         ]
-        try bench.send(sent, to: bench.first)
-        let member = try Member(bench, "a")
+        try harness.send(sent, to: harness.first)
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        try member.source.assign([bench.first: 0, bench.second: 0])
-        let read = try member.read(bench.first, to: 4)
+        try member.source.assign([harness.first: 0, harness.second: 0])
+        let read = try member.read(harness.first, to: 4)
         try require(read.map(\.offset) == [0, 1, 2, 3], "offsets \(read.map(\.offset))")
         for (record, sent) in zip(read, sent) {
             try require(
@@ -147,75 +147,75 @@ package let sourceContract: [Clause<any BrokerBench>] = [
                 "sent \(sent), read \(record)")
             try require(sent.timestamp == nil || record.timestamp == sent.timestamp, "timestamp of \(record)")
         }
-        try require(try member.read(bench.second, to: 0).isEmpty, "an empty partition returned a record")
+        try require(try member.read(harness.second, to: 0).isEmpty, "an empty partition returned a record")
     },
-    Clause("reading starts at the assigned offset") { bench in
-        try bench.send((0..<5).map { ContractRecord("\($0)") }, to: bench.first)
-        let member = try Member(bench, "a")
+    Clause("reading starts at the assigned offset") { harness in
+        try harness.send((0..<5).map { ContractRecord("\($0)") }, to: harness.first)
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        try member.source.assign([bench.first: 3, bench.second: 0])
-        try require(try member.read(bench.first, to: 5).map(\.offset) == [3, 4], "expected offsets 3 and 4")
+        try member.source.assign([harness.first: 3, harness.second: 0])
+        try require(try member.read(harness.first, to: 5).map(\.offset) == [3, 4], "expected offsets 3 and 4")
     },
-    Clause("aborted records are invisible, and the end offset counts control records") { bench in
-        try bench.send([ContractRecord("plain")], to: bench.first)
-        try bench.sendInOpenTransaction([ContractRecord("no")], to: bench.first)(.aborted)
-        try bench.sendInOpenTransaction([ContractRecord("yes")], to: bench.first)(.committed)
-        let member = try Member(bench, "a")
+    Clause("aborted records are invisible, and the end offset counts control records") { harness in
+        try harness.send([ContractRecord("plain")], to: harness.first)
+        try harness.sendInOpenTransaction([ContractRecord("no")], to: harness.first)(.aborted)
+        try harness.sendInOpenTransaction([ContractRecord("yes")], to: harness.first)(.committed)
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        try member.source.assign([bench.first: 0, bench.second: 0])
-        let end = try bench.range(of: bench.first).end
+        try member.source.assign([harness.first: 0, harness.second: 0])
+        let end = try harness.range(of: harness.first).end
         try require(end == 5, "three records and two markers end at \(end)")
-        let read = try member.read(bench.first, to: end)
+        let read = try member.read(harness.first, to: end)
         try require(read.map(\.text) == ["plain", "yes"], "read \(read.map(\.text))")
     },
-    Clause("an open transaction holds back the end offset, but not the high watermark") { bench in
-        try bench.send([ContractRecord("a")], to: bench.first)
-        let end = try bench.sendInOpenTransaction([ContractRecord("b")], to: bench.first)
-        try bench.send([ContractRecord("c")], to: bench.first)
-        try require(try bench.range(of: bench.first) == (0, 3), "the high watermark is not 3")
-        let member = try Member(bench, "a")
+    Clause("an open transaction holds back the end offset, but not the high watermark") { harness in
+        try harness.send([ContractRecord("a")], to: harness.first)
+        let end = try harness.sendInOpenTransaction([ContractRecord("b")], to: harness.first)
+        try harness.send([ContractRecord("c")], to: harness.first)
+        try require(try harness.range(of: harness.first) == (0, 3), "the high watermark is not 3")
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        try member.source.assign([bench.first: 0, bench.second: 0])
-        try require(try member.read(bench.first, to: 1).map(\.text) == ["a"], "read past the last stable offset")
-        try bench.waitFor("an end offset of 1") {
+        try member.source.assign([harness.first: 0, harness.second: 0])
+        try require(try member.read(harness.first, to: 1).map(\.text) == ["a"], "read past the last stable offset")
+        try harness.waitFor("an end offset of 1") {
             try member.poll()
-            return member.source.endOffset(of: bench.first)?.offset == 1
+            return member.source.endOffset(of: harness.first)?.offset == 1
         }
         try end(.committed)
-        try require(try member.read(bench.first, to: 4).map(\.text) == ["a", "b", "c"], "expected a, b and c")
-        try bench.waitFor("an end offset of 4") {
+        try require(try member.read(harness.first, to: 4).map(\.text) == ["a", "b", "c"], "expected a, b and c")
+        try harness.waitFor("an end offset of 4") {
             try member.poll()
-            return member.source.endOffset(of: bench.first)?.offset == 4
+            return member.source.endOffset(of: harness.first)?.offset == 4
         }
     },
-    Clause("the end offset is requested twice a second, and carries the time of its request") { bench in
-        let member = try Member(bench, "a")
+    Clause("the end offset is requested twice a second, and carries the time of its request") { harness in
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        let before = bench.clock
-        try member.source.assign([bench.first: 0, bench.second: 0])
+        let before = harness.clock
+        try member.source.assign([harness.first: 0, harness.second: 0])
         try require(
-            member.source.endOffset(of: bench.first) == nil, "an end offset from an earlier assignment is visible")
-        try bench.waitFor("an end offset") {
+            member.source.endOffset(of: harness.first) == nil, "an end offset from an earlier assignment is visible")
+        try harness.waitFor("an end offset") {
             try member.poll()
-            return member.source.endOffset(of: bench.first) != nil
+            return member.source.endOffset(of: harness.first) != nil
         }
-        try bench.send([ContractRecord("a")], to: bench.first)
-        let acknowledged = bench.clock
+        try harness.send([ContractRecord("a")], to: harness.first)
+        let acknowledged = harness.clock
         for _ in 0..<5 {
-            guard let last = member.source.endOffset(of: bench.first) else {
+            guard let last = member.source.endOffset(of: harness.first) else {
                 throw ContractViolation("the end offset has disappeared")
             }
             try require(
-                last.requestedAt >= before && last.requestedAt <= bench.clock, "requested at \(last.requestedAt)")
-            try bench.waitFor("a newer end offset") {
+                last.requestedAt >= before && last.requestedAt <= harness.clock, "requested at \(last.requestedAt)")
+            try harness.waitFor("a newer end offset") {
                 try member.poll()
-                return (member.source.endOffset(of: bench.first)?.requestedAt ?? 0) > last.requestedAt
+                return (member.source.endOffset(of: harness.first)?.requestedAt ?? 0) > last.requestedAt
             }
-            guard let next = member.source.endOffset(of: bench.first) else {
+            guard let next = member.source.endOffset(of: harness.first) else {
                 throw ContractViolation("the end offset has disappeared")
             }
             // Requests are sent twice a second, but allow for a busy machine.
@@ -227,56 +227,57 @@ package let sourceContract: [Clause<any BrokerBench>] = [
                 "a request after the record was acknowledged missed it: \(next)")
         }
     },
-    Clause("deleted records cause a failure, and are not skipped") { bench in
-        try bench.send((0..<5).map { ContractRecord("\($0)") }, to: bench.first)
-        try bench.deleteRecords(before: 3, of: bench.first)
-        let member = try Member(bench, "a")
+    Clause("deleted records cause a failure, and are not skipped") { harness in
+        try harness.send((0..<5).map { ContractRecord("\($0)") }, to: harness.first)
+        try harness.deleteRecords(before: 3, of: harness.first)
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        try member.source.assign([bench.first: 1, bench.second: 0])
+        try member.source.assign([harness.first: 1, harness.second: 0])
         try mustFail("reading deleted records", { if case .fatal = $0 { true } else { false } }) {
-            _ = try member.read(bench.first, to: 5)
+            _ = try member.read(harness.first, to: 5)
         }
     },
-    Clause("wake interrupts a wait, even one that begins later") { bench in
-        let member = try Member(bench, "a")
+    Clause("wake interrupts a wait, even one that begins later") { harness in
+        let member = try Member(harness, "a")
         defer { member.source.close() }
         try member.awaitAssignment(of: 2)
-        try member.source.assign([bench.first: 0, bench.second: 0])
+        try member.source.assign([harness.first: 0, harness.second: 0])
         // Wait until the source is idle, so that only `wake` can end the next wait early.
-        try bench.waitFor("the source to be idle") {
+        try harness.waitFor("the source to be idle") {
             try member.poll(timeout: 0)
-            let before = bench.clock
+            let before = harness.clock
             member.source.wait(timeout: 500)
-            return bench.clock - before >= 400
+            return harness.clock - before >= 400
         }
-        let before = bench.clock
+        let before = harness.clock
         member.source.wake()
         member.source.wait(timeout: 20_000)
-        try require(bench.clock - before < 10_000, "waited \(bench.clock - before) ms")
+        try require(harness.clock - before < 10_000, "waited \(harness.clock - before) ms")
     },
-    Clause("members share the partitions, and each is notified of revocations") { bench in
-        let one = try Member(bench, "a", acceptsAssignments: true)
+    Clause("members share the partitions, and each is notified of revocations") { harness in
+        let one = try Member(harness, "a", acceptsAssignments: true)
         defer { one.source.close() }
         try one.awaitAssignment(of: 2)
-        let other = try Member(bench, "b", acceptsAssignments: true)
+        let other = try Member(harness, "b", acceptsAssignments: true)
         defer { other.source.close() }
-        try bench.waitFor("each member to get a partition") {
+        try harness.waitFor("each member to get a partition") {
             try one.poll()
             try other.poll()
             return one.assigned.count == 1 && other.assigned.count == 1
         }
         try require(one.revocations == 1, "\(one.revocations) revocations")
         try require(
-            Set(one.assigned + other.assigned) == [bench.first, bench.second], "both members have the same partition")
+            Set(one.assigned + other.assigned) == [harness.first, harness.second],
+            "both members have the same partition")
     },
-    Clause("an instance is fenced when another one replaces it") { bench in
-        let old = try Member(bench, "a", acceptsAssignments: true)
+    Clause("an instance is fenced when another one replaces it") { harness in
+        let old = try Member(harness, "a", acceptsAssignments: true)
         defer { old.source.close() }
         try old.awaitAssignment(of: 2)
-        let new = try Member(bench, "a", acceptsAssignments: true)
+        let new = try Member(harness, "a", acceptsAssignments: true)
         defer { new.source.close() }
-        try bench.waitFor("the old instance to be fenced, and the new one to get its partitions") {
+        try harness.waitFor("the old instance to be fenced, and the new one to get its partitions") {
             try old.poll()
             try new.poll()
             if case .fenced? = old.failure { return new.assigned.count == 2 }
@@ -286,28 +287,28 @@ package let sourceContract: [Clause<any BrokerBench>] = [
     },
 ]
 
-package let readerContract: [Clause<any BrokerBench>] = [
-    Clause("a reader sees committed records only, up to the given end offset") { bench in
-        try bench.send([ContractRecord("a")], to: bench.first)
-        try bench.sendInOpenTransaction([ContractRecord("no")], to: bench.first)(.aborted)
-        try bench.sendInOpenTransaction([ContractRecord("b")], to: bench.first)(.committed)
-        try require(try bench.read(bench.first).map(\.text) == ["a", "b"], "expected a and b")
-        try require(try bench.read(bench.first, from: 1).map(\.text) == ["b"], "expected only b")
-        try require(try bench.read(bench.second).isEmpty, "an empty partition holds a record")
+package let readerContract: [Clause<any BrokerHarness>] = [
+    Clause("a reader sees committed records only, up to the given end offset") { harness in
+        try harness.send([ContractRecord("a")], to: harness.first)
+        try harness.sendInOpenTransaction([ContractRecord("no")], to: harness.first)(.aborted)
+        try harness.sendInOpenTransaction([ContractRecord("b")], to: harness.first)(.committed)
+        try require(try harness.read(harness.first).map(\.text) == ["a", "b"], "expected a and b")
+        try require(try harness.read(harness.first, from: 1).map(\.text) == ["b"], "expected only b")
+        try require(try harness.read(harness.second).isEmpty, "an empty partition holds a record")
     },
-    Clause("a reader waits for open transactions below its end offset") { bench in
-        let end = try bench.sendInOpenTransaction([ContractRecord("late")], to: bench.first)
+    Clause("a reader waits for open transactions below its end offset") { harness in
+        let end = try harness.sendInOpenTransaction([ContractRecord("late")], to: harness.first)
         var isOpen = true
-        let read = try bench.read(bench.first) {
+        let read = try harness.read(harness.first) {
             if isOpen { try end(.committed) }
             isOpen = false
         }
         try require(read.map(\.text) == ["late"], "read \(read.map(\.text))")
     },
-    Clause("a reader starts at the log start offset") { bench in
-        try bench.send((0..<4).map { ContractRecord("\($0)") }, to: bench.first)
-        try bench.deleteRecords(before: 2, of: bench.first)
-        try require(try bench.range(of: bench.first) == (2, 4), "range \(try bench.range(of: bench.first))")
-        try require(try bench.read(bench.first).map(\.offset) == [2, 3], "expected offsets 2 and 3")
+    Clause("a reader starts at the log start offset") { harness in
+        try harness.send((0..<4).map { ContractRecord("\($0)") }, to: harness.first)
+        try harness.deleteRecords(before: 2, of: harness.first)
+        try require(try harness.range(of: harness.first) == (2, 4), "range \(try harness.range(of: harness.first))")
+        try require(try harness.read(harness.first).map(\.offset) == [2, 3], "expected offsets 2 and 3")
     },
 ]

@@ -3,14 +3,14 @@ import Model
 import Worker
 
 /// A test environment that gives one clause an empty snapshot folder.
-package protocol StorageBench: AnyObject {
+package protocol StorageHarness: AnyObject {
     /// Opens the folder as the process `name`.
     func storage(_ name: String) throws -> any SnapshotStorage
     /// Sleeps briefly.
     func pause()
 }
 
-extension StorageBench {
+extension StorageHarness {
     func identity(_ batch: UInt64, shard: Int32 = 0, group: String = "g") -> SnapshotIdentity {
         SnapshotIdentity(
             group: group, topics: ["a", "b"], shard: shard, batch: batch,
@@ -61,59 +61,59 @@ extension StorageBench {
     }
 }
 
-package let storageContract: [Clause<any StorageBench>] = [
-    Clause("every process can list and load a published snapshot") { bench in
-        let storage = try bench.storage("a")
-        let identity = bench.identity(5)
-        try bench.publish(identity, to: storage)
-        for storage in [storage, try bench.storage("b")] {
+package let storageContract: [Clause<any StorageHarness>] = [
+    Clause("every process can list and load a published snapshot") { harness in
+        let storage = try harness.storage("a")
+        let identity = harness.identity(5)
+        try harness.publish(identity, to: storage)
+        for storage in [storage, try harness.storage("b")] {
             let (usable, damaged) = storage.list(group: "g", shard: 0)
             try require(usable == [identity] && damaged.isEmpty, "\(usable), \(damaged)")
             var bytes: [[UInt8]] = []
             try storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 bytes.append([UInt8](chunk))
             }
-            try require(bytes == bench.chunks(5), "the loaded chunks differ from the written ones")
+            try require(bytes == harness.chunks(5), "the loaded chunks differ from the written ones")
         }
     },
-    Clause("unpublished and dropped snapshots are not listed") { bench in
-        let storage = try bench.storage("a")
-        let sink = try bench.write(bench.identity(5), to: storage)
+    Clause("unpublished and dropped snapshots are not listed") { harness in
+        let storage = try harness.storage("a")
+        let sink = try harness.write(harness.identity(5), to: storage)
         try require(!sink.isPublished && sink.pending == 0, "published too early, or bytes are still pending")
-        try require(try bench.batches(storage).isEmpty, "listed before it was published")
+        try require(try harness.batches(storage).isEmpty, "listed before it was published")
         sink.drop()
-        try bench.publish(bench.identity(6), to: storage)
-        try require(try bench.batches(storage) == [6], "expected only the published snapshot")
+        try harness.publish(harness.identity(6), to: storage)
+        try require(try harness.batches(storage) == [6], "expected only the published snapshot")
     },
-    Clause("snapshots are listed newest first, separately for each shard and group") { bench in
-        let storage = try bench.storage("a")
-        for batch in [5, 9, 7] { try bench.publish(bench.identity(UInt64(batch)), to: storage) }
-        try bench.publish(bench.identity(6, shard: 1), to: storage)
-        try bench.publish(bench.identity(8, group: "h"), to: storage)
-        try require(try bench.batches(storage) == [9, 7, 5], "\(try bench.batches(storage))")
-        try require(try bench.batches(storage, shard: 1) == [6], "wrong snapshots for the other shard")
-        try require(try bench.batches(storage, group: "h") == [8], "wrong snapshots for the other group")
+    Clause("snapshots are listed newest first, separately for each shard and group") { harness in
+        let storage = try harness.storage("a")
+        for batch in [5, 9, 7] { try harness.publish(harness.identity(UInt64(batch)), to: storage) }
+        try harness.publish(harness.identity(6, shard: 1), to: storage)
+        try harness.publish(harness.identity(8, group: "h"), to: storage)
+        try require(try harness.batches(storage) == [9, 7, 5], "\(try harness.batches(storage))")
+        try require(try harness.batches(storage, shard: 1) == [6], "wrong snapshots for the other shard")
+        try require(try harness.batches(storage, group: "h") == [8], "wrong snapshots for the other group")
     },
-    Clause("pruning keeps the newest, and removes nothing while there are fewer") { bench in
-        let storage = try bench.storage("a")
-        try bench.publish(bench.identity(5), to: storage)
+    Clause("pruning keeps the newest, and removes nothing while there are fewer") { harness in
+        let storage = try harness.storage("a")
+        try harness.publish(harness.identity(5), to: storage)
         try require(storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == nil, "pruned with too few snapshots")
-        for batch in [7, 9] { try bench.publish(bench.identity(UInt64(batch)), to: storage) }
-        try bench.publish(bench.identity(6, shard: 1), to: storage)
+        for batch in [7, 9] { try harness.publish(harness.identity(UInt64(batch)), to: storage) }
+        try harness.publish(harness.identity(6, shard: 1), to: storage)
         try require(storage.prune(group: "g", shard: 0, keep: 2) { _ in true } == 7, "expected the oldest kept batch")
-        try require(try bench.batches(storage) == [9, 7], "\(try bench.batches(storage))")
-        try require(try bench.batches(storage, shard: 1) == [6], "another shard's snapshot was pruned")
+        try require(try harness.batches(storage) == [9, 7], "\(try harness.batches(storage))")
+        try require(try harness.batches(storage, shard: 1) == [6], "another shard's snapshot was pruned")
     },
-    Clause("snapshots of another journal do not displace those of the current one") { bench in
-        let storage = try bench.storage("a")
-        for batch in [3, 4, 90, 95] { try bench.publish(bench.identity(UInt64(batch)), to: storage) }
+    Clause("snapshots of another journal do not displace those of the current one") { harness in
+        let storage = try harness.storage("a")
+        for batch in [3, 4, 90, 95] { try harness.publish(harness.identity(UInt64(batch)), to: storage) }
         try require(storage.prune(group: "g", shard: 0, keep: 2) { $0.batch < 90 } == 3, "expected batch 3")
-        try require(try bench.batches(storage).suffix(2) == [4, 3], "\(try bench.batches(storage))")
+        try require(try harness.batches(storage).suffix(2) == [4, 3], "\(try harness.batches(storage))")
     },
-    Clause("diagnostics are saved, and are not listed as a snapshot") { bench in
-        let storage = try bench.storage("a")
+    Clause("diagnostics are saved, and are not listed as a snapshot") { harness in
+        let storage = try harness.storage("a")
         let path = try storage.saveDiagnostics(group: "g", shard: 0, batch: 5, bytes: [1, 2, 3])
         try require(!path.isEmpty, "no path")
-        try require(try bench.batches(storage).isEmpty, "listed as a snapshot")
+        try require(try harness.batches(storage).isEmpty, "listed as a snapshot")
     },
 ]

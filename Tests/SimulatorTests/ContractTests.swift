@@ -5,8 +5,8 @@ import Testing
 
 @Suite struct ContractTests {
     @Test(arguments: sourceContract + readerContract + sinkContract)
-    func brokers(clause: Clause<any BrokerBench>) throws { try SimulatedBench.run(clause) { $0 } }
+    func brokers(clause: Clause<any BrokerHarness>) throws { try SimulatedHarness.run(clause) { $0 } }
 
     @Test(arguments: storageContract)
-    func disk(clause: Clause<any StorageBench>) throws { try SimulatedBench.run(clause) { $0 } }
+    func disk(clause: Clause<any StorageHarness>) throws { try SimulatedHarness.run(clause) { $0 } }
 }

@@ -10,7 +10,7 @@ import Testing
 @testable import Simulator
 
 @Suite struct SeedTests {
-    @Test(arguments: [UInt64](0..<TestForm.choose(short: 5, long: 50))) func guaranteesHoldForEverySeed(block: UInt64) {
+    @Test(arguments: [UInt64](0..<TestMode.choose(short: 5, long: 50))) func guaranteesHoldForEverySeed(block: UInt64) {
         for seed in block * 20 + 1...block * 20 + 20 {
             let outcome = Simulation.run(seed)
             #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")

@@ -7,7 +7,7 @@ import Worker
 @testable import SnapshotStore
 
 @Suite struct ContractTests {
-    private final class FolderBench: StorageBench {
+    private final class FolderHarness: StorageHarness {
         private let folder: TestFolder
 
         init() throws { folder = try TestFolder() }
@@ -20,7 +20,7 @@ import Worker
         func pause() { usleep(1_000) }
     }
 
-    @Test(arguments: storageContract) func folder(clause: Clause<any StorageBench>) throws {
-        try clause.run(try FolderBench())
+    @Test(arguments: storageContract) func folder(clause: Clause<any StorageHarness>) throws {
+        try clause.run(try FolderHarness())
     }
 }

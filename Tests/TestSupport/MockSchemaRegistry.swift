@@ -4,24 +4,24 @@ import Foundation
 
 package final class MockSchemaRegistry {
     private let folder: TemporaryFolder
-    private let child: Child
+    private let child: BackgroundProcess
     private let port: String
 
     /// Starts the registry. `responses` maps each request path to its response body.
     package init(_ responses: [String: String], _ options: [String] = []) throws {
         let folder = try TemporaryFolder()
         for (path, text) in responses {
-            let file = folder.url("answers/\(path)")
+            let file = folder.url("responses/\(path)")
             try FileManager.default.createDirectory(
                 at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
             try Data(text.utf8).write(to: file)
         }
         self.folder = folder
         let log = folder.url("log")
-        child = try Child(
+        child = try BackgroundProcess(
             "/usr/bin/env",
             ["python3", Repository.root.appending(path: "Tests/RegistryTests/registry.py").path]
-                + [folder.url("answers").path] + options,
+                + [folder.url("responses").path] + options,
             environment: ProcessInfo.processInfo.environment, log: log)
         func lines() -> [Substring] {
             ((try? String(contentsOf: log, encoding: .utf8)) ?? "").split(separator: "\n")

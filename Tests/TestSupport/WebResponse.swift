@@ -11,10 +11,10 @@ package struct WebResponse {
         import json, sys, urllib.request, urllib.error
         request = urllib.request.Request(sys.argv[2], method=sys.argv[1])
         try:
-            answer = urllib.request.urlopen(request, timeout=10)
+            response = urllib.request.urlopen(request, timeout=10)
         except urllib.error.HTTPError as error:
-            answer = error
-        print(json.dumps({"status": answer.status, "headers": dict(answer.headers), "body": answer.read().decode()}))
+            response = error
+        print(json.dumps({"status": response.status, "headers": dict(response.headers), "body": response.read().decode()}))
         """
 
     package static func fetch(_ url: String, method: String = "GET") throws -> WebResponse {

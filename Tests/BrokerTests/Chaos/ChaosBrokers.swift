@@ -7,20 +7,20 @@ enum BrokerFault: String, CaseIterable {
     case kill = "broker killed (-9)"
     case restart = "broker restarted"
     case freeze = "broker frozen"
-    case leaders = "leaders and coordinators moved"
-    case cut = "broker cut from the network"
-    case slow = "broker's network slow and lossy"
+    case leaderChange = "leaders and coordinators moved"
+    case disconnect = "broker disconnected"
+    case slowNetwork = "broker's network slow and lossy"
 }
 
 final class ChaosBrokers: @unchecked Sendable {
     private let cluster: TestCluster
-    private let network: Network?
+    private let network: TestNetwork?
     private let report: ChaosReport
     private let topics: [(name: String, partitions: Int32)]
     private var random: RandomSource
 
     init(
-        _ cluster: TestCluster, _ network: Network?, _ report: ChaosReport,
+        _ cluster: TestCluster, _ network: TestNetwork?, _ report: ChaosReport,
         topics: [(name: String, partitions: Int32)], random: RandomSource
     ) {
         (self.cluster, self.network, self.report, self.topics, self.random) = (cluster, network, report, topics, random)
@@ -36,7 +36,7 @@ final class ChaosBrokers: @unchecked Sendable {
     }
 
     private func inject(_ fault: BrokerFault, _ broker: Int, _ isOver: () -> Bool) throws {
-        if network == nil, fault == .cut || fault == .slow { return }
+        if network == nil, fault == .disconnect || fault == .slowNetwork { return }
         report.note("\(fault.rawValue) (\(broker + 1))")
         report.count(fault.rawValue)
         switch fault {
@@ -49,17 +49,17 @@ final class ChaosBrokers: @unchecked Sendable {
             cluster.signal(broker, SIGSTOP)
             pause(Double(random.int(1...14)), isOver)
             cluster.signal(broker, SIGCONT)
-        case .leaders: try moveLeaders()
-        case .cut:
-            network?.set(TestCluster.host(broker), Network.Quality(isCut: true))
+        case .leaderChange: try moveLeaders()
+        case .disconnect:
+            network?.set(TestCluster.host(broker), TestNetwork.LinkConditions(isDisconnected: true))
             pause(Double(random.int(1...14)), isOver)
-            network?.set(TestCluster.host(broker), Network.Quality())
-        case .slow:
-            let quality = Network.Quality(
+            network?.set(TestCluster.host(broker), TestNetwork.LinkConditions())
+        case .slowNetwork:
+            let conditions = TestNetwork.LinkConditions(
                 delayMilliseconds: Int64(random.int(5...150)), lossPercent: UInt64(random.int(0...8)))
-            network?.set(TestCluster.host(broker), quality)
+            network?.set(TestCluster.host(broker), conditions)
             pause(Double(random.int(3...10)), isOver)
-            network?.set(TestCluster.host(broker), Network.Quality())
+            network?.set(TestCluster.host(broker), TestNetwork.LinkConditions())
         }
     }
 
@@ -105,7 +105,7 @@ final class ChaosBrokers: @unchecked Sendable {
     /// Undoes the effects of any interrupted fault.
     func heal() throws {
         for broker in 0..<cluster.count {
-            network?.set(TestCluster.host(broker), Network.Quality())
+            network?.set(TestCluster.host(broker), TestNetwork.LinkConditions())
             cluster.signal(broker, SIGCONT)
         }
         try cluster.start()

@@ -69,7 +69,7 @@ final class ChaosReport: Sendable {
             return nil
         }
         try Data(state.withLock { $0.trace }.utf8).write(to: folder.appending(path: "trace.txt"))
-        try cluster.copyFiles(in: folder.appending(path: "brokers"))
+        try cluster.copyFiles(to: folder.appending(path: "brokers"))
         return problems.joined(separator: "\n")
             + "\nseed \(seed); logs and the brokers' data are kept in \(folder.path)\n"
             + "To run it again: make chaos MINUTES=\(minutes.formatted()) SEED=\(seed)"

@@ -7,21 +7,21 @@ import Worker
 
 /// A consumer group of two daemons that share a snapshot folder, together with its load and its journal collector.
 private final class ChaosGroup {
-    let scene: Scene
-    let configure: (inout Scene.Options) -> Void
-    let members: [ChaosMember]
+    let fixture: DaemonFixture
+    let configure: (inout DaemonFixture.Options) -> Void
+    let daemons: [ChaosDaemon]
     let load: LoadGenerator
     let collector: JournalCollector
 
     init(
         _ label: String, inputs: [String], ladders: [String], _ run: ChaosRun,
-        _ generator: EventGenerator, perSecond: Int, _ configure: @escaping (inout Scene.Options) -> Void
+        _ generator: EventGenerator, perSecond: Int, _ configure: @escaping (inout DaemonFixture.Options) -> Void
     ) throws {
-        let scene = try Scene(label, cluster: run.cluster, inputs: inputs, partitions: 4, ladders: ladders)
-        let disk = SmallDisk(scene.folder.url)
-        members = try (1...2).map { number in
+        let fixture = try DaemonFixture(label, cluster: run.cluster, inputs: inputs, partitions: 4, ladders: ladders)
+        let disk = SmallDisk(fixture.folder.url)
+        daemons = try (1...2).map { number in
             let name = "\(label)-\(number)"
-            let yaml = scene.yaml {
+            let yaml = fixture.yaml {
                 $0.instance = name
                 // The journal is trimmed up to the oldest snapshot. Keep enough snapshots for the collector to read it
                 // first, even over a bad network.
@@ -29,34 +29,34 @@ private final class ChaosGroup {
                 $0.snapshotEvery = "5s"
                 configure(&$0)
             }
-            return try ChaosMember(
-                name, yaml, run.report, network: run.network, disk: number == 1 ? disk : nil, random: run.fork())
+            return try ChaosDaemon(
+                name, yaml, run.report, network: run.network, disk: number == 1 ? disk : nil, random: run.forkRandom())
         }
-        for member in members { try member.process.awaitReady(seconds: 180) }
-        collector = try JournalCollector(scene)
+        for daemon in daemons { try daemon.process.awaitReady(seconds: 180) }
+        collector = try JournalCollector(fixture)
         let (report, bootstrap) = (run.report, run.cluster.bootstrap)
-        load = LoadGenerator(generator, try scene.producer(), topics: inputs, count: .max, perSecond: perSecond) {
+        load = LoadGenerator(generator, try fixture.producer(), topics: inputs, count: .max, perSecond: perSecond) {
             reason in
             // Replace the failed producer, as a shop would.
             report.note("\(label): replacing the load's producer: \(reason)")
             report.count("load producer replaced")
             return try TestProducer(bootstrap)
         }
-        self.scene = scene
+        self.fixture = fixture
         self.configure = configure
     }
 
-    var topics: [String] { scene.eventTopics + [scene.outputs.deadLetters] }
-    var replicated: [(name: String, partitions: Int32)] {
-        (scene.inputs + topics + [scene.outputs.journal]).map { ($0, scene.partitions) }
-            + [(scene.outputs.versions, 1)]
+    var topics: [String] { fixture.eventTopics + [fixture.outputs.deadLetters] }
+    var replicatedTopics: [(name: String, partitions: Int32)] {
+        (fixture.inputs + topics + [fixture.outputs.journal]).map { ($0, fixture.partitions) }
+            + [(fixture.outputs.versions, 1)]
     }
 }
 
 final class ChaosRun {
     let report: ChaosReport
     let cluster: TestCluster
-    fileprivate let network: Network?
+    fileprivate let network: TestNetwork?
     private var random: RandomSource
     private var groups: [ChaosGroup] = []
 
@@ -65,13 +65,13 @@ final class ChaosRun {
         report = try ChaosReport(seed: seed, minutes: minutes)
         random = RandomSource(seed: seed)
         let names = ["event-1", "event-2", "wall-1", "wall-2"]
-        network = try Network.make((0..<3).map(TestCluster.host) + names)
+        network = try TestNetwork.make((0..<3).map(TestCluster.host) + names)
         if network == nil { print("chaos: no root or no /dev/net/tun: skipping network faults") }
         cluster = try TestCluster(brokers: 3, network: network)
         try cluster.start()
     }
 
-    fileprivate func fork() -> RandomSource { RandomSource(seed: random.next()) }
+    fileprivate func forkRandom() -> RandomSource { RandomSource(seed: random.next()) }
 
     /// Returns nil if the run passes. Otherwise returns the failures and the command that reproduces them.
     func run() throws -> String? {
@@ -81,7 +81,7 @@ final class ChaosRun {
             if !report.hasFailed { try recover() }
             if !report.hasFailed { try audit() }
         } catch { report.fail("\(error)") }
-        for group in groups { for member in group.members where report.hasFailed { try member.saveLastLog() } }
+        for group in groups { for daemon in group.daemons where report.hasFailed { try daemon.saveLastLog() } }
         network?.close()
         print("chaos with seed \(report.seed): \(Int(report.seconds)) s; \(report.summary)")
         return try report.close(cluster)
@@ -89,19 +89,22 @@ final class ChaosRun {
 
     private func startGroups() throws {
         let name = "chaos-\(report.seed)"
-        // With the event clock and one input, an uninterrupted run must make the same decisions.
-        let event = EventGenerator(seed: report.seed, customers: 3_000, step: 120_000)
+        // With the event clock and one input, an uninterrupted run must emit the same events.
+        let eventTimeGenerator = EventGenerator(seed: report.seed, customers: 3_000, meanInterval: 120_000)
         groups.append(
-            try ChaosGroup("event", inputs: ["\(name).events"], ladders: [], self, event, perSecond: 600) { _ in })
-        // With the wall clock, two inputs and frequent timers, only the journal records what the decisions were based
+            try ChaosGroup("event", inputs: ["\(name).events"], ladders: [], self, eventTimeGenerator, perSecond: 600) {
+                _ in
+            })
+        // With the wall clock, two inputs and frequent timers, only the journal records what the events were based
         // on.
-        let wall = EventGenerator(seed: report.seed, customers: 400, step: nil)
+        let wallClockGenerator = EventGenerator(seed: report.seed, customers: 400, meanInterval: nil)
         groups.append(
             try ChaosGroup(
-                "wall", inputs: ["\(name).clicks", "\(name).sales"], ladders: ["pulse"], self, wall, perSecond: 200
+                "wall", inputs: ["\(name).clicks", "\(name).sales"], ladders: ["pulse"], self, wallClockGenerator,
+                perSecond: 200
             ) {
                 $0.clock = "wall"
-                $0.extraYAML = BrokerTests.idleRules
+                $0.extraYAML = BrokerTests.inactivityRules
             })
     }
 
@@ -111,37 +114,37 @@ final class ChaosRun {
         let report = self.report
         let end = Date().addingTimeInterval(report.minutes * 60)
         let isOver: @Sendable () -> Bool = { Date() > end || report.hasFailed }
-        let all = DispatchGroup()
+        let threads = DispatchGroup()
         func spawn(_ work: @escaping @Sendable () throws -> Void) {
-            all.enter()
+            threads.enter()
             Thread.detachNewThread {
                 do { try work() } catch { report.fail("\(error)") }
-                all.leave()
+                threads.leave()
             }
         }
         let brokers = ChaosBrokers(
-            cluster, network, report, topics: groups.flatMap(\.replicated), random: fork())
+            cluster, network, report, topics: groups.flatMap(\.replicatedTopics), random: forkRandom())
         spawn {
             try brokers.injectFaults(until: isOver)
             try brokers.heal()
         }
-        for member in groups.flatMap(\.members) { spawn { try member.injectFaults(until: isOver) } }
-        all.wait()
+        for daemon in groups.flatMap(\.daemons) { spawn { try daemon.injectFaults(until: isOver) } }
+        threads.wait()
     }
 
     /// Checks liveness: after the faults end, the daemons must read and commit everything within a time limit.
     private func recover() throws {
         for group in groups { try group.load.stop() }
         let startedAt = Date()
-        let members = groups.flatMap(\.members)
+        let daemons = groups.flatMap(\.daemons)
         for group in groups {
-            try group.scene.awaitDrained(
-                group.members[0].process, seconds: 240,
-                onEachPoll: { for member in members { _ = try member.restartIfFenced() } })
+            try group.fixture.awaitDrained(
+                group.daemons[0].process, seconds: 240,
+                onEachPoll: { for daemon in daemons { _ = try daemon.restartIfFenced() } })
         }
-        for member in members { try member.awaitRunning() }
+        for daemon in daemons { try daemon.awaitRunning() }
         print("chaos: caught up \(Int(Date().timeIntervalSince(startedAt))) s after the last fault")
-        for member in members { try member.stop() }
+        for daemon in daemons { try daemon.stop() }
     }
 
     // MARK: Audit
@@ -149,30 +152,30 @@ final class ChaosRun {
     private func audit() throws {
         // Each Java consumer is a process that costs as much as a daemon, so a short run starts only one per group.
         let isShort = report.minutes < 1
-        var seen = try JavaReader.read(
+        var recordsByTopic = try JavaConsoleConsumer.read(
             groups.flatMap { isShort ? Array($0.topics.prefix(1)) : $0.topics }, cluster.bootstrap)
         for group in groups {
-            let scene = group.scene
-            let audit = try Auditor(scene).run(group.collector)
+            let fixture = group.fixture
+            let audit = try Auditor(fixture).run(group.collector)
             for topic in group.topics {
-                let librdkafka = try scene.read(topic)
-                if isShort && seen[topic] == nil {
-                    seen[topic] = librdkafka
+                let librdkafka = try fixture.read(topic)
+                if isShort && recordsByTopic[topic] == nil {
+                    recordsByTopic[topic] = librdkafka
                 } else {
-                    compare(seen[topic] ?? [], librdkafka)
+                    compare(recordsByTopic[topic] ?? [], librdkafka)
                 }
             }
-            let events = scene.eventTopics.reduce(0) { $0 + (seen[$1]?.count ?? 0) }
+            let events = fixture.eventTopics.reduce(0) { $0 + (recordsByTopic[$1]?.count ?? 0) }
             print(
-                "chaos, \(scene.name): \(audit.counts.consumed) records, \(audit.batches) batches, \(events) events, "
-                    + "\(seen[scene.outputs.deadLetters]?.count ?? 0) dead letters")
-            if events == 0 || audit.counts.consumed == 0 { report.fail("\(scene.name): nothing was read") }
-            let read = try scene.inputs.flatMap { try scene.read($0) }.count
+                "chaos, \(fixture.name): \(audit.counts.consumed) records, \(audit.batches) batches, \(events) events, "
+                    + "\(recordsByTopic[fixture.outputs.deadLetters]?.count ?? 0) dead letters")
+            if events == 0 || audit.counts.consumed == 0 { report.fail("\(fixture.name): nothing was read") }
+            let read = try fixture.inputs.flatMap { try fixture.read($0) }.count
             if audit.counts.consumed != UInt64(read) {
-                report.fail("\(scene.name): \(audit.counts.consumed) of \(read) records were consumed")
+                report.fail("\(fixture.name): \(audit.counts.consumed) of \(read) records were consumed")
             }
         }
-        try compareWithBaseline(groups[0], seen)
+        try compareWithBaseline(groups[0], recordsByTopic)
     }
 
     /// Checks that the Java consumer reads the same records as librdkafka. The auditor has already compared those with
@@ -192,18 +195,19 @@ final class ChaosRun {
         }
     }
 
-    /// Checks that the decisions for each customer equal those of a daemon that ran without faults.
-    private func compareWithBaseline(_ group: ChaosGroup, _ seen: [String: [StoredRecord]]) throws {
-        let scene = group.scene
-        let baseline = try Scene("calm", cluster: cluster, inputs: scene.inputs, partitions: 4, createsInputs: false)
-        let uninterrupted = try baseline.start(group.configure).awaitReady()
+    /// Checks that the events of each customer equal those of a daemon that ran without faults.
+    private func compareWithBaseline(_ group: ChaosGroup, _ recordsByTopic: [String: [StoredRecord]]) throws {
+        let fixture = group.fixture
+        let baseline = try DaemonFixture(
+            "baseline", cluster: cluster, inputs: fixture.inputs, partitions: 4, createsInputs: false)
+        let uninterrupted = try baseline.startDaemon(group.configure).awaitReady()
         try baseline.awaitDrained(uninterrupted, seconds: 300)
         try uninterrupted.stop()
-        let actual = scene.eventTopics.flatMap { seen[$0] ?? [] }
+        let actual = fixture.eventTopics.flatMap { recordsByTopic[$0] ?? [] }
         let differences = ChaosComparison.differences(
-            actual, of: scene.name, from: try baseline.events(), of: baseline.name)
+            actual, of: fixture.name, from: try baseline.events(), of: baseline.name)
         for difference in differences.prefix(20) { report.fail(difference) }
         if differences.count > 20 { report.fail("and \(differences.count - 20) more differences") }
-        print("chaos: \(actual.count) decisions compared with an uninterrupted run")
+        print("chaos: \(actual.count) events compared with an uninterrupted run")
     }
 }

@@ -5,10 +5,10 @@ import TestSupport
 import Testing
 
 extension BrokerTests {
-    /// This suite is in this target because it uses the same clients, scenes and auditor as the single-fault tests.
+    /// This suite is in this target because it uses the same clients, fixtures and auditor as the single-fault tests.
     @Suite(
         .enabled(
-            if: TestForm.isLong || ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"] != nil,
+            if: TestMode.isLong || ProcessInfo.processInfo.environment["RFMD_CHAOS_MINUTES"] != nil,
             "it takes minutes: run `make long` or `make chaos`"))
     struct Chaos {
         /// The duration of the fault phase: RFMD_CHAOS_MINUTES, or a short default.

@@ -15,15 +15,15 @@
 //   batch to TOPIC  a Produce request for that topic is about to be sent
 //
 // ACTION is one of:
-//   kill    Sends SIGKILL.
-//   stop    Sends SIGSTOP.
-//   sleep   Sleeps for MILLISECONDS.
-//   deaf    Drops all further responses on the connection. Only at "sent REQUEST".
-//   lose    Silently drops the request. Only at "sent REQUEST".
-//   fail    Makes the allocation fail. Only at "malloc".
-//   shift   Adds MILLISECONDS to the wall clock from then on. Only at "clock".
-//   refuse  Makes the broker report an unknown partition, as it does just before it becomes the leader, and delays its
-//           responses by MILLISECONDS. Only at "batch to TOPIC".
+//   kill            Sends SIGKILL.
+//   stop            Sends SIGSTOP.
+//   sleep           Sleeps for MILLISECONDS.
+//   dropResponses   Drops all further responses on the connection. Only at "sent REQUEST".
+//   dropRequest     Silently drops the request. Only at "sent REQUEST".
+//   failAllocation  Makes the allocation fail. Only at "malloc".
+//   shiftClock      Adds MILLISECONDS to the wall clock from then on. Only at "clock".
+//   rejectBatch     Makes the broker report an unknown partition, as it does just before it becomes the leader, and
+//                   delays its responses by MILLISECONDS. Only at "batch to TOPIC".
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -44,7 +44,7 @@ static char action[16], point[64];
 static int every, max_injections;
 static long long milliseconds;
 static atomic_int hits, injections;
-static atomic_char deaf[65536];
+static atomic_char drops_responses[65536];
 
 __attribute__((constructor)) static void read_plan(void) {
   const char *plan = getenv("RFMD_FAULT");
@@ -52,7 +52,7 @@ __attribute__((constructor)) static void read_plan(void) {
     abort();
 }
 
-static void *real(const char *name) {
+static void *next_function(const char *name) {
   void *function = dlsym(RTLD_NEXT, name);
   if (!function) abort();
   return function;
@@ -80,7 +80,7 @@ static void inject(void) {
   }
 }
 
-static void reach(const char *when, const char *what) {
+static void pass_point(const char *when, const char *what) {
   if (is_due(when, what)) inject();
 }
 
@@ -88,11 +88,11 @@ static void reach(const char *when, const char *what) {
 #define WRAP(type, name, parameters, arguments)                                                                        \
   type name parameters {                                                                                               \
     static type(*next) parameters;                                                                                     \
-    if (!next) next = (type(*) parameters)real(#name);                                                                 \
-    reach("before ", #name);                                                                                           \
+    if (!next) next = (type(*) parameters)next_function(#name);                                                        \
+    pass_point("before ", #name);                                                                                      \
     type result = next arguments;                                                                                      \
     int error = errno;                                                                                                 \
-    reach("after ", #name);                                                                                            \
+    pass_point("after ", #name);                                                                                       \
     errno = error;                                                                                                     \
     return result;                                                                                                     \
   }
@@ -116,23 +116,23 @@ void rd_kafka_DeleteRecords(rd_kafka_t *client, rd_kafka_DeleteRecords_t **delet
                             const rd_kafka_AdminOptions_t *options, rd_kafka_queue_t *queue) {
   static void (*next)(rd_kafka_t *, rd_kafka_DeleteRecords_t **, size_t, const rd_kafka_AdminOptions_t *,
                       rd_kafka_queue_t *);
-  if (!next) next = real("rd_kafka_DeleteRecords");
-  reach("before ", "rd_kafka_DeleteRecords");
+  if (!next) next = next_function("rd_kafka_DeleteRecords");
+  pass_point("before ", "rd_kafka_DeleteRecords");
   next(client, deletions, count, options, queue);
-  reach("after ", "rd_kafka_DeleteRecords");
+  pass_point("after ", "rd_kafka_DeleteRecords");
 }
 
 // Files and folders are separate injection points.
 int fsync(int descriptor) {
   static int (*next)(int);
-  if (!next) next = real("fsync");
+  if (!next) next = next_function("fsync");
   struct stat status;
   int is_folder = fstat(descriptor, &status) == 0 && S_ISDIR(status.st_mode);
   const char *name = is_folder ? "fsync of a folder" : "fsync of a file";
-  reach("before ", name);
+  pass_point("before ", name);
   int result = next(descriptor);
   int error = errno;
-  reach("after ", name);
+  pass_point("after ", name);
   errno = error;
   return result;
 }
@@ -140,18 +140,18 @@ int fsync(int descriptor) {
 // Faults apply only to writes to regular files, and never to the log.
 ssize_t write(int descriptor, const void *bytes, size_t count) {
   static ssize_t (*next)(int, const void *, size_t);
-  if (!next) next = real("write");
+  if (!next) next = next_function("write");
   struct stat status;
   if (descriptor <= 2 || fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) return next(descriptor, bytes, count);
-  reach("before ", "write");
+  pass_point("before ", "write");
   if (is_selected("inside ", "write")) {
     ssize_t half = next(descriptor, bytes, (count + 1) / 2);
-    reach("inside ", "write");
+    pass_point("inside ", "write");
     return half;
   }
   ssize_t result = next(descriptor, bytes, count);
   int error = errno;
-  reach("after ", "write");
+  pass_point("after ", "write");
   errno = error;
   return result;
 }
@@ -169,7 +169,7 @@ void *malloc(size_t size) {
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
   static int (*next)(clockid_t, struct timespec *);
-  if (!next) next = real("clock_gettime");
+  if (!next) next = next_function("clock_gettime");
   int result = next(clock, now);
   if (result == 0 && clock == CLOCK_REALTIME && is_selected("clock", "") &&
       (atomic_load(&injections) > 0 || is_due("clock", ""))) {
@@ -207,12 +207,12 @@ rd_kafka_resp_err_t rd_kafka_producev(rd_kafka_t *client, ...) {
     static const char cause[] = "\"kind\":\"deadline\"";
     if (unit.vtype == RD_KAFKA_VTYPE_VALUE && unit.u.mem.ptr &&
         memmem(unit.u.mem.ptr, unit.u.mem.size, cause, sizeof cause - 1))
-      reach("deadline", "");
+      pass_point("deadline", "");
   }
   va_end(list);
-  reach("before ", "rd_kafka_producev");
+  pass_point("before ", "rd_kafka_producev");
   rd_kafka_error_t *error = rd_kafka_produceva(client, units, count);
-  reach("after ", "rd_kafka_producev");
+  pass_point("after ", "rd_kafka_producev");
   rd_kafka_resp_err_t code = error ? rd_kafka_error_code(error) : RD_KAFKA_RESP_ERR_NO_ERROR;
   if (error) rd_kafka_error_destroy(error);
   return code;
@@ -246,7 +246,7 @@ static long long elapsed(void) {
 
 // In a Produce request, the topic name is followed by the partition count and the first partition index. This changes
 // that index to one that does not exist.
-static void refuse_batch(const struct iovec *head) {
+static void reject_batch(const struct iovec *head) {
   static const char when[] = "batch to ";
   if (strncmp(point, when, sizeof when - 1) != 0) return;
   const char *topic = point + sizeof when - 1;
@@ -258,7 +258,7 @@ static void refuse_batch(const struct iovec *head) {
 
 ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
   static ssize_t (*next)(int, const struct msghdr *, int);
-  if (!next) next = real("sendmsg");
+  if (!next) next = next_function("sendmsg");
   size_t total = 0;
   for (size_t part = 0; part < (size_t)message->msg_iovlen; part++) total += message->msg_iov[part].iov_len;
   const char *name = NULL;
@@ -270,10 +270,11 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
     // The remainder of a partially sent request does not start with its own length.
     if (ntohl(length) + sizeof length == total) name = request_name(ntohs(key));
   }
-  if (name && strcmp(name, "Produce") == 0) refuse_batch(&message->msg_iov[0]);
+  if (name && strcmp(name, "Produce") == 0) reject_batch(&message->msg_iov[0]);
   if (!name || !is_selected("sent ", name) || !is_due("sent ", name)) return next(descriptor, message, flags);
-  if (strcmp(action, "lose") == 0) return (ssize_t)total;
-  if (strcmp(action, "deaf") == 0 && descriptor < (int)sizeof deaf) atomic_store(&deaf[descriptor], 1);
+  if (strcmp(action, "dropRequest") == 0) return (ssize_t)total;
+  if (strcmp(action, "dropResponses") == 0 && descriptor < (int)sizeof drops_responses)
+    atomic_store(&drops_responses[descriptor], 1);
   ssize_t result = next(descriptor, message, flags);
   int error = errno;
   inject();
@@ -283,14 +284,15 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
 
 ssize_t recvmsg(int descriptor, struct msghdr *message, int flags) {
   static ssize_t (*next)(int, struct msghdr *, int);
-  if (!next) next = real("recvmsg");
+  if (!next) next = next_function("recvmsg");
   if (delayed_until && elapsed() < delayed_until) {
     errno = EAGAIN;
     return -1;
   }
   ssize_t result = next(descriptor, message, flags);
   // The client still sees the connection close, but none of the data before that.
-  if (result <= 0 || descriptor >= (int)sizeof deaf || !atomic_load(&deaf[descriptor])) return result;
+  if (result <= 0 || descriptor >= (int)sizeof drops_responses || !atomic_load(&drops_responses[descriptor]))
+    return result;
   errno = EAGAIN;
   return -1;
 }
@@ -298,7 +300,7 @@ ssize_t recvmsg(int descriptor, struct msghdr *message, int flags) {
 // A new connection may reuse the descriptor of an old one.
 int connect(int descriptor, const struct sockaddr *address, socklen_t length) {
   static int (*next)(int, const struct sockaddr *, socklen_t);
-  if (!next) next = real("connect");
-  if (descriptor >= 0 && descriptor < (int)sizeof deaf) atomic_store(&deaf[descriptor], 0);
+  if (!next) next = next_function("connect");
+  if (descriptor >= 0 && descriptor < (int)sizeof drops_responses) atomic_store(&drops_responses[descriptor], 0);
   return next(descriptor, address, length);
 }

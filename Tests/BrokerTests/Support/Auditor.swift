@@ -1,5 +1,5 @@
-// Checks promise 1 (exactly once). Replays the committed slices through the engine in a loop that is independent of the
-// worker's, and compares the result with the records that a consumer reads.
+// Checks the exactly-once guarantee (docs/guarantees.md). Replays the committed journal through the engine in a loop
+// that is independent of the worker's, and compares the result with the records that a consumer reads.
 import Codec
 import Engine
 import Foundation
@@ -36,20 +36,20 @@ struct Audit {
     }
 }
 
-/// Audits everything that the daemons of a scene committed. The daemons must have stopped.
+/// Audits everything that the daemons of a fixture committed. The daemons must have stopped.
 struct Auditor {
-    let scene: Scene
+    let fixture: DaemonFixture
     /// Every input topic that any rules version named.
     var inputs: [String]
 
-    init(_ scene: Scene, inputs: [String]? = nil) {
-        self.scene = scene
-        self.inputs = inputs ?? scene.inputs
+    init(_ fixture: DaemonFixture, inputs: [String]? = nil) {
+        self.fixture = fixture
+        self.inputs = inputs ?? fixture.inputs
     }
 
     @discardableResult
     func run(_ collector: JournalCollector) throws -> Audit {
-        let (entries, versionBytes) = try collector.catchUp(scene)
+        let (entries, versionBytes) = try collector.catchUp(fixture)
         var audit = Audit()
         var versions: [Digest: Version] = [:]
         for (digest, bytes) in versionBytes {
@@ -58,14 +58,15 @@ struct Auditor {
         }
         var records: [TopicPartition: [StoredRecord]] = [:]
         for topic in inputs {
-            for record in try scene.read(topic) { records[record.partition, default: []].append(record) }
+            for record in try fixture.read(topic) { records[record.partition, default: []].append(record) }
         }
         let source = try source()
-        for (shard, history) in entries.sorted(by: { $0.key < $1.key }) {
+        for (shard, shardEntries) in entries.sorted(by: { $0.key < $1.key }) {
             var shardAudit: ShardAudit?
-            for entry in history {
+            for entry in shardEntries {
                 if entry.record.batch == 0 {
-                    shardAudit = try ShardAudit(entry.record, versions, outputs: scene.outputs, source: source, &audit)
+                    shardAudit = try ShardAudit(
+                        entry.record, versions, outputs: fixture.outputs, source: source, &audit)
                 } else {
                     guard shardAudit != nil else {
                         throw UnmetExpectation(
@@ -74,7 +75,7 @@ struct Auditor {
                     try shardAudit?.apply(entry.record, records, &audit)
                 }
             }
-            for (topic, offset) in history.last?.record.offsets ?? [:] {
+            for (topic, offset) in shardEntries.last?.record.offsets ?? [:] {
                 audit.offsets[TopicPartition(topic: topic, partition: shard)] = offset
             }
         }
@@ -83,7 +84,7 @@ struct Auditor {
         try compareOffsets(&audit)
         if !audit.problems.isEmpty {
             throw UnmetExpectation(
-                "the outputs differ from an independent replay of the journal (\(scene.name)):\n"
+                "the outputs differ from an independent replay of the journal (\(fixture.name)):\n"
                     + audit.problems.joined(separator: "\n"))
         }
         return audit
@@ -91,17 +92,17 @@ struct Auditor {
 
     private func source() throws -> String {
         // The source contains the cluster id, so take it from any event. An audit without events needs no source.
-        let event = try scene.events().first
+        let event = try fixture.events().first
         guard let event, let range = event.valueText.range(of: "\"source\":\"") else { return "" }
         return String(event.valueText[range.upperBound...].prefix { $0 != "\"" })
     }
 
     private func compareEvents(_ audit: inout Audit) throws {
         var ids: Set<String> = []
-        for topic in scene.eventTopics {
+        for topic in fixture.eventTopics {
             var seen: [TopicPartition: [StoredRecord]] = [:]
-            for record in try scene.read(topic) { seen[record.partition, default: []].append(record) }
-            for index in 0..<scene.partitions {
+            for record in try fixture.read(topic) { seen[record.partition, default: []].append(record) }
+            for index in 0..<fixture.partitions {
                 let partition = TopicPartition(topic: topic, partition: index)
                 let (expected, actual) = (audit.events[partition] ?? [], seen[partition] ?? [])
                 audit.expect(
@@ -129,10 +130,10 @@ struct Auditor {
 
     private func compareDeadLetters(_ audit: inout Audit) throws {
         var seen: [Int32: [StoredRecord]] = [:]
-        for record in try scene.read(scene.outputs.deadLetters) {
+        for record in try fixture.read(fixture.outputs.deadLetters) {
             seen[record.partition.partition, default: []].append(record)
         }
-        for index in 0..<scene.partitions {
+        for index in 0..<fixture.partitions {
             let (expected, actual) = (audit.deadLetters[index] ?? [], seen[index] ?? [])
             audit.expect(
                 expected.count == actual.count,
@@ -159,7 +160,7 @@ struct Auditor {
     private func compareOffsets(_ audit: inout Audit) throws {
         let last = audit.offsets
         let committed =
-            try GroupOffsetClient(scene.cluster.bootstrap, group: scene.group).committed(Array(last.keys)) ?? [:]
+            try GroupOffsetClient(fixture.cluster.bootstrap, group: fixture.group).committed(Array(last.keys)) ?? [:]
         for (partition, offset) in last {
             audit.expect(
                 committed[partition] == offset,
@@ -268,27 +269,28 @@ private struct ShardAudit {
         _ location: String
     ) -> RecordCounts {
         var counts = RecordCounts()
-        var heads: [[StoredRecord].SubSequence] = []
+        var remaining: [[StoredRecord].SubSequence] = []
         let topics = applier.version.mappings.map(\.topic)
         for (topic, range) in zip(topics, slice.ranges) {
             audit.expect(
                 range.lowerBound == offsets[topic],
                 "\(location): \(topic) continues at \(range.lowerBound), not \(offsets[topic] ?? -1)")
             offsets[topic] = range.upperBound
-            heads.append(Auditor.subrange(records[TopicPartition(topic: topic, partition: record.shard)] ?? [], range))
+            remaining.append(
+                Auditor.subrange(records[TopicPartition(topic: topic, partition: record.shard)] ?? [], range))
         }
         while true {
             var next: Int?
-            for index in heads.indices {
-                guard let head = heads[index].first else { continue }
-                if let best = next.flatMap({ heads[$0].first }),
+            for index in remaining.indices {
+                guard let head = remaining[index].first else { continue }
+                if let best = next.flatMap({ remaining[$0].first }),
                     best.timestamp ?? slice.wallTime <= head.timestamp ?? slice.wallTime
                 {
                     continue
                 }
                 next = index
             }
-            guard let next, let head = heads[next].popFirst() else { return counts }
+            guard let next, let head = remaining[next].popFirst() else { return counts }
             let disposition = apply(head, input: next, slice, record.genesis)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }

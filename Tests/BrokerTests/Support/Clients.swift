@@ -97,11 +97,12 @@ final class TestProducer: @unchecked Sendable {
         (record.key ?? []).withUnsafeBytes { key in
             (record.value ?? []).withUnsafeBytes { value in
                 // Pass a non-null pointer for an empty key or value, to distinguish it from null.
-                let some = UnsafeRawPointer(bitPattern: 1)
+                let nonNullPointer = UnsafeRawPointer(bitPattern: 1)
                 return rfmd_produce(
                     client, topic, partition ?? RD_KAFKA_PARTITION_UA,
-                    record.key == nil ? nil : key.baseAddress ?? some, key.count,
-                    record.value == nil ? nil : value.baseAddress ?? some, value.count, headers, record.timestamp ?? 0,
+                    record.key == nil ? nil : key.baseAddress ?? nonNullPointer, key.count,
+                    record.value == nil ? nil : value.baseAddress ?? nonNullPointer, value.count, headers,
+                    record.timestamp ?? 0,
                     nil)
             }
         }

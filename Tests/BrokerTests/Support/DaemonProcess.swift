@@ -4,7 +4,7 @@ import Synchronization
 import TestSupport
 
 final class DaemonProcess {
-    private let child: Child
+    private let child: BackgroundProcess
     private let folder: TemporaryFolder
     private let manager: ServiceManager
     private let logFile: URL
@@ -15,7 +15,7 @@ final class DaemonProcess {
     /// and `fault` injects a fault into the process.
     init(
         _ yaml: String, subcommand: String = "run", arguments: [String] = [],
-        on host: (network: Network, name: String)? = nil,
+        on host: (network: TestNetwork, name: String)? = nil,
         fault: PlannedFault? = nil
     ) throws {
         folder = try TemporaryFolder()
@@ -30,7 +30,7 @@ final class DaemonProcess {
             program: try Repository.binary(), arguments: [subcommand, "--config", configuration] + arguments
         )
         if let host { command = host.network.command(on: host.name, command.program, command.arguments) }
-        child = try Child(command.program, command.arguments, environment: environment, log: logFile)
+        child = try BackgroundProcess(command.program, command.arguments, environment: environment, log: logFile)
     }
 
     var log: String { (try? String(contentsOf: logFile, encoding: .utf8)) ?? "" }
@@ -92,14 +92,14 @@ final class DaemonProcess {
     /// Sends SIGTERM and waits for a clean exit. All pending work has been committed when this returns.
     func stop(seconds: Double = 60) throws {
         child.signal(SIGTERM)
-        let code = try waitForEnd(seconds: seconds)
+        let code = try waitForExit(seconds: seconds)
         if code != 0 { throw UnmetExpectation("expected exit code 0 after SIGTERM, got \(code); \(diagnostics)") }
         if log.contains("code=stopped_uncommitted") {
             throw UnmetExpectation("the daemon stopped without a final commit; \(diagnostics)")
         }
     }
 
-    func waitForEnd(seconds: Double = 60) throws -> Int32 {
+    func waitForExit(seconds: Double = 60) throws -> Int32 {
         try child.waitForExit(seconds: seconds, context: { self.diagnostics })
     }
 }

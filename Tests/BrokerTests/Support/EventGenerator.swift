@@ -9,16 +9,16 @@ struct EventGenerator {
     private var generator: SplitMix64
     private let customers: Int
     /// The mean time between two events in ms, or nil to use the current time for each event.
-    private let step: Int64?
+    private let meanInterval: Int64?
     private var time: Int64
     private var count = 0
     private var recent: [(customer: String, order: String, json: String)] = []
 
     /// Creates a generator whose event time starts on 1 January 2025.
-    init(seed: UInt64, customers: Int, step: Int64?) {
+    init(seed: UInt64, customers: Int, meanInterval: Int64?) {
         generator = SplitMix64(seed: seed)
         self.customers = customers
-        self.step = step
+        self.meanInterval = meanInterval
         time = 1_735_689_600_000
     }
 
@@ -26,7 +26,7 @@ struct EventGenerator {
 
     mutating func next() -> NewRecord {
         count += 1
-        if let step { time += Int64(random(Int(2 * step) + 1)) } else { time = wallClockMilliseconds() }
+        if let meanInterval { time += Int64(random(Int(2 * meanInterval) + 1)) } else { time = wallClockMilliseconds() }
         // Skew the distribution, so that a few customers cause most of the events.
         let customer = "c\(min(random(customers), random(customers)))"
         let kind = random(100)
@@ -49,7 +49,7 @@ struct EventGenerator {
         }
     }
 
-    private var timestamp: Int64? { step == nil ? nil : time }
+    private var timestamp: Int64? { meanInterval == nil ? nil : time }
 
     private func text(_ milliseconds: Int64) -> String { CivilTime.text(milliseconds) }
 
@@ -140,8 +140,8 @@ final class LoadGenerator: @unchecked Sendable {
                 let record = generator.next()
                 let topic = topics[Int((record.key?.last ?? 0)) % topics.count]
                 try producer.send(record, to: topic)
-                let ahead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
-                if ahead > 0.02 { usleep(UInt32(ahead * 1_000_000)) }
+                let secondsAhead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
+                if secondsAhead > 0.02 { usleep(UInt32(secondsAhead * 1_000_000)) }
             }
             // After a fatal error, the producer's queued records are lost. That is harmless, because only the records
             // in the topic count.

@@ -31,11 +31,11 @@ final class JournalCollector: Sendable {
     private let partitions: Int32
 
     /// Starts to consume. The topics must already exist.
-    init(_ scene: Scene) throws {
-        journal = scene.outputs.journal
-        versionsTopic = scene.outputs.versions
-        partitions = scene.partitions
-        let client = try JournalCollector.consumer(scene.cluster.bootstrap)
+    init(_ fixture: DaemonFixture) throws {
+        journal = fixture.outputs.journal
+        versionsTopic = fixture.outputs.versions
+        partitions = fixture.partitions
+        let client = try JournalCollector.consumer(fixture.cluster.bootstrap)
         let list = rd_kafka_topic_partition_list_new(partitions + 1)
         for index in 0..<partitions { rd_kafka_topic_partition_list_add(list, journal, index).pointee.offset = 0 }
         rd_kafka_topic_partition_list_add(list, versionsTopic, 0).pointee.offset = 0
@@ -105,8 +105,8 @@ final class JournalCollector: Sendable {
 
     /// Waits until everything committed so far has been read. Returns the journal records by shard, and the rules
     /// versions.
-    func catchUp(_ scene: Scene) throws -> (entries: [Int32: [Entry]], versions: [Digest: [UInt8]]) {
-        let reader = try scene.cluster.reader()
+    func catchUp(_ fixture: DaemonFixture) throws -> (entries: [Int32: [Entry]], versions: [Digest: [UInt8]]) {
+        let reader = try fixture.cluster.reader()
         defer { reader.close() }
         var endOffsets: [TopicPartition: Int64] = [:]
         for index in 0..<partitions {

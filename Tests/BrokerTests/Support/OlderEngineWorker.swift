@@ -21,21 +21,22 @@ final class OlderEngineWorker {
     }
 
     /// Replaces the stopped daemon `instance` and uses the same rules.
-    init(_ scene: Scene, instance: String = "a") throws {
-        let stored = try scene.read(scene.outputs.versions, partitions: 1).last?.value
+    init(_ fixture: DaemonFixture, instance: String = "a") throws {
+        let stored = try fixture.read(fixture.outputs.versions, partitions: 1).last?.value
         guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else {
             throw UnmetExpectation("no stored rules version")
         }
         version.engineNumber = Engine.revision - 1
         var client = ClientOptions(
-            bootstrap: scene.cluster.bootstrap, group: scene.group, instance: instance,
-            properties: Scene.Options().properties.map { ($0.0, $0.1) })
+            bootstrap: fixture.cluster.bootstrap, group: fixture.group, instance: instance,
+            properties: DaemonFixture.Options().properties.map { ($0.0, $0.1) })
         client.maxRecordBytes = 1 << 20
         let (options, topics) = (client, version.mappings.map(\.topic))
         let clock = TrustedClock()
         worker = Worker(
             WorkerOptions(
-                number: 0, group: scene.group, partitions: scene.partitions, topics: scene.outputs, format: .structured,
+                number: 0, group: fixture.group, partitions: fixture.partitions, topics: fixture.outputs,
+                format: .structured,
                 source: "/rfmd/other", version: version, emitFrom: .min, snapshotInterval: 1_000, snapshotsKept: 2,
                 allowsRebuild: false),
             WorkerPorts(
@@ -48,7 +49,7 @@ final class OlderEngineWorker {
                     try TransactionalProducer(options, worker: 0, messageBytes: 2 << 20)
                 }, reader: { () throws(TransportFailure) in try PartitionReader(options, name: "other-reader") },
                 executors: ThreadExecutorFactory(),
-                storage: try FileSnapshotStorage(folder: scene.folder.url.path, instance: instance),
+                storage: try FileSnapshotStorage(folder: fixture.folder.url.path, instance: instance),
                 housekeeper: NoOpPorts(),
                 clock: clock, randomID: { Digest(high: 1, low: 1) }, observer: NoOpPorts()))
         worker.start()

@@ -7,12 +7,12 @@ struct PlannedFault: CustomStringConvertible {
     enum Action: String {
         /// Sends SIGKILL, sends SIGSTOP, or sleeps for a while.
         case kill, stop, sleep
-        /// `deaf` drops all further responses on a connection, and `lose` drops one request.
-        case deaf, lose
-        /// `fail` makes one allocation fail, and `shift` offsets the wall clock from then on.
-        case fail, shift
+        /// `dropResponses` drops all further responses on a connection, and `dropRequest` drops one request.
+        case dropResponses, dropRequest
+        /// `failAllocation` makes one allocation fail, and `shiftClock` offsets the wall clock from then on.
+        case failAllocation, shiftClock
         /// Makes a broker reject one record batch and accept the following ones.
-        case refuse
+        case rejectBatch
     }
 
     var action: Action
@@ -21,7 +21,7 @@ struct PlannedFault: CustomStringConvertible {
     /// The fault is injected on every `every`-th pass through the point, at most `times` times.
     var every = 1
     var times = 1
-    /// The duration of `sleep`, the clock offset of `shift`, or the response delay of `refuse`.
+    /// The duration of `sleep`, the clock offset of `shiftClock`, or the response delay of `rejectBatch`.
     var milliseconds: Int64 = 0
 
     var description: String { "\(action) at '\(point)', every \(every), \(times) times" }

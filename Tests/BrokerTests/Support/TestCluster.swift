@@ -7,7 +7,7 @@ import Worker
 
 enum Kafka {
     static let home = ProcessInfo.processInfo.environment["KAFKA_HOME"].flatMap { $0.isEmpty ? nil : $0 }
-    static let howToEnable: String =
+    static let skipReason: String =
         "no broker: to run these tests, set KAFKA_HOME to a Kafka distribution (tested with 4.3.1 and Java 17)"
 
     /// The broker that most tests share. The first test that needs it starts it.
@@ -36,10 +36,10 @@ enum Kafka {
 final class TestCluster: @unchecked Sendable {
     private let folder: TemporaryFolder
     private let ports: [(client: Int, controller: Int)]
-    private var brokers: [Child?]
+    private var brokers: [BackgroundProcess?]
     private let replicas: Int
     /// If set, each broker runs on its own host in this network.
-    private let network: Network?
+    private let network: TestNetwork?
     /// The SASL port of a single broker, on which the user rfmd must authenticate with a password. Each connection
     /// expires after 3 s, so the client must reconnect.
     private let saslPort: Int
@@ -51,7 +51,7 @@ final class TestCluster: @unchecked Sendable {
 
     var saslBootstrap: String { "127.0.0.1:\(saslPort)" }
 
-    init(brokers count: Int, network: Network? = nil, password: String? = nil) throws {
+    init(brokers count: Int, network: TestNetwork? = nil, password: String? = nil) throws {
         self.network = network
         folder = try TemporaryFolder()
         let free = try TestCluster.freePorts(2 * count + 1)
@@ -59,7 +59,7 @@ final class TestCluster: @unchecked Sendable {
         ports = (0..<count).map { (free[2 * $0], free[2 * $0 + 1]) }
         brokers = Array(repeating: nil, count: count)
         replicas = min(count, 3)
-        let id = TestCluster.identifier()
+        let id = TestCluster.randomClusterID()
         for broker in 0..<count {
             let path = try folder.write(properties(broker), to: "broker-\(broker).properties")
             let format = try Kafka.tool("kafka-storage.sh", ["format", "-t", id, "-c", path])
@@ -136,7 +136,7 @@ final class TestCluster: @unchecked Sendable {
         if let network {
             command = network.command(on: TestCluster.host(broker), command.program, command.arguments)
         }
-        brokers[broker] = try Child(
+        brokers[broker] = try BackgroundProcess(
             command.program, command.arguments, environment: environment, log: folder.url("broker-\(broker).log"))
     }
 
@@ -178,7 +178,7 @@ final class TestCluster: @unchecked Sendable {
     func signal(_ broker: Int, _ number: Int32) { brokers[broker]?.signal(number) }
 
     /// Copies the brokers' data and logs to `destination`.
-    func copyFiles(in destination: URL) throws { try FileManager.default.copyItem(at: folder.url, to: destination) }
+    func copyFiles(to destination: URL) throws { try FileManager.default.copyItem(at: folder.url, to: destination) }
 
     deinit { for broker in brokers { broker?.signal(SIGKILL) } }
 
@@ -229,7 +229,7 @@ final class TestCluster: @unchecked Sendable {
     }
 
     /// Returns a cluster id: 16 random bytes in URL-safe Base64, as Kafka writes them.
-    private static func identifier() -> String {
+    private static func randomClusterID() -> String {
         var bytes = withUnsafeBytes(of: UUID().uuid) { Data($0) }
         // A leading "-" would be parsed as an option.
         bytes[0] &= 0x7F

@@ -1,4 +1,4 @@
-"""openapi.py SOCKET CUSTOMER: asks a running cockpit every path that it describes, and holds each answer against the description."""
+"""openapi.py SOCKET CUSTOMER: validates a running cockpit's responses against its OpenAPI description."""
 import http.client
 import json
 import socket
@@ -7,14 +7,14 @@ import typing
 import urllib.parse
 import warnings
 
-warnings.simplefilter("ignore", DeprecationWarning)  # RefResolver is the way that old and new jsonschema both have
+warnings.simplefilter("ignore", DeprecationWarning)  # RefResolver is deprecated, but all jsonschema versions have it
 import jsonschema
 
 Json = typing.Any
 
 
 class LocalConnection(http.client.HTTPConnection):
-    """By a socket in the file system."""
+    """An HTTP connection over a Unix socket."""
 
     def __init__(self, path: str) -> None:
         super().__init__("localhost", timeout=60)
@@ -25,84 +25,84 @@ class LocalConnection(http.client.HTTPConnection):
         self.sock.connect(self.path)
 
 
-def ask(method: str, path: str, body: str | None) -> tuple[int, str, str]:
-    """Status, type and text of the answer."""
+def request(method: str, path: str, body: str | None) -> tuple[int, str, str]:
+    """Returns the response's status, content type and body."""
     connection = LocalConnection(sys.argv[1])
     connection.request(method, path, body)
-    answer = connection.getresponse()
-    kind = (answer.getheader("content-type") or "").split(";")[0]
-    return answer.status, kind, answer.read().decode("utf-8-sig")
+    response = connection.getresponse()
+    media_type = (response.getheader("content-type") or "").split(";")[0]
+    return response.status, media_type, response.read().decode("utf-8-sig")
 
 
 def resolved(item: Json) -> Json:
-    """What a $ref leads to."""
+    """Follows $ref links and returns their target."""
     while "$ref" in item:
-        place = document
+        node = document
         for name in item["$ref"].removeprefix("#/").split("/"):
-            place = place[name]
-        item = place
+            node = node[name]
+        item = node
     return item
 
 
 def errors(schema: Json, value: Json) -> list[str]:
-    """Everything that is wrong with a value."""
+    """Returns every schema violation in a value."""
     resolver = jsonschema.RefResolver("", document)
     validator = jsonschema.Draft202012Validator(schema, resolver=resolver)
     return [f"{error.json_path}: {error.message[:300]}" for error in validator.iter_errors(value)]
 
 
-def check(name: str, operation: Json, status: int, kind: str, text: str) -> None:
-    """Tells what of an answer is not described."""
-    answers = operation["responses"]
-    content = resolved(answers.get(str(status)) or answers["default"]).get("content", {})
-    if kind not in content:
+def check(name: str, operation: Json, status: int, media_type: str, text: str) -> None:
+    """Prints how a response differs from its description."""
+    responses = operation["responses"]
+    content = resolved(responses.get(str(status)) or responses["default"]).get("content", {})
+    if media_type not in content:
         if content or text:
-            print(f"{name}: {status} comes as '{kind}', and {sorted(content)} are described")
+            print(f"{name}: {status} has content type '{media_type}', expected one of {sorted(content)}")
         return
-    schema = content[kind]["schema"]
-    if kind.endswith("json") and kind != "application/x-ndjson":
+    schema = content[media_type]["schema"]
+    if media_type.endswith("json") and media_type != "application/x-ndjson":
         found = errors(schema, json.loads(text))
     else:
-        line = content[kind].get("x-line")
+        line = content[media_type].get("x-line")
         found = [error for part in text.splitlines() if line for error in errors(line, json.loads(part))]
     for error in found[:5]:
         print(f"{name}: {error}")
 
 
 def main() -> None:
-    """Prints nothing but what is wrong, and at last how many answers were right or wrong."""
+    """Prints each mismatch, and then the number of responses that were checked."""
     count = 0
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
             parameters = [resolved(parameter) for parameter in operation.get("parameters", [])]
-            place = path.replace("{id}", urllib.parse.quote(sys.argv[2], safe=""))
+            url_path = path.replace("{id}", urllib.parse.quote(sys.argv[2], safe=""))
             content = operation.get("requestBody", {}).get("content", {})
-            body = next((kind["example"] for kind in content.values()), None)
+            body = next((media_type["example"] for media_type in content.values()), None)
             body = body if body is None or isinstance(body, str) else json.dumps(body)
             queries: list[dict[str, str]] = [{}]
             for parameter in parameters:
                 if parameter["in"] != "query":
                     continue
                 value = parameter.get("example", parameter["schema"].get("const"))
-                # Each alone, and one that is no good.
+                # Send each parameter on its own, with a valid and an invalid value.
                 queries += [{parameter["name"]: str(each)} for each in (value, "-") if each is not None]
-            good = 0
+            documented = 0
             for query in queries:
-                target = f"{place}?{urllib.parse.urlencode(query)}" if query else place
-                status, kind, text = ask(method.upper(), target, body)
-                check(f"{method} {target}", operation, status, kind, text)
-                good += str(status) in operation["responses"]
+                target = f"{url_path}?{urllib.parse.urlencode(query)}" if query else url_path
+                status, media_type, text = request(method.upper(), target, body)
+                check(f"{method} {target}", operation, status, media_type, text)
+                documented += str(status) in operation["responses"]
                 count += 1
-            if good == 0:
-                print(f"{method} {path}: no answer is good")
+            if documented == 0:
+                print(f"{method} {path}: no response has a documented status")
     for path in ("/v1/customers", "/v1/count", "/v1/customers.csv"):
-        status, _, text = ask("GET", f"{path}?tier=lost", None)
+        status, _, text = request("GET", f"{path}?tier=lost", None)
         if status != 400 or "'tier'" not in text:
-            print(f"{path}: a filter that nobody knows gives {status}: {text[:300]}")
-    print(f"{count} answers")
+            print(f"{path}: an unknown filter returned {status}: {text[:300]}")
+    print(f"{count} responses")
 
 
-document: Json = json.loads(ask("GET", "/v1/openapi.json", None)[2])
-for one in document["components"]["schemas"].values():
-    jsonschema.Draft202012Validator.check_schema(one)
+document: Json = json.loads(request("GET", "/v1/openapi.json", None)[2])
+for component in document["components"]["schemas"].values():
+    jsonschema.Draft202012Validator.check_schema(component)
 main()

@@ -1,0 +1,92 @@
+// Tests an input topic that is deleted and recreated. Its offsets restart at 0, and the new records must not be mixed
+// with the old ones.
+import Foundation
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct DeletedTopics {
+        private func delete(_ fixture: DaemonFixture, topic: String? = nil) throws {
+            try fixture.cluster.delete(topic ?? fixture.inputs[0])
+        }
+
+        /// Deletes the only input and recreates it with a few records.
+        private func recreateInput(_ fixture: DaemonFixture) throws {
+            try delete(fixture)
+            // A broker accepts the name again only when the old topic has been fully deleted.
+            try wait(for: "the topic to be recreated", seconds: 30) {
+                do {
+                    try fixture.cluster.create(fixture.inputs, partitions: fixture.partitions)
+                    return true
+                } catch is TransportFailure { return false }
+            }
+            var generator = EventGenerator(seed: 8, customers: 10, meanInterval: 1_000)
+            try fixture.producer().send((0..<20).map { _ in generator.next() }, to: fixture.inputs[0])
+        }
+
+        private func startAndDrain(_ label: String) throws -> (DaemonFixture, DaemonProcess, [StoredRecord]) {
+            let fixture = try DaemonFixture(label)
+            var generator = EventGenerator(seed: 7, customers: 50, meanInterval: 600_000)
+            try fixture.producer().send((0..<2_000).map { _ in generator.next() }, to: fixture.inputs[0])
+            let daemon = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(daemon)
+            try wait(for: "events") { try !fixture.events().isEmpty }
+            return (fixture, daemon, try fixture.events())
+        }
+
+        private func expectRefusal(_ daemon: DaemonProcess, _ fixture: DaemonFixture, _ before: [StoredRecord]) throws {
+            #expect(try daemon.waitForExit(seconds: 90) == 1)
+            for part in [fixture.inputs[0], "deleted and recreated", "a new kafka.group"] {
+                #expect(daemon.log.contains(part), "\(part) in:\n\(daemon.log.suffix(2_000))")
+            }
+            #expect(try fixture.events().count == before.count)
+        }
+
+        @Test func recreatedInputIsRefusedEvenWithRebuild() throws {
+            let (fixture, daemon, before) = try startAndDrain("new-input")
+            try daemon.stop()
+            try recreateInput(fixture)
+            try expectRefusal(try fixture.startDaemon(), fixture, before)
+            try expectRefusal(try fixture.startDaemon(arguments: ["--rebuild"]), fixture, before)
+        }
+
+        /// The daemon must exit even though librdkafka 2.0.2 may hang while destroying a client whose topic was
+        /// deleted.
+        @Test func daemonShutsDownCleanlyAfterItsInputIsDeleted() throws {
+            let (fixture, daemon, _) = try startAndDrain("deleted")
+            try delete(fixture)
+            // The consumer that reads the topic reports the error. If a batch was still uncommitted, the worker's next
+            // session reports it when it subscribes.
+            try wait(for: "a log line about the deleted topic", context: daemon.log) {
+                daemon.log.contains("cannot fetch from") || daemon.log.contains("code=inputs_unavailable")
+                    || daemon.log.contains("Subscribed topic not available")
+            }
+            daemon.signal(SIGTERM)
+            #expect(try daemon.waitForExit(seconds: 20) == 0)
+        }
+
+        /// The topic's events are lost, and later events wait for it. The log names the topic, and a restart recreates
+        /// it.
+        @Test func deletedOutputTopicIsReportedAndRecreated() throws {
+            let (fixture, daemon, _) = try startAndDrain("output")
+            let topic = try #require(fixture.outputs.ladders["tier"])
+            try delete(fixture, topic: topic)
+            var generator = EventGenerator(seed: 9, customers: 50, meanInterval: 600_000)
+            try fixture.producer().send((0..<500).map { _ in generator.next() }, to: fixture.inputs[0])
+            try daemon.awaitLog("the topic '\(topic)' no longer exists: restart rfmd to create it")
+            daemon.signal(SIGTERM)
+            #expect(try daemon.waitForExit(seconds: 30) == 0)
+            let after = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(after)
+            try after.stop()
+            #expect(try !fixture.read(topic).isEmpty)
+        }
+
+        @Test func recreatedInputStopsARunningDaemon() throws {
+            let (fixture, daemon, before) = try startAndDrain("new-input-running")
+            try recreateInput(fixture)
+            try expectRefusal(daemon, fixture, before)
+        }
+    }
+}

@@ -1,0 +1,441 @@
+// Tests the intake. Source records become events exactly once, and no customer is evaluated before the records that are
+// waiting in a source have been counted.
+import Foundation
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct IntakePipeline {
+        private func now() -> String { ISO8601DateFormatter().string(from: Date()) }
+
+        /// Creates a fixture for inputs that go through the intake.
+        private func makeFixture(_ label: String, partitions: Int32 = 3, ladders: [String] = []) throws -> DaemonFixture
+        {
+            try DaemonFixture(label, partitions: partitions, ladders: ladders)
+        }
+
+        private func enableIntake(_ fixture: DaemonFixture, _ options: inout DaemonFixture.Options) {
+            options.inputYAML = fixture.inputs.map { "  - { topic: \($0), intake: true }" }.joined(separator: "\n")
+            options.extraYAML += "\npartitions: \(fixture.partitions)"
+        }
+
+        /// Returns the ids of the events that the intake wrote, in offset order within each partition.
+        private func mappedEventIDs(_ fixture: DaemonFixture) throws -> [String] {
+            try fixture.read(fixture.outputs.events).compactMap { record in
+                record.valueText.range(of: "\"event_id\":\"").map {
+                    String(record.valueText[$0.upperBound...].prefix { $0 != "\"" })
+                }
+            }
+        }
+
+        @Test func aReloadChangesHowASourceIsRead() throws {
+            let fixture = try makeFixture("remapped")
+            let producer = try fixture.producer()
+            func yaml(_ kinds: String) -> String {
+                fixture.yaml {
+                    enableIntake(fixture, &$0)
+                    $0.inputYAML =
+                        "  - { topic: \(fixture.inputs[0]), intake: true, kind: { at: /type, purchase: [\(kinds)] } }"
+                }
+            }
+            func send(_ event: String) throws {
+                let order = purchase("c1", event, "20.00", "2025-01-01T00:00:00Z")
+                try producer.send(
+                    [NewRecord("c1", order.replacingOccurrences(of: "purchase", with: "sale"))], to: fixture.inputs[0])
+            }
+            let daemon = try DaemonProcess(yaml("purchase")).awaitReady()
+            try send("e1")
+            try daemon.awaitStatus("intake lag 0, records 1")
+            #expect(try daemon.reload(yaml("purchase, sale")) == nil)
+            try send("e2")
+            try wait(for: "the event", seconds: 60, context: daemon.log.suffix(4_000).description) {
+                try mappedEventIDs(fixture) == ["e2"]
+            }
+            try daemon.awaitStatus("records 2, events 1")
+            try daemon.stop()
+        }
+
+        @Test func killsLoseNothingAndRepeatNothing() throws {
+            var random = TestRandom("killsLoseNothingAndRepeatNothing")
+            let fixture = try makeFixture("intake-kills")
+            let producer = try fixture.producer()
+            let count = 60_000
+            let sender = ClickSender(producer, to: fixture.inputs[0], count: count, perSecond: 6_000)
+            let configure: (inout DaemonFixture.Options) -> Void = { enableIntake(fixture, &$0) }
+            var collector: JournalCollector?
+            for iteration in 0..<TestMode.choose(short: 5, long: 15) {
+                let daemon = try fixture.startDaemon(configure)
+                if iteration == 0 || random.nextInt(3) > 0 { try daemon.awaitReady() }
+                if collector == nil { collector = try JournalCollector(fixture) }
+                usleep(UInt32(random.nextInt(1_500)) * 1_000)
+                try daemon.kill9()
+            }
+            try sender.finish()
+            let last = try fixture.startDaemon(configure).awaitReady()
+            try fixture.awaitDrained(last, group: "\(fixture.group)-intake", inputs: fixture.inputs)
+            try fixture.awaitDrained(last, inputs: [fixture.outputs.events])
+            try last.stop()
+            try #require(
+                try fixture.read(fixture.inputs[0]).count == count, "the source does not contain all sent records")
+            let ids = try mappedEventIDs(fixture)
+            #expect(ids.count == count && Set(ids).count == count, "seed \(random.seed)")
+            let audit = try Auditor(fixture, inputs: [fixture.outputs.events]).run(try #require(collector))
+            #expect(audit.counts.accepted == UInt64(count))
+        }
+
+        /// Only one of two processes runs the intake. When it is killed, the other takes over.
+        @Test func theIntakeMovesToAnotherProcess() throws {
+            let fixture = try makeFixture("two-intakes", partitions: 2)
+            let configure: (String) -> (inout DaemonFixture.Options) -> Void = { name in
+                { options in
+                    options.instance = name
+                    enableIntake(fixture, &options)
+                }
+            }
+            let first = try fixture.startDaemon(configure("a")).awaitReady()
+            try first.awaitLog("code=intake_started")
+            let second = try fixture.startDaemon(configure("b")).awaitReady()
+            let sender = ClickSender(try fixture.producer(), to: fixture.inputs[0], count: 20_000, perSecond: 2_000)
+            usleep(3_000_000)
+            let intakeOwner = second.log.contains("code=intake_started") ? second : first
+            let other = intakeOwner === second ? first : second
+            try intakeOwner.kill9()
+            try sender.finish()
+            try fixture.awaitDrained(other, group: "\(fixture.group)-intake", inputs: fixture.inputs)
+            try fixture.awaitDrained(other, inputs: [fixture.outputs.events])
+            try other.stop()
+            let ids = try mappedEventIDs(fixture)
+            #expect(ids.count == 20_000 && Set(ids).count == 20_000)
+        }
+
+        /// An invalid record becomes a dead letter that has the source's topic and offset. Tombstones and added
+        /// partitions are handled normally.
+        @Test func deadLettersNameTheSourceAndNewPartitionsAreRead() throws {
+            let fixture = try makeFixture("odd-records", partitions: 2)
+            let producer = try fixture.producer()
+            let topic = fixture.inputs[0]
+            let future = ISO8601DateFormatter().string(from: Date().addingTimeInterval(7_200))
+            try producer.send(NewRecord(key: nil, value: Array("{\"type\":".utf8)), to: topic, partition: 1)
+            try producer.send(
+                NewRecord(key: nil, value: Array(click("early", "e0", future).utf8)), to: topic, partition: 1)
+            try producer.send(NewRecord(key: Array("gone".utf8), value: nil), to: topic, partition: 0)
+            try producer.send(
+                NewRecord(key: Array("4711".utf8), value: Array(click("c1", "e1", now()).utf8)), to: topic, partition: 0
+            )
+            let daemon = try fixture.startDaemon {
+                enableIntake(fixture, &$0)
+                $0.clock = "wall"
+            }.awaitReady()
+            try wait(for: "the first event", context: daemon.log) { try mappedEventIDs(fixture) == ["e1"] }
+            let deadLetters = try fixture.read(fixture.outputs.deadLetters)
+            #expect(deadLetters.map { $0.header("__rfmd.errors.reason") } == ["not_json", "too_far_in_future"])
+            #expect(deadLetters.allSatisfy { $0.header("__rfmd.errors.topic") == topic })
+            #expect(deadLetters.map { $0.header("__rfmd.errors.offset") } == ["0", "1"])
+            #expect(deadLetters.first?.valueText == "{\"type\":")
+
+            let altered = try Kafka.tool(
+                "kafka-topics.sh",
+                ["--bootstrap-server", fixture.cluster.bootstrap, "--alter", "--topic", topic, "--partitions", "4"])
+            #expect(altered.status == 0, "\(altered.errorText)")
+            let late = try fixture.producer()
+            try late.send(NewRecord(key: nil, value: Array(click("c2", "e2", now()).utf8)), to: topic, partition: 3)
+            try late.flush()
+            try wait(for: "the event of a new partition", context: daemon.log) {
+                Set(try mappedEventIDs(fixture)) == ["e1", "e2"]
+            }
+            try daemon.stop()
+            #expect(daemon.log.contains("code=records_rejected worker=intake not_json=1 too_far_in_future=1"))
+        }
+
+        /// Kafka deletes a group's offsets seven days after its last member leaves. The intake and the shards must
+        /// still resume where they stopped.
+        @Test func expiredGroupOffsetsLoseNothing() throws {
+            let fixture = try makeFixture("expired-offsets", partitions: 2)
+            let producer = try fixture.producer()
+            func send(_ numbers: Range<Int>) throws {
+                for number in numbers {
+                    let value = Array(click("c\(number % 7)", "e\(number)", now()).utf8)
+                    try producer.send(NewRecord(key: nil, value: value), to: fixture.inputs[0])
+                }
+                try producer.flush()
+            }
+            let configure: (inout DaemonFixture.Options) -> Void = { enableIntake(fixture, &$0) }
+            try send(0..<500)
+            let before = try fixture.startDaemon(configure).awaitReady()
+            let collector = try JournalCollector(fixture)
+            try wait(for: "the first events", context: before.log) { try mappedEventIDs(fixture).count == 500 }
+            try fixture.awaitDrained(before, inputs: [fixture.outputs.events])
+            try before.stop()
+            try deleteGroups(fixture, [fixture.group, "\(fixture.group)-intake"])
+            try send(500..<800)
+            let after = try fixture.startDaemon(configure).awaitReady()
+            try wait(for: "the later events", context: after.log) { try mappedEventIDs(fixture).count >= 800 }
+            try fixture.awaitDrained(after, inputs: [fixture.outputs.events])
+            try after.stop()
+            let ids = try mappedEventIDs(fixture)
+            #expect(ids.count == 800 && Set(ids).count == 800)
+            let audit = try Auditor(fixture, inputs: [fixture.outputs.events]).run(collector)
+            #expect(audit.counts.accepted == 800)
+        }
+
+        /// The daemon refuses to use another group's intake topics, which describe other customers. It also refuses to
+        /// start if the events topic was deleted, because the intake's state is useless without it.
+        @Test func foreignOrDeletedIntakeTopicsAreRefused() throws {
+            let fixture = try makeFixture("intake-owner", partitions: 2)
+            let producer = try fixture.producer()
+            try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0])
+            let configure: (inout DaemonFixture.Options) -> Void = { enableIntake(fixture, &$0) }
+            let first = try fixture.startDaemon(configure).awaitReady()
+            try wait(for: "the event", context: first.log) { try mappedEventIDs(fixture) == ["e1"] }
+            try first.stop()
+
+            let other = try DaemonFixture("others", inputs: fixture.inputs, partitions: 2, createsInputs: false)
+            let otherYAML = other.yaml { enableIntake(other, &$0) }
+            let foreignDaemon = try DaemonProcess(
+                otherYAML.replacing(other.outputs.events, with: fixture.outputs.events)
+                    .replacing(other.outputs.intake, with: fixture.outputs.intake))
+            try foreignDaemon.awaitLog("belongs to the group '\(fixture.group)'")
+
+            let deleted = try Kafka.tool(
+                "kafka-topics.sh",
+                ["--bootstrap-server", fixture.cluster.bootstrap, "--delete", "--topic", fixture.outputs.events])
+            #expect(deleted.status == 0, "\(deleted.errorText)")
+            let restarted = try fixture.startDaemon(configure)
+            try restarted.awaitLog("was deleted, but '\(fixture.outputs.intake)' shows")
+        }
+
+        /// Deletes consumer groups, as Kafka does seven days after the last member leaves.
+        private func deleteGroups(_ fixture: DaemonFixture, _ groups: [String]) throws {
+            for group in groups {
+                let arguments = ["--bootstrap-server", fixture.cluster.bootstrap, "--delete", "--group", group]
+                try wait(for: "the group to be deleted", seconds: 90) {
+                    try Kafka.tool("kafka-consumer-groups.sh", arguments).status == 0
+                }
+            }
+        }
+
+        /// If records need the intake and it is not enabled, both the log and the dead letters explain why.
+        @Test func recordsThatNeedTheIntakeAreReported() throws {
+            let fixture = try DaemonFixture("needs-mapping", partitions: 1)
+            let producer = try fixture.producer()
+            let schemaPrefixed = [0, 0, 0, 0, 7] + Array(click("c1", "e1", now()).utf8)
+            try producer.send(NewRecord(key: Array("c1".utf8), value: schemaPrefixed), to: fixture.inputs[0])
+            try producer.flush()
+            let daemon = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(daemon)
+            try daemon.stop()
+            let reason = "a schema registry's serializer wrote them"
+            #expect(
+                daemon.log.contains(
+                    "set intake: true code=input_needs_intake topic=\(fixture.inputs[0]) because=\"\(reason)\""
+                ), "\(daemon.log)")
+            let deadLetter = try #require(try fixture.read(fixture.outputs.deadLetters).first)
+            #expect(deadLetter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
+        }
+
+        /// The shards can read only some of an input's records. After switching to `intake: true` and replaying the
+        /// dead letters, every record is counted once. This also holds if the group's offsets have expired.
+        @Test(arguments: [false, true]) func intakeResumesADirectInputAtTheShardOffsets(offsetsExpired: Bool) throws {
+            let shops = ["north", "south"].map { "taken-over.\($0)-\(UUID().uuidString.prefix(6))" }
+            let fixture = try DaemonFixture("taken-over", inputs: shops, partitions: 2)
+            let producer = try fixture.producer()
+            for number in 0..<10 {
+                let customer = "c\(number)"
+                let key = number < 5 ? Array(customer.utf8) : nil
+                let value = Array(click(customer, "e\(number)", now()).utf8)
+                try producer.send(NewRecord(key: key, value: value), to: fixture.inputs[0])
+            }
+            try producer.flush()
+            let direct = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(direct)
+            try direct.stop()
+            #expect(direct.log.contains("intake: true"))
+            #expect(try fixture.read(fixture.outputs.deadLetters).count == 5)
+            if offsetsExpired { try deleteGroups(fixture, [fixture.group]) }
+
+            let configure: (inout DaemonFixture.Options) -> Void = { enableIntake(fixture, &$0) }
+            let folder = try TemporaryFolder()
+            let file = try folder.write(fixture.yaml(configure), to: "rfmd.yaml")
+            let daemon = try fixture.startDaemon(configure).awaitReady()
+            try daemon.awaitLog("code=intake_input_taken_over")
+            let sent = try Command.run(try Repository.binary(), ["dlq", "replay", "--all", "--config", file])
+            #expect(sent.status == 0, "\(sent.errorText)")
+            try wait(for: "the events", context: daemon.log) { try mappedEventIDs(fixture).count >= 5 }
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake", inputs: fixture.inputs)
+            try daemon.stop()
+            #expect(try mappedEventIDs(fixture).sorted() == (5..<10).map { "e\($0)" })
+
+            // Switching back is refused. The shards would resume the first input at their old offsets, and count the
+            // records that the intake has read since then a second time.
+            let reverted = try fixture.startDaemon {
+                $0.inputYAML = "  - { topic: \(shops[0]) }\n  - { topic: \(shops[1]), intake: true }"
+                $0.extraYAML += "\npartitions: \(fixture.partitions)"
+            }
+            try reverted.awaitLog("went through the intake before")
+        }
+
+        /// A payment, its refund and a notification that the refund failed must all reach the shard as the same order.
+        @Test func failedRefundRestoresTheOrderAmount() throws {
+            let fixture = try makeFixture("failed-refund", partitions: 1, ladders: ["worth"])
+            let producer = try fixture.producer()
+            func notify(_ code: String, _ id: String, of payment: String?, cents: Int) throws {
+                let original = payment.map { ",\"originalReference\":\"\($0)\"" } ?? ""
+                let json =
+                    "{\"live\":\"true\",\"notificationItems\":[{\"NotificationRequestItem\":{\"eventCode\":\"\(code)\",\"pspReference\":\"\(id)\""
+                    + "\(original),\"additionalData\":{\"shopperReference\":\"ann\"},\"amount\":{\"currency\":\"EUR\",\"value\":\(cents)},"
+                    + "\"eventDate\":\"\(now())\",\"success\":\"true\"}}]}"
+                try producer.send([NewRecord(key: nil, value: Array(json.utf8))], to: fixture.inputs[0])
+            }
+            try notify("AUTHORISATION", "P1", of: nil, cents: 8_000)
+            try notify("REFUND", "R1", of: "P1", cents: 3_000)
+            try notify("REFUND_FAILED", "R1", of: "P1", cents: 3_000)
+            let daemon = try fixture.startDaemon {
+                $0.inputYAML = "  - { topic: \(fixture.inputs[0]), format: adyen }"
+                $0.extraYAML += """
+
+                    partitions: 1
+                    money: { currency: EUR }
+                    ladders:
+                      - name: worth
+                        rungs:
+                          - { name: whole, when: "spend(90d) == 80 && orders(90d) == 1" }
+                          - { name: less }
+                    """
+            }.awaitReady()
+            try fixture.awaitEvents("the third change", daemon) { events in
+                events.filter { $0.partition.topic == fixture.outputs.ladders["worth"] }.count == 3
+            }
+            try daemon.stop()
+            let changes = try fixture.read(try #require(fixture.outputs.ladders["worth"]))
+            #expect(changes.map { $0.valueText.contains("\"to\":\"whole\"") } == [true, false, true])
+        }
+
+        /// Returns options that use the wall clock and add a ladder on which a customer goes cold after `seconds` of
+        /// inactivity.
+        private func withIdleLadder(_ fixture: DaemonFixture, _ seconds: Int) -> (inout DaemonFixture.Options) -> Void {
+            { options in
+                enableIntake(fixture, &options)
+                options.clock = "wall"
+                options.extraYAML += """
+
+                    ladders:
+                      - name: pulse
+                        rungs:
+                          - { name: warm, when: "idle < \(seconds)s" }
+                          - { name: cold }
+                    """
+            }
+        }
+
+        /// A killed dead-letter replay can leave a transaction open. It hides the events that the intake writes after
+        /// it, even though the intake has read its sources to the end.
+        @Test func timersWaitWhileAnOpenTransactionHidesEvents() throws {
+            let fixture = try makeFixture("hidden", partitions: 1, ladders: ["pulse"])
+            let producer = try fixture.producer()
+            let daemon = try fixture.startDaemon(withIdleLadder(fixture, 10)).awaitReady()
+            let other = try TestProducer(fixture.cluster.bootstrap, transactionalID: fixture.name)
+            let startedAt = Date()
+            try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0])
+            try fixture.awaitEvents("c1 to be warm", daemon) {
+                $0.contains { $0.valueText.contains("\"to\":\"warm\"") }
+            }
+            try other.begin()
+            try other.send([NewRecord("c2", click("c2", "e2", now()))], to: fixture.outputs.events, partition: 0)
+            try producer.send([NewRecord("c1", click("c1", "e3", now()))], to: fixture.inputs[0])
+            try #require(Date().timeIntervalSince(startedAt) < 9, "the machine is too slow for this test")
+            Thread.sleep(until: startedAt.addingTimeInterval(13))
+            let isCold = { (event: StoredRecord) in event.valueText.contains("\"to\":\"cold\"") }
+            #expect(try !fixture.events().contains(where: isCold))
+            try other.abort()
+            try fixture.awaitEvents("c1 to be cold", daemon) { $0.contains(where: isCold) }
+            try daemon.stop()
+            #expect(try fixture.events().filter(isCold).count == 1)
+        }
+
+        /// The shards trust the intake's watermark, so it must not pass a record in a partition that the intake has not
+        /// discovered yet.
+        @Test func watermarkDoesNotPassARecordInANewPartition() throws {
+            let fixture = try makeFixture("new-partition", partitions: 1, ladders: ["pulse"])
+            let daemon = try fixture.startDaemon(withIdleLadder(fixture, 10)).awaitReady()
+            let altered = try Kafka.tool(
+                "kafka-topics.sh",
+                [
+                    "--bootstrap-server", fixture.cluster.bootstrap, "--alter", "--topic", fixture.inputs[0],
+                    "--partitions", "2",
+                ])
+            try #require(altered.status == 0, "\(altered.errorText)")
+            try fixture.producer().send(
+                [NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0], partition: 1)
+            let storedAt = wallClockMilliseconds()
+            try wait(for: "the event", seconds: 60, context: daemon.log) { try mappedEventIDs(fixture) == ["e1"] }
+            try daemon.stop()
+            let intakeRecords = try fixture.read(fixture.outputs.intake, partitions: 1)
+            let readIndex = try #require(intakeRecords.firstIndex { $0.valueText == "0 1" })
+            let watermarks = intakeRecords[..<readIndex].filter { $0.key == Array("read-until".utf8) }.compactMap {
+                Int64($0.valueText)
+            }
+            #expect(watermarks.allSatisfy { $0 <= storedAt }, "\(watermarks), but the record was stored by \(storedAt)")
+        }
+
+        /// An order arrives while the daemon is down. After the restart it is counted before any timer fires, so the
+        /// customer is not wrongly reported as inactive.
+        @Test func sourceBacklogIsCountedBeforeTimersFire() throws {
+            let fixture = try makeFixture("backlog", partitions: 2, ladders: ["pulse"])
+            let producer = try fixture.producer()
+            let configure = withIdleLadder(fixture, 15)
+            let before = try fixture.startDaemon(configure).awaitReady()
+            let startedAt = Date()
+            try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0])
+            try fixture.awaitEvents("c1 to be warm", before) {
+                $0.contains { $0.valueText.contains("\"to\":\"warm\"") }
+            }
+            try before.stop()
+            usleep(2_000_000)
+            let last = now()
+            try producer.send([NewRecord("c1", click("c1", "e2", last))], to: fixture.inputs[0])
+            try #require(Date().timeIntervalSince(startedAt) < 14, "the machine is too slow for this test")
+            Thread.sleep(until: startedAt.addingTimeInterval(16))
+            // The first click is now more than 15 s old, but the second is not.
+            let after = try fixture.startDaemon(configure).awaitReady()
+            try fixture.awaitEvents("c1 to be cold", after) { $0.contains { $0.valueText.contains("\"to\":\"cold\"") } }
+            try after.stop()
+            let cold = try fixture.events().filter { $0.valueText.contains("\"to\":\"cold\"") }
+            #expect(cold.count == 1)
+            let due = ISO8601DateFormatter().date(from: last)?.addingTimeInterval(15)
+            let time = try #require(cold[0].valueText.range(of: "\"time\":\"")).upperBound
+            let emittedTime = String(cold[0].valueText[time...].prefix(19)) + "Z"
+            #expect(ISO8601DateFormatter().date(from: emittedTime) == due, "\(cold[0].valueText)")
+        }
+    }
+}
+
+/// Sends clicks with the ids e0, e1, … from a background thread. They have no key, so they are spread over the topic's
+/// partitions.
+private final class ClickSender: @unchecked Sendable {
+    private let lock = NSLock()
+    private var isFinished = false
+    private var failure: (any Error)?
+
+    init(_ producer: TestProducer, to topic: String, count: Int, perSecond: Int) {
+        Thread.detachNewThread { [self] in
+            let startedAt = Date()
+            do {
+                for number in 0..<count {
+                    let time = ISO8601DateFormatter().string(from: Date())
+                    let json = click("c\(number % 997)", "e\(number)", time)
+                    try producer.send(NewRecord(key: nil, value: Array(json.utf8)), to: topic)
+                    let secondsAhead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
+                    if secondsAhead > 0.02 { usleep(UInt32(secondsAhead * 1_000_000)) }
+                }
+                try producer.flush()
+            } catch { lock.withLock { failure = error } }
+            lock.withLock { isFinished = true }
+        }
+    }
+
+    func finish() throws {
+        try wait(for: "the records to be sent", seconds: 180) { lock.withLock { isFinished } }
+        if let failure = lock.withLock({ failure }) { throw failure }
+    }
+}

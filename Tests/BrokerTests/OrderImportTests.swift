@@ -1,0 +1,259 @@
+// Tests `rfmd import --send` alongside a running daemon. Imported orders are merged into the live topic's customers as
+// backfill, and emit no events.
+import Foundation
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct OrderImport {
+        private func send(_ orders: String, _ config: String, _ options: String...) throws -> Command {
+            let folder = try TemporaryFolder()
+            let file = try folder.write(orders, to: "orders.csv")
+            return try Command.run(
+                try Repository.binary(), ["import", file, "--zone", "UTC", "--send", "--config", config] + options)
+        }
+
+        /// Replays an event topic and returns each customer's order count and total spend.
+        private func customers(_ fixture: DaemonFixture, _ topic: String) throws -> [String: String] {
+            struct Customer: Decodable {
+                var customerId: String
+                var ordersTotal: Int
+                var spendTotal: String
+            }
+            let folder = try TemporaryFolder()
+            let config = try folder.write(
+                """
+                kafka: { bootstrap: "\(fixture.cluster.bootstrap)" }
+                inputs: [ { topic: \(topic) } ]
+                money: { currency: EUR, rates: { USD: "0.90" } }
+                """, to: "rfmd.yaml")
+            let state = folder.url("state.ndjson")
+            let arguments = ["replay", "--config", config, "--topic", topic, "--state", state.path]
+            let result = try Command.run(try Repository.binary(), arguments)
+            #expect(result.status == 0, "\(result.errorText)")
+            let lines = try String(contentsOf: state, encoding: .utf8).split(separator: "\n")
+            let decoder = JSONDecoder()
+            decoder.keyDecodingStrategy = .convertFromSnakeCase
+            let all = try lines.map { try decoder.decode(Customer.self, from: Data($0.utf8)) }
+            return Dictionary(
+                uniqueKeysWithValues: all.map { ($0.customerId, "\($0.ordersTotal) \($0.spendTotal)") })
+        }
+
+        /// The export contains every order in the topic, including some that have already been rolled up.
+        @Test func ordersAlreadyInTheTopicAreNotCountedTwice() throws {
+            let fixture = try DaemonFixture("already-sent", partitions: 1)
+            let producer = try fixture.producer()
+            var rows = "order_id,customer_id,created_at,total,currency\n"
+            for (number, days) in [700, 600, 450, 390, 200, 50, 5].enumerated() {
+                let date = Date(timeIntervalSinceNow: -86_400 * Double(days))
+                let time = ISO8601DateFormatter().string(from: date)
+                let event = purchase("K17", "e\(number)", "10.00", time, extraFields: ",\"order_id\":\"o\(number)\"")
+                try producer.send(
+                    [NewRecord("K17", event, timestamp: Int64(date.timeIntervalSince1970 * 1_000))],
+                    to: fixture.inputs[0]
+                )
+                rows += "o\(number),K17,\(time),10.00,EUR\n"
+            }
+            let folder = try TemporaryFolder()
+            let config = try folder.write(fixture.yaml { $0.extraYAML = "money: { currency: EUR }" }, to: "rfmd.yaml")
+            for _ in 0..<2 {
+                let sent = try send(rows, config)
+                #expect(sent.status == 0 && sent.outputText.contains("7 events were sent"), "\(sent.errorText)")
+                #expect(try customers(fixture, fixture.inputs[0]) == ["K17": "7 70.00"])
+            }
+        }
+
+        /// Live records identify customers by id and guests by email address. The order export has only addresses, and
+        /// the customer export has ids for everyone.
+        @Test(arguments: [false, true]) func importedAndLiveShopCustomersAreMerged(hasCustomers: Bool) throws {
+            let fixture = try DaemonFixture("shop", partitions: 2)
+            let lines = try Repository.text("Tests/IntakeTests/Topics/shopify/records.ndjson").split(separator: "\n")
+                .prefix(8)
+            let producer = try fixture.producer()
+            for line in lines {
+                let record = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any] ?? [:]
+                let headers = (record["headers"] as? [String: String] ?? [:]).map {
+                    RecordHeader(name: $0.key, value: Array($0.value.utf8))
+                }
+                let value = try JSONSerialization.data(withJSONObject: record["value"] ?? [:])
+                let timestamp = (record["timestamp"] as? NSNumber)?.int64Value
+                try producer.send(
+                    [NewRecord(key: nil, value: Array(value), timestamp: timestamp, headers: headers)],
+                    to: fixture.inputs[0])
+            }
+            let configure: (inout DaemonFixture.Options) -> Void = {
+                $0.clock = "wall"
+                $0.emitFrom = nil
+                $0.inputYAML = "  - { topic: \(fixture.inputs[0]), format: shopify }"
+                $0.extraYAML = "money: { currency: EUR, rates: { USD: \"0.90\" } }\npartitions: 2"
+            }
+            let daemon = try fixture.startDaemon(configure).awaitReady()
+            let events = fixture.outputs.events
+            try wait(for: "the live records", context: daemon.log) { try fixture.read(events).count == 7 }
+            let histories = Repository.root.appending(path: "Tests/ImportTests/Histories").path()
+            let folder = try TemporaryFolder()
+            let config = try folder.write(fixture.yaml(configure), to: "rfmd.yaml")
+            let customerArguments =
+                hasCustomers ? ["--customers", "\(histories)/shopify-customers/customers_export.csv"] : []
+            let sent = try Command.run(
+                try Repository.binary(),
+                ["import", "\(histories)/shopify-orders/orders_export.csv", "--send", "--config", config]
+                    + customerArguments)
+            #expect(sent.status == 0, "\(sent.errorText)")
+            #expect(
+                try customers(fixture, events) == ["7402118864129": "3 234.70", "bo.lind@example.com": "2 89.90"])
+            try daemon.stop()
+        }
+
+        /// The customer once had an account and now buys as a guest. Later updates to their old orders must go to the
+        /// same customer, whether they name the old account or no customer at all.
+        @Test func importedOrdersKeepTheirAssignedCustomer() throws {
+            let fixture = try DaemonFixture("owners", partitions: 2)
+            let configure: (inout DaemonFixture.Options) -> Void = {
+                $0.clock = "wall"
+                $0.emitFrom = nil
+                $0.inputYAML = "  - { topic: \(fixture.inputs[0]), format: shopify }"
+                $0.extraYAML = "money: { currency: EUR }\npartitions: 2"
+            }
+            let producer = try fixture.producer()
+            let now = Date()
+            func text(_ date: Date) -> String { ISO8601DateFormatter().string(from: date) }
+            let old = text(now - 60 * 86_400)
+            func send(_ json: String) throws {
+                try producer.send([NewRecord(key: nil, value: Array(json.utf8))], to: fixture.inputs[0])
+            }
+            func order(_ id: Int, _ customer: String, _ total: String, created: String) -> String {
+                "{\"id\":\(id),\"customer\":\(customer),\"email\":\"ann@e.com\",\"financial_status\":\"paid\",\"currency\":\"EUR\","
+                    + "\"current_total_price\":\"\(total)\",\"created_at\":\"\(created)\",\"updated_at\":\"\(text(Date()))\"}"
+            }
+            try send(order(1, "null", "10.00", created: text(now)))
+            let daemon = try fixture.startDaemon(configure).awaitReady()
+            let events = fixture.outputs.events
+            try wait(for: "the live record", context: daemon.log) { try fixture.read(events).count == 1 }
+
+            let folder = try TemporaryFolder()
+            let config = try folder.write(fixture.yaml(configure), to: "rfmd.yaml")
+            let rows = [5, 6].map { "\($0),7,ann@e.com,\(old),30.00\n" }.joined()
+            let sent = try self.send("Order ID,Customer ID,Email,Created at,Total\n\(rows)", config)
+            #expect(sent.status == 0 && sent.outputText.contains("2 events were sent"), "\(sent.errorText)")
+
+            try send(order(5, "{\"id\":7}", "20.00", created: old))
+            try send(
+                "{\"id\":900,\"order_id\":6,\"created_at\":\"\(text(Date()))\",\"refund_line_items\":[],"
+                    + "\"transactions\":[{\"kind\":\"refund\",\"status\":\"success\",\"amount\":\"5.00\",\"currency\":\"EUR\"}]}"
+            )
+            try wait(for: "the order update and the refund", context: daemon.log) {
+                try fixture.read(events).count == 5
+            }
+            #expect(try customers(fixture, events) == ["ann@e.com": "3 55.00"])
+            try daemon.stop()
+        }
+
+        /// Inputs are sorted by name, which must not affect where the import writes. An input that is read directly
+        /// would delete records as old as the imported ones.
+        @Test func importWritesToTheIntakeTopicRegardlessOfInputNames() throws {
+            let fixture = try DaemonFixture(
+                "mixed", inputs: ["hooks", "till"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
+            let daemon = try fixture.startDaemon {
+                $0.inputYAML = "  - { topic: \(fixture.inputs[0]), intake: true }\n  - { topic: \(fixture.inputs[1]) }"
+                $0.extraYAML = "money: { currency: EUR }"
+            }.awaitReady()
+            let sent = try send("order no,date,customer,total\n1,2025-03-14,17,30.00\n", daemon.configuration)
+            #expect(try fixture.read(fixture.outputs.events).count == 1, "\(sent.outputText)\(sent.errorText)")
+            #expect(try fixture.read(fixture.inputs[1]).isEmpty)
+            try daemon.stop()
+        }
+
+        /// The two shops use the same order ids and customer ids.
+        @Test func importsOfTwoShopsStaySeparate() throws {
+            let shops = ["de", "fr"]
+            let fixture = try DaemonFixture(
+                "shops", inputs: shops.map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
+            let daemon = try fixture.startDaemon {
+                $0.inputYAML = zip(fixture.inputs, shops).map {
+                    "  - { topic: \($0), format: shopify, shop: \($1), prefix: \($1)- }"
+                }.joined(separator: "\n")
+                $0.extraYAML = "money: { currency: EUR }\npartitions: 1"
+            }.awaitReady()
+            let old = ISO8601DateFormatter().string(from: Date() - 60 * 86_400)
+            let orders = "Order ID,Customer ID,Email,Created at,Total\n5,7,,\(old),30.00\n6,,bo@e.com,\(old),10.00\n"
+            #expect(
+                try send(orders, daemon.configuration, "--dry-run").outputText.contains("of de or fr, add --shop"))
+            #expect(try send(orders, daemon.configuration, "--shop", "it").errorText.contains("choose one of de, fr"))
+            for shop in shops + shops {
+                let sent = try send(orders, daemon.configuration, "--shop", shop)
+                #expect(sent.status == 0, "\(sent.errorText)")
+            }
+            let refund = """
+                {"id":900,"order_id":5,"created_at":"\(ISO8601DateFormatter().string(from: Date()))",
+                 "transactions":[{"kind":"refund","status":"success","amount":"5.00","currency":"EUR"}]}
+                """
+            try fixture.producer().send([NewRecord(key: nil, value: Array(refund.utf8))], to: fixture.inputs[1])
+            try wait(for: "the refund", context: daemon.log) { try fixture.read(fixture.outputs.events).count == 9 }
+            #expect(
+                try customers(fixture, fixture.outputs.events) == [
+                    "de-7": "1 30.00", "fr-7": "1 25.00", "bo@e.com": "2 20.00",
+                ])
+            try daemon.stop()
+        }
+
+        @Test(arguments: [false, true]) func backfillIsMergedIntoLiveCustomers(hasIntake: Bool) throws {
+            let fixture = try DaemonFixture("history", partitions: 3)
+            let configure: (inout DaemonFixture.Options) -> Void = {
+                $0.clock = "wall"
+                $0.emitFrom = nil
+                $0.extraYAML = "money: { currency: EUR }"
+                if !hasIntake { return }
+                $0.inputYAML = "  - { topic: \(fixture.inputs[0]), intake: true }"
+                $0.extraYAML += "\npartitions: 3"
+            }
+            let folder = try TemporaryFolder()
+            let config = try folder.write(fixture.yaml(configure), to: "rfmd.yaml")
+            let producer = try fixture.producer()
+            let now = ISO8601DateFormatter().string(from: Date())
+            for id in ["17", "18", "19", "20"] {
+                try producer.send(
+                    [NewRecord(id, purchase(id, "live-\(id)", "10.00", now, extraFields: ",\"order_id\":\"L-\(id)\""))],
+                    to: fixture.inputs[0])
+            }
+            let daemon = try fixture.startDaemon(configure).awaitReady()
+            let events = hasIntake ? fixture.outputs.events : fixture.inputs[0]
+            try wait(for: "the live records", context: daemon.log) { try fixture.read(events).count == 4 }
+
+            let byEmail = try send("order no,date,email,total\n1,2025-03-14,a@x.de,30.00\n", config)
+            #expect(
+                byEmail.status == 1
+                    && byEmail.errorText.contains("nothing was sent: customers are named by e-mail address")
+            )
+            let otherOrderID = try send("order no,date,customer,total\nX-1,\(now.prefix(10)),17,10.00\n", config)
+            #expect(
+                otherOrderID.status == 1 && otherOrderID.errorText.contains("the order 'X-1' in the files has the id"),
+                "\(otherOrderID.errorText)")
+            let orders = "order no,date,customer,total\n" + (1...40).map { "\($0),2025-03-14,\($0),30.00\n" }.joined()
+            for _ in 0..<2 {
+                let sent = try send(orders, config)
+                #expect(
+                    sent.status == 0 && sent.outputText.contains("40 events were sent to '\(events)'"),
+                    "\(sent.errorText)")
+            }
+            // Each customer appears once, so imported orders went to the shard that holds the customer's state.
+            try daemon.awaitStatus(" 40 customers, lag 0; records 84,")
+            try daemon.stop()
+            #expect(daemon.log.contains("code=stopped records=84 ") && daemon.log.contains(" skipped=0 rejected=0 "))
+            let counted = try customers(fixture, events)
+            #expect(counted.count == 40 && counted.values.filter { $0 == "1 30.00" }.count == 36, "\(counted)")
+            let backfillEvents = try fixture.events().filter {
+                !["17", "18", "19", "20"].contains(String(decoding: $0.key ?? [], as: UTF8.self))
+            }
+            #expect(backfillEvents.isEmpty)
+            if !hasIntake { return }
+            // The import must wait for the intake, because unread records may identify customers differently.
+            try producer.send([NewRecord("21", purchase("21", "live-21", "10.00", now))], to: fixture.inputs[0])
+            let early = try send(orders, config)
+            #expect(
+                early.status == 1 && early.errorText.contains("the intake has not yet read 1 records"),
+                "\(early.errorText)")
+        }
+    }
+}

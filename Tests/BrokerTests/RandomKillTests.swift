@@ -1,0 +1,109 @@
+// Kills the daemon with SIGKILL at random times, and checks that consumers see the same output as from an uninterrupted
+// run.
+import Foundation
+import Model
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct RandomKills {
+        private static let snapshotRecoveryLog = "from=\"snapshot of batch"
+        private static let maxKills = 40
+
+        /// Starts and kills a daemon `times` times under load: before it is ready, just after, and while it is
+        /// processing. On a slow machine it continues until one recovery has started from a snapshot.
+        private func killRepeatedly(
+            _ fixture: DaemonFixture, times: Int, _ random: inout TestRandom,
+            _ configure: (inout DaemonFixture.Options) -> Void
+        ) throws -> (collector: JournalCollector, log: String) {
+            var collector: JournalCollector?
+            var log = ""
+            var iteration = 0
+            while iteration < times
+                || iteration < RandomKills.maxKills && !log.contains(RandomKills.snapshotRecoveryLog)
+            {
+                let daemon = try fixture.startDaemon(configure)
+                if iteration == 0 || random.nextInt(4) > 0 {
+                    try daemon.awaitReady()
+                    if collector == nil { collector = try JournalCollector(fixture) }
+                }
+                // This sleep picks the moment of the crash. It does not wait for anything.
+                usleep(UInt32(random.nextInt(1_500)) * 1_000)
+                // Each extra attempt runs longer, so that even a busy machine finishes a snapshot.
+                if iteration >= times { usleep(UInt32(iteration - times + 1) * 500_000) }
+                try daemon.kill9()
+                log += daemon.log
+                iteration += 1
+            }
+            return (try #require(collector), log)
+        }
+
+        @Test func killsUnderLoadChangeNothing() throws {
+            var random = TestRandom("killsUnderLoadChangeNothing")
+            let fixture = try DaemonFixture("kills", partitions: 4)
+            let generator = EventGenerator(seed: random.seed, customers: 3_000, meanInterval: 120_000)
+            let load = LoadGenerator(
+                generator, try fixture.producer(), topics: fixture.inputs, count: 150_000, perSecond: 2_500)
+            let (collector, log) = try killRepeatedly(
+                fixture, times: TestMode.choose(short: 6, long: 20), &random
+            ) { _ in }
+            try load.stop()
+            #expect(log.contains(RandomKills.snapshotRecoveryLog), "no recovery started from a snapshot")
+            let last = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(last)
+            try last.stop()
+            let audit = try Auditor(fixture).run(collector)
+            #expect(audit.causes[.deadline, default: 0] > 0)
+            #expect(audit.counts.rejected > 0 && audit.counts.duplicates > 0 && audit.counts.skipped > 0)
+
+            let baseline = try DaemonFixture("baseline", inputs: fixture.inputs, partitions: 4, createsInputs: false)
+            let uninterrupted = try baseline.startDaemon().awaitReady()
+            try baseline.awaitDrained(uninterrupted)
+            try uninterrupted.stop()
+            let withKills = eventsByCustomer(try fixture.events()) {
+                $0.replacingOccurrences(of: fixture.name, with: "")
+            }
+            let withoutKills = eventsByCustomer(try baseline.events()) {
+                $0.replacingOccurrences(of: baseline.name, with: "")
+            }
+            #expect(!withKills.isEmpty)
+            #expect(firstDifference(withKills, withoutKills) == nil, "seed \(random.seed)")
+        }
+
+        /// Uses the wall clock, two inputs, and timers that fire constantly.
+        @Test func killsWithTwoInputsAndWallClockPassTheAudit() throws {
+            var random = TestRandom("killsWithTwoInputsAndWallClockPassTheAudit")
+            let fixture = try DaemonFixture(
+                "wall", inputs: ["wall-\(random.seed).clicks", "wall-\(random.seed).sales"], partitions: 3,
+                ladders: ["pulse"])
+            let generator = EventGenerator(seed: random.seed, customers: 400, meanInterval: nil)
+            let load = LoadGenerator(
+                generator, try fixture.producer(), topics: fixture.inputs, count: 200_000, perSecond: 1_000)
+            let configure: (inout DaemonFixture.Options) -> Void = {
+                $0.clock = "wall"
+                $0.extraYAML = BrokerTests.inactivityRules
+            }
+            let (collector, _) = try killRepeatedly(
+                fixture, times: TestMode.choose(short: 3, long: 8), &random, configure)
+            try load.stop()
+            let last = try fixture.startDaemon(configure).awaitReady()
+            try fixture.awaitDrained(last)
+            try last.stop()
+            let audit = try Auditor(fixture).run(collector)
+            #expect(audit.causes[.deadline, default: 0] > 100, "seed \(random.seed)")
+        }
+    }
+
+    /// A ladder and a warning that react to a few seconds of inactivity.
+    static let inactivityRules = """
+        ladders:
+          - name: pulse
+            rungs:
+              - { name: warm, when: "idle < 1s" }
+              - { name: cool, when: "idle < 3s" }
+              - { name: cold }
+        warnings:
+          - { name: quiet, severity: low, when: "idle >= 2s", cooldown: 4s }
+        """
+}

@@ -1,0 +1,114 @@
+// Tests `rfmd recount`, which recomputes the state after a mapping was fixed, without emitting past events again.
+import Foundation
+import KafkaTransport
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct RecountCommand {
+        private func now() -> String { ISO8601DateFormatter().string(from: Date()) }
+
+        private func order(_ customer: String, _ number: Int) -> NewRecord {
+            let json =
+                "{\"who\":\"\(customer)\",\"no\":\(number),\"tax\":\"1.90\",\"total\":\"11.90\",\"at\":\"\(now())\"}"
+            return NewRecord(key: Array("order-\(number)".utf8), value: Array(json.utf8))
+        }
+
+        /// Returns options with a mapping that reads the amount from the field named by `amount`.
+        private func mappingOptions(_ fixture: DaemonFixture, amount: String, emitFrom: String = "first-start") -> (
+            inout DaemonFixture.Options
+        )
+            -> Void
+        {
+            { options in
+                options.inputYAML = """
+                      - topic: \(fixture.inputs[0])
+                        format: mapped
+                        events:
+                          - { type: purchase, fields: { customer_id: /who, order_id: /no, amount: /\(amount), occurred_at: /at } }
+                    """
+                options.clock = "wall"
+                options.emitFrom = emitFrom
+                options.extraYAML = "partitions: \(fixture.partitions)"
+            }
+        }
+
+        private func amounts(_ fixture: DaemonFixture) throws -> Set<String> {
+            Set(
+                try fixture.read(fixture.outputs.events).compactMap {
+                    $0.valueText.firstMatch(of: /"amount":"([^"]*)"/).map { String($0.1) }
+                })
+        }
+
+        private func recount(
+            _ fixture: DaemonFixture, _ configure: (inout DaemonFixture.Options) -> Void, _ arguments: String...
+        ) throws
+            -> Command
+        {
+            let path = try fixture.folder.write(fixture.yaml(configure), to: "rfmd.yaml")
+            return try Command.run(try Repository.binary(), ["recount", "--config", path] + arguments)
+        }
+
+        private func drain(_ fixture: DaemonFixture, _ daemon: DaemonProcess) throws {
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake", inputs: fixture.inputs)
+            try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
+        }
+
+        @Test func recountAppliesAFixedMappingWithoutEmittingEvents() throws {
+            let fixture = try DaemonFixture("recounted", partitions: 2)
+            let producer = try fixture.producer()
+            let withWrongMapping = try fixture.startDaemon(mappingOptions(fixture, amount: "tax")).awaitReady()
+            try producer.send((0..<20).map { order("c\($0)", $0) }, to: fixture.inputs[0])
+            try fixture.awaitEvents("all customers to be new", withWrongMapping) {
+                $0.count { $0.valueText.contains("\"to\":\"new\"") } == 20
+            }
+            try drain(fixture, withWrongMapping)
+            try withWrongMapping.stop()
+            #expect(try amounts(fixture) == ["1.90"])
+            let eventsBefore = try fixture.events().count
+
+            let fixedMapping = mappingOptions(fixture, amount: "total")
+            let withEarliest = try recount(fixture, mappingOptions(fixture, amount: "total", emitFrom: "earliest"))
+            #expect(
+                withEarliest.status == 1 && withEarliest.errorText.contains("set emit_from: first-start"),
+                "\(withEarliest.errorText)")
+            #expect(try amounts(fixture) == ["1.90"])
+            let result = try recount(fixture, fixedMapping)
+            #expect(result.status == 0, "\(result.errorText)")
+            #expect(
+                result.outputText.contains("deleted: the topic '\(fixture.outputs.events)'\n"), "\(result.outputText)")
+            #expect(
+                result.outputText.contains(/deleted: [1-9] snapshots/), "\(result.outputText)")
+
+            let after = try fixture.startDaemon(fixedMapping).awaitReady()
+            try drain(fixture, after)
+            #expect(try amounts(fixture) == ["11.90"])
+            try producer.send([order("c3", 100)], to: fixture.inputs[0])
+            try fixture.awaitEvents("c3 to be active", after) {
+                $0.contains { $0.valueText.contains("\"to\":\"active\"") && $0.key == Array("c3".utf8) }
+            }
+            try after.stop()
+            let events = try fixture.events()
+            #expect(events.count == eventsBefore + 1, "\(events.map(\.valueText))")
+            #expect(events.contains { $0.valueText.contains("\"23.80\"") }, "\(events.map(\.valueText))")
+        }
+
+        /// If a recount would lose customers, the command reports that before it deletes anything.
+        @Test func recountRefusesWhenInputRecordsWereDeleted() throws {
+            let fixture = try DaemonFixture("truncated-input", partitions: 2)
+            let producer = try fixture.producer()
+            try producer.send((0..<20).map { order("c\($0)", $0) }, to: fixture.inputs[0])
+            let partition = TopicPartition(topic: fixture.inputs[0], partition: 0)
+            let admin = try KafkaAdmin(
+                ClientOptions(bootstrap: fixture.cluster.bootstrap, group: fixture.group, instance: "test"))
+            defer { admin.close() }
+            try admin.deleteRecords(before: [(partition, 1)])
+            let fixedMapping = mappingOptions(fixture, amount: "total")
+            let refused = try recount(fixture, fixedMapping)
+            #expect(
+                refused.status == 1 && refused.errorText.contains("earlier ones were deleted"), "\(refused.errorText)")
+            #expect(try recount(fixture, fixedMapping, "--accept-loss").status == 0)
+        }
+    }
+}

@@ -1,0 +1,173 @@
+// Isolates one test on the cluster, with its own consumer group, input and output topics, snapshot folder and
+// configuration.
+import Foundation
+import KafkaTransport
+import TestSupport
+import Worker
+
+/// A record that was read from Kafka.
+struct StoredRecord {
+    var partition: TopicPartition
+    var offset: Int64
+    var timestamp: Int64?
+    var key: [UInt8]?
+    var value: [UInt8]?
+    var headers: [RecordHeader]
+
+    var valueText: String { String(decoding: value ?? [], as: UTF8.self) }
+
+    func header(_ name: String) -> String? {
+        headers.first { $0.name == name }?.value.map { String(decoding: $0, as: UTF8.self) }
+    }
+}
+
+/// The topics, consumer group and snapshot folder of one test. It starts daemons on them and reads their output.
+final class DaemonFixture {
+    let cluster: TestCluster
+    let name: String
+    let inputs: [String]
+    let partitions: Int32
+    let folder: TemporaryFolder
+    /// The ladders that the test adds to those of the preset.
+    let addedLadders: [String]
+
+    var group: String { name }
+    var outputs: OutputTopics {
+        var ladders: [String: String] = [:]
+        for ladder in ["tier", "lifecycle"] + addedLadders { ladders[ladder] = "\(name).\(ladder)" }
+        var topics = OutputTopics(
+            ladders: ladders, warnings: "\(name).warnings", deadLetters: "\(name).dead-letters",
+            journal: "\(name).journal",
+            versions: "\(name).versions")
+        (topics.events, topics.intake) = ("\(name).mapped", "\(name).intake")
+        return topics
+    }
+    var eventTopics: [String] { outputs.ladders.values.sorted() + [outputs.warnings] }
+
+    /// If `createsInputs` is true, creates any missing `inputs` as topics with unlimited retention.
+    init(
+        _ label: String, cluster: TestCluster? = nil, inputs: [String]? = nil, partitions: Int32 = 2,
+        ladders: [String] = [],
+        createsInputs: Bool = true
+    ) throws {
+        self.cluster = try cluster ?? Kafka.shared.get()
+        name = "\(label)-\(UUID().uuidString.prefix(6).lowercased())"
+        self.inputs = inputs ?? ["\(name).events"]
+        self.partitions = partitions
+        addedLadders = ladders
+        folder = try TemporaryFolder()
+        if createsInputs {
+            try self.cluster.create(self.inputs, partitions: partitions, configuration: [("retention.ms", "-1")])
+        }
+    }
+
+    struct Options {
+        var instance = "a"
+        var clock = "event"
+        var emitFrom: String? = "earliest"
+        var snapshotEvery = "1s"
+        var snapshotsKept = 2
+        /// Additional YAML, such as ladders and warnings.
+        var extraYAML = ""
+        var inputYAML: String?
+        var preset = "four-tier"
+        var properties: [(String, String)] = [
+            ("session.timeout.ms", "6000"), ("heartbeat.interval.ms", "1000"), ("transaction.timeout.ms", "10000"),
+        ]
+        var bootstrap: String?
+        var group: String?
+    }
+
+    func yaml(_ configure: (inout Options) -> Void = { _ in }) -> String {
+        var options = Options()
+        configure(&options)
+        let topics = [
+            "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,
+            "warnings": outputs.warnings, "events": outputs.events, "intake": outputs.intake,
+        ]
+        .merging(outputs.ladders.filter { options.preset != "none" || addedLadders.contains($0.key) }) { $1 }
+        let properties = options.properties.map { "\($0.0): \"\($0.1)\"" }.joined(separator: ", ")
+        return """
+            instance: \(options.instance)
+            kafka: { bootstrap: "\(options.bootstrap ?? cluster.bootstrap)", group: \(options.group ?? group), properties: { \(properties) } }
+            inputs:
+            \(options.inputYAML ?? inputs.map { "  - { topic: \($0) }" }.joined(separator: "\n"))
+            time: { clock: \(options.clock) }
+            preset: \(options.preset)
+            outputs: { topics: { \(topics.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")) } }
+            snapshots: { folder: \(folder.url.path), every: \(options.snapshotEvery), keep: \(options.snapshotsKept) }
+            \(options.emitFrom.map { "emit_from: \($0)" } ?? "")
+            \(options.extraYAML)
+
+            """
+    }
+
+    func startDaemon(
+        _ configure: (inout Options) -> Void = { _ in }, arguments: [String] = [], fault: PlannedFault? = nil
+    ) throws -> DaemonProcess {
+        try DaemonProcess(yaml(configure), arguments: arguments, fault: fault)
+    }
+
+    func producer() throws -> TestProducer { try TestProducer(cluster.bootstrap) }
+
+    // MARK: Reading
+
+    /// Returns every committed record of a topic, partition by partition.
+    func read(_ topic: String, partitions: Int32? = nil) throws -> [StoredRecord] {
+        let reader = try cluster.reader()
+        defer { reader.close() }
+        var records: [StoredRecord] = []
+        for index in 0..<(partitions ?? self.partitions) {
+            let partition = TopicPartition(topic: topic, partition: index)
+            let (first, end) = try reader.rangeAwaitingLeader(of: partition)
+            try reader.read(
+                partition, from: first, end: end, progress: {},
+                body: { (raw: RawRecord) throws(TransportFailure) in
+                    records.append(
+                        StoredRecord(
+                            partition: partition, offset: raw.offset, timestamp: raw.timestamp,
+                            key: raw.key.map { [UInt8]($0) },
+                            value: raw.value.map { [UInt8]($0) }, headers: reader.headers(of: raw)))
+                })
+        }
+        return records
+    }
+
+    /// Returns all output events.
+    func events() throws -> [StoredRecord] { try eventTopics.flatMap { try read($0) } }
+
+    /// Waits until the group has committed the end offsets of all inputs. Calls `onEachPoll` before each check.
+    func awaitDrained(
+        _ daemon: DaemonProcess, group: String? = nil, inputs: [String]? = nil, seconds: Double = 120,
+        onEachPoll: () throws -> Void = {}
+    ) throws {
+        let offsetClient = try GroupOffsetClient(cluster.bootstrap, group: group ?? self.group)
+        let reader = try cluster.reader()
+        defer { reader.close() }
+        let all = (inputs ?? self.inputs).flatMap { topic in
+            (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
+        }
+        let endOffsets = try Dictionary(
+            uniqueKeysWithValues: all.map { ($0, try reader.rangeAwaitingLeader(of: $0).end) })
+        var last: [TopicPartition: Int64] = [:]
+        try wait(
+            for: "everything to be committed", seconds: seconds,
+            context:
+                "end offsets \(endOffsets)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
+        ) {
+            try onEachPoll()
+            guard let committed = offsetClient.committed(all) else { return false }
+            last = committed
+            return endOffsets.allSatisfy { (committed[$0] ?? 0) == $1 }
+        }
+    }
+
+    /// Waits until the output events satisfy `condition`.
+    func awaitEvents(
+        _ description: String, _ daemon: DaemonProcess, seconds: Double = 60, _ condition: ([StoredRecord]) -> Bool
+    ) throws {
+        try wait(for: description, seconds: seconds, context: "\(daemon.status)\n\(daemon.log.suffix(4_000))") {
+            condition(try events())
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// A test shop that runs on event time, with a daemon and a cockpit, and the state that both must eventually reach.
+import Foundation
+import KafkaTransport
+import TestSupport
+import Worker
+
+final class ShopWithCockpit {
+    let fixture: DaemonFixture
+    let folder: TemporaryFolder
+    private let producer: TestProducer
+    private var day = 0
+    private var count = 0
+    /// The input topics. Events are distributed over them in rotation.
+    var inputs: [String]
+    var clock = "event"
+    /// The YAML of the mapped inputs.
+    var mappedInputsYAML = ""
+
+    init(_ label: String) throws {
+        fixture = try DaemonFixture(label, partitions: 2)
+        folder = try TemporaryFolder()
+        producer = try fixture.producer()
+        inputs = fixture.inputs
+    }
+
+    /// The configuration of the daemon "a" and of the cockpit.
+    var yaml: String { yaml("a") }
+
+    private func yaml(_ instance: String) -> String {
+        fixture.yaml {
+            $0.instance = instance
+            $0.inputYAML = inputs.map { "  - { topic: \($0) }" }.joined(separator: "\n") + mappedInputsYAML
+            $0.clock = clock
+            $0.extraYAML = """
+                cockpit: { listen: "127.0.0.1:0", socket: "\(folder.url("socket").path)", folder: "\(folder.url("cockpit-data").path)" }
+
+                """
+        }
+    }
+
+    func startDaemon(_ instance: String = "a", _ arguments: String...) throws -> DaemonProcess {
+        try DaemonProcess(yaml(instance), arguments: arguments)
+    }
+
+    func startCockpit() throws -> DaemonProcess { try DaemonProcess(yaml, subcommand: "cockpit") }
+
+    /// Adds a mapped input, which the intake reads and which stays empty.
+    func addSource() throws {
+        let source = "\(fixture.name).source"
+        try fixture.cluster.create([source], partitions: 1)
+        mappedInputsYAML = """
+
+              - topic: \(source)
+                format: mapped
+                events: [{ type: click, fields: { customer_id: /who, occurred_at: /at } }]
+            """
+    }
+
+    // MARK: Events
+
+    /// Produces orders and clicks for `days` days. The last event of every partition has the same timestamp.
+    func simulate(days: Int, customers: Int = 40) throws {
+        for _ in 0..<days {
+            day += 1
+            for number in 0..<customers where (number * 7 + day) % (number % 9 + 2) == 0 {
+                count += 1
+                try send(number, at: 9) { purchase("c\(number)", "e\(count)", "\(number * 3 + 10).50", $0) }
+            }
+            for number in 0..<2 {
+                count += 1
+                try send(number, at: 20) { click("c\(number)", "k\(count)", $0) }
+            }
+        }
+        try producer.flush()
+    }
+
+    /// Uses the event time as the Kafka timestamp, so that the records of several inputs have one defined order.
+    private func send(_ number: Int, at hour: Int, _ json: (String) -> String) throws {
+        let time = Date(timeIntervalSince1970: 1_735_689_600 + Double(day) * 86_400 + Double(hour) * 3_600)
+        try producer.send(
+            NewRecord(
+                "c\(number)", json(ISO8601DateFormatter().string(from: time)),
+                timestamp: Int64(time.timeIntervalSince1970) * 1_000),
+            to: inputs[(number + day) % inputs.count], partition: Int32(number % 2))
+    }
+
+    // MARK: State
+
+    /// Writes the configuration to a file and returns its path.
+    func writeConfiguration() throws -> String { try folder.write(yaml("a"), to: "rfmd.yaml") }
+
+    private func rfmd(_ arguments: [String]) throws -> Command {
+        try Command.run(try Repository.binary(), arguments + ["--config", writeConfiguration()])
+    }
+
+    /// Returns the state that `rfmd replay` computes from the input records, one line per customer.
+    func replayedState() throws -> [String] {
+        let state = folder.url("state").path
+        let run = try rfmd(["replay", "--state", state] + inputs.flatMap { ["--topic", $0] })
+        guard run.status == 0 else { throw UnmetExpectation("rfmd replay failed: \(run.errorText)") }
+        return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
+    }
+
+    func queriedState() throws -> [String] {
+        try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n").map { String($0) }
+    }
+
+    /// Returns the `as_of` time of the cockpit's result for a customer, or nil if the customer is unknown.
+    func asOfTime(of customer: String) throws -> Date? {
+        let result = try rfmd(["explain", customer, "--json"]).outputText
+        guard let text = result.firstMatch(of: /"as_of":"([^"]+)"/)?.1 else { return nil }
+        return try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
+    }
+
+    /// Waits until the cockpit's state equals `state`, or a fresh replay if that is nil. Also checks that the cockpit
+    /// never logged a replay mismatch.
+    func awaitExpectedState(_ cockpit: DaemonProcess, to state: [String]? = nil, seconds: Double = 60) throws {
+        let expected = try state ?? replayedState()
+        var result: [String] = []
+        try wait(
+            for: "the daemon's state in the cockpit", seconds: seconds,
+            context:
+                "\(cockpit.status)\n\(cockpit.log.suffix(3_000))\n\(zip(expected, result).first { $0 != $1 } as Any)"
+        ) {
+            result = try queriedState()
+            return result == expected
+        }
+        if cockpit.log.contains("code=follower_replay_mismatch") {
+            throw UnmetExpectation("the cockpit logged a replay mismatch: \(cockpit.log)")
+        }
+    }
+
+    /// Produces one day after another until the genesis has been trimmed from every journal partition.
+    func awaitTrimmedJournal(_ daemon: DaemonProcess) throws {
+        let reader = try fixture.cluster.reader()
+        defer { reader.close() }
+        try wait(for: "the journal to be trimmed", context: daemon.log) {
+            try simulate(days: 1)
+            return try (0..<fixture.partitions).allSatisfy {
+                try reader.range(of: TopicPartition(topic: fixture.outputs.journal, partition: $0)).first > 0
+            }
+        }
+    }
+}
