@@ -89,11 +89,12 @@ struct CustomerDetails {
         json.array("alerts") { writeAlerts(features, to: json) }
         json.array("ahead") { writeUpcomingChanges(to: json) }
         json.array("orders_kept") {
-            for order in reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed() {
+            let newestOrders = reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed()
+            for (orderedAt, netAmount, isRefunded) in newestOrders {
                 json.object {
-                    json.timestamp("at", order.at)
-                    json.money("amount", order.left, exponent: rules.currencyExponent)
-                    json.bool("refunded", order.isRefunded)
+                    json.timestamp("at", orderedAt)
+                    json.money("amount", netAmount, exponent: rules.currencyExponent)
+                    json.bool("refunded", isRefunded)
                 }
             }
         }
@@ -105,8 +106,8 @@ struct CustomerDetails {
         let ladder = rules.ladders[ladderIndex]
         json.object {
             json.string("ladder", ladder.source.name)
-            let text = features.rungStringIDs[ladderIndex]
-            json.string("rung", text < 0 ? nil : rules.texts[Int(text)])
+            let rungStringID = features.rungStringIDs[ladderIndex]
+            json.string("rung", rungStringID < 0 ? nil : rules.texts[Int(rungStringID)])
             json.array("rungs") {
                 for (index, rung) in ladder.source.rungs.enumerated() {
                     json.object {
