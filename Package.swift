@@ -158,7 +158,7 @@ let package = Package(
         tests(
             "SnapshotStoreTests",
             ["SnapshotStore", "CZstd", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport"]),
-        tests("TelemetryTests", ["Telemetry"]),
+        tests("TelemetryTests", ["Telemetry", "Model"]),
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
         tests(
             "CockpitTests", ["Cockpit", "Codec", "Engine", "History", "HTTPServer", "Model", "Rules", "TestSupport"]),

@@ -1,4 +1,5 @@
 // Tests the spelling of log codes, and that each message keeps its MESSAGE_ID in the systemd journal.
+import Model
 import Telemetry
 import Testing
 
@@ -11,8 +12,7 @@ import Testing
         return String(field.dropFirst(prefix.count))
     }
 
-    /// Returns the digest of `text`, by way of a code whose id is the digest of its text.
-    private func digest(of text: String) -> String? { messageID(.topicSingleReplica, text) }
+    private func digest(of text: String) -> String { Digest(of: Array(text.utf8)).description }
 
     @Test func codesAreSnakeCase() {
         for code in LogCode.allCases {
@@ -39,5 +39,12 @@ import Testing
     @Test func aNewCodeDerivesItsIDFromTheCode() {
         #expect(messageID(.configWarning, "any wording") == "c0014df9d64549e4fa7f73446fa70ae7")
         #expect(messageID(.configWarning, "any other wording") == digest(of: "config_warning"))
+    }
+
+    /// Some messages contain topic names or numbers, which must not affect their id.
+    @Test func noIDDependsOnTheText() {
+        for code in LogCode.allCases {
+            #expect(messageID(code, "one wording") == messageID(code, "another wording"), "\(code.rawValue)")
+        }
     }
 }

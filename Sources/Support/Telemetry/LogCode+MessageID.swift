@@ -2,22 +2,9 @@
 import Model
 
 extension LogCode {
-    /// Returns the MESSAGE_ID for an entry with this code. It is the digest of the code, except for the messages that
-    /// were released before codes existed, whose id is the digest of their released text.
-    func messageID(text: String) -> String {
-        if let id = LogCode.releasedIDs[self] { return id }
-        let source = LogCode.identifiedByText.contains(self) ? text : rawValue
-        return Digest(of: Array(source.utf8)).description
-    }
-
-    /// The released messages whose text contains names or numbers. They have no single id that could be frozen, so
-    /// rewording one of them changes its ids. Do not add to this set.
-    private static let identifiedByText: Set<LogCode> = [
-        .topicSingleReplica,
-        .topicMinInsyncReplicas,
-        .topicUncleanElection,
-        .deadLetterTopicTooSmall,
-    ]
+    /// The MESSAGE_ID of entries with this code. It is the digest of the code, except for the messages that were
+    /// released with a fixed text before codes existed, whose id is the digest of that text.
+    var messageID: String { LogCode.releasedIDs[self] ?? Digest(of: Array(rawValue.utf8)).description }
 
     /// The digests of the released texts. This table is frozen: do not change it, and do not add new codes to it.
     private static let releasedIDs: [LogCode: String] = [

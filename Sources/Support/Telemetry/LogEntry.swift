@@ -72,7 +72,7 @@ package struct LogEntry: Sendable {
     package var journalFields: [[UInt8]] {
         var all = [
             "MESSAGE=\(messageWithFields)", "PRIORITY=\(level.rawValue)", "SYSLOG_IDENTIFIER=rfmd",
-            "MESSAGE_ID=\(code.messageID(text: message))",
+            "MESSAGE_ID=\(code.messageID)",
         ]
         if !file.isEmpty { all += ["CODE_FILE=\(file)", "CODE_LINE=\(line)"] }
         all += outputFields.map {

@@ -17,8 +17,7 @@ struct TopicPreparation: Sendable {
         case transport(TransportFailure)
     }
 
-    /// A problem that does not prevent start-up. The message's text determines its MESSAGE_ID in the systemd journal
-    /// (`LogCode.messageID`), so rewording it changes that id.
+    /// A problem that does not prevent start-up.
     struct Warning: Equatable {
         var code: LogCode
         var message: String
@@ -137,7 +136,7 @@ struct TopicPreparation: Sendable {
             result.largestBatch = min(result.largestBatch, maxBytes)
             if topic.name == outputs.deadLetters, maxBytes < result.largestInput + Limits.deadLetterMarginBytes {
                 let message =
-                    "max.message.bytes of '\(topic.name)' is \(maxBytes): a record that is nearly as large as an input takes is cut short there. "
+                    "max.message.bytes of '\(topic.name)' is \(maxBytes), so the dead letters of the largest input records would be truncated. "
                     + "Raise it to \(result.largestInput + Limits.deadLetterMarginBytes)"
                 result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
             }
@@ -186,8 +185,8 @@ struct TopicPreparation: Sendable {
             let names = ownTopics.filter(isWeak)
             if names.isEmpty { return nil }
             let message =
-                "\(names.map { "'\($0)'" }.joined(separator: ", ")) \(names.count == 1 ? "has" : "have") \(weakness): when a broker goes away, "
-                + "events can be lost or shown twice. Exactly-once needs three replicas and min.insync.replicas=2 (docs/operating.md)"
+                "\(names.map { "'\($0)'" }.joined(separator: ", ")) \(names.count == 1 ? "has" : "have") \(weakness): if a broker stops, "
+                + "events can be lost or duplicated. Exactly-once delivery needs three replicas and min.insync.replicas=2 (docs/operating.md)"
             return Warning(code: code, message: message)
         }
         return [
