@@ -39,7 +39,7 @@ struct DeadlineBench {
         return [
             BenchMeasurement("deadlines_due", Double(customers), "deadlines"),
             BenchMeasurement(
-                "deadlines_time", fired, "s", over: loading, "the time in which as many first orders were applied"),
+                "deadlines_time", fired, "s", over: loading, "the time to apply the same number of first orders"),
             BenchMeasurement("deadlines_longest_gap", longest, "ms"),
             BenchMeasurement("deadlines_input_rate", Double(applied) / fired, "events/s"),
         ]

@@ -39,7 +39,7 @@ enum DecodeBench {
         return [
             BenchMeasurement(
                 "decode_rate", Double(count) / seconds, "records/s", over: 1 / copySeconds,
-                "records of the same bytes that are only copied"),
+                "the rate of copying the same records without decoding them"),
             BenchMeasurement("decode_cpu", cpu / Double(count) * 1e9, "ns/record"),
             BenchMeasurement(
                 "decode_throughput", Double(count * Workload.recordBytes) / seconds / 1e6, "MB/s"),

@@ -46,10 +46,10 @@ struct EndToEndBench {
         let count = Double(events)
         return [
             BenchMeasurement(
-                "\(name)_rate", daemon.rate, "events/s", over: count / raw.wall, "a raw reader of the same topic"),
+                "\(name)_rate", daemon.rate, "events/s", over: count / raw.wall, "a raw consumer of the same topic"),
             BenchMeasurement(
                 "\(name)_cpu", daemon.cpuSeconds / count * 1e6, "us/event", over: raw.cpu / count * 1e6,
-                "the raw reader"
+                "the raw consumer"
             ),
             BenchMeasurement("\(name)_changes", daemon.changes / count, "events out/event in"),
             BenchMeasurement("\(name)_memory", Double(daemon.peakBytes) / 1e6, "MB"),

@@ -43,13 +43,13 @@ struct EngineBench {
             BenchMeasurement("engine_load_rate", run.loadRate, "events/s"),
             BenchMeasurement(
                 "engine_rate", Double(run.events) / run.elapsed.wall, "events/s", over: reads,
-                "random reads of one cache line a second, in as much memory"),
+                "the rate of random cache-line reads in a buffer as large as the state"),
             BenchMeasurement("engine_cpu", run.elapsed.cpu / Double(run.events) * 1e9, "ns/event"),
             BenchMeasurement("engine_deadlines", Double(run.deadlines), "deadlines"),
             BenchMeasurement("engine_changes", Double(run.changes), "changes"),
             BenchMeasurement(
                 "engine_memory", Double(run.resident) / run.customers, "bytes/customer",
-                over: Double(run.state) / run.customers, "what the state takes from the system"),
+                over: Double(run.state) / run.customers, "the memory that the state allocates per customer"),
         ]
     }
 

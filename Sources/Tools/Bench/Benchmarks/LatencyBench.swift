@@ -44,9 +44,11 @@ struct LatencyBench {
             return [
                 BenchMeasurement("asked_latency_rate", Double(rate), "events/s"),
                 BenchMeasurement(
-                    "asked_latency_p50", daemon.p50, "ms", over: copy.p50, "a plain copy beside which nobody asks"),
+                    "asked_latency_p50", daemon.p50, "ms", over: copy.p50,
+                    "a plain transactional copy without cockpit queries"),
                 BenchMeasurement(
-                    "asked_latency_p99", daemon.p99, "ms", over: copy.p99, "a plain copy beside which nobody asks"),
+                    "asked_latency_p99", daemon.p99, "ms", over: copy.p99,
+                    "a plain transactional copy without cockpit queries"),
                 BenchMeasurement("asked_answers", Double(responseTimes.count), "answers"),
                 BenchMeasurement("asked_answer_p50", Latencies(responseTimes).p50 * 1_000, "ms"),
             ]

@@ -38,7 +38,7 @@ struct QueryBench {
 
     func measure() throws(BenchFailure) -> [BenchMeasurement] {
         let read = QueryBench.readTime(bytes: stateBytes)
-        let baselineDescription = "reading as much memory once, on one core"
+        let baselineDescription = "reading the same amount of memory once on one core"
         var rules = WorkerRun.version
         for ladder in rules.ladders.indices where rules.ladders[ladder].name == "tier" {
             rules.ladders[ladder].rungs[0].rule = "orders(90d) >= 4 && average_order(90d) >= 80"

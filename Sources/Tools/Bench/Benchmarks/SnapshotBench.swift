@@ -39,7 +39,8 @@ struct SnapshotBench {
                 BenchMeasurement(
                     "snapshot_longest_stop", writeStalls.longest, "ms",
                     over: try baselineStall(within: writeStalls.seconds),
-                    "that of a thread which only looks at the clock while another packs and writes as much"))
+                    "the longest stall of a thread that polls the clock while another compresses and writes snapshot data"
+                ))
         }
         if restoring { measurements += try measureRestore(stateBytes) }
         return measurements
@@ -60,13 +61,13 @@ struct SnapshotBench {
         measurements += [
             BenchMeasurement(
                 "snapshot_time", watch.snapshotSeconds, "s", over: SnapshotBench.copySeconds(bytes: stateBytes),
-                "a copy of the same state in memory"),
+                "copying the same state in memory"),
             BenchMeasurement(
                 "snapshot_longest_own_stop", watch.withSnapshot.cpuTime, "ms", over: watch.withoutSnapshot.cpuTime,
-                "the same while none is written"),
+                "the same measurement while no snapshot is written"),
             BenchMeasurement(
                 "snapshot_extra_memory", Double(watch.extraBytes) / 1e6, "MB", over: Double(stateBytes) / 1e6,
-                "the state"),
+                "the size of the state"),
         ]
         return (watch.withSnapshot.wall, watch.seconds)
     }
@@ -163,7 +164,8 @@ struct SnapshotBench {
         let cold = try restoreSeconds()
         return [
             BenchMeasurement("restore_time", seconds, "s", over: reading, "reading and decompressing the same file"),
-            BenchMeasurement("restore_idle_machine_time", cold, "s", over: touching, "touching as much memory"),
+            BenchMeasurement(
+                "restore_idle_machine_time", cold, "s", over: touching, "touching the same amount of memory"),
         ]
     }
 
