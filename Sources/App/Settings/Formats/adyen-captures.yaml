@@ -1,17 +1,19 @@
-# Adyen's standard webhooks where payments are captured by hand, whole or in parts: what is captured counts.
+# Adyen's standard webhooks with manual capture, in full or in parts. Only captured amounts count.
 each: /notificationItems/*/NotificationRequestItem
 test: { record/live: false }
 events:
-  # The same notification tells of what did not work.
+  # Adyen sends the same notifications for operations that failed.
   - type: skip
     when: { /success: false }
-  # Who pays is remembered, and nothing counts yet.
+  # An authorisation records who the customer is. Nothing counts until the capture.
   - type: order
     when: { /eventCode: AUTHORISATION }
     fields:
-      # The shop's own reference may be paid in parts, and refunds may have one of their own.
+      # The merchant reference is not used, because it may cover several payments, and a refund may have a different
+      # one.
       order_id: /pspReference
-      # Adyen names shoppers if the webhook's additional settings say so. If some pay without a name, put { of: nobody } behind these.
+      # Adyen sends these fields only if they are enabled in the webhook's additional settings. If some shoppers are
+      # anonymous, add { of: nobody } at the end of this list.
       customer_id:
         - /additionalData/shopperReference
         - /additionalData/recurring.shopperReference
@@ -25,16 +27,16 @@ events:
     fields:
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # What was not captured never counted.
+  # A payment that was cancelled before its capture never counted.
   - type: skip
     when:
       - { /eventCode: [CANCELLATION, TECHNICAL_CANCEL] }
       - { /eventCode: CANCEL_OR_REFUND, /additionalData/modification.action: cancel }
-  # Without an amount all that was captured goes back.
+  # A refund without an amount refunds everything that was captured.
   - type: refund
     when:
       - { /eventCode: CANCEL_OR_REFUND, /amount/value: [null, 0] }
-      # It may also cancel what was never captured, or take back a refund.
+      # A reversal can also cancel an uncaptured payment or undo a refund, so check its action.
       - { /eventCode: REVERSAL, /additionalData/modification.action: refund }
     fields:
       customer_id: { of: order }
@@ -43,14 +45,15 @@ events:
     fields:
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # The defence of a chargeback was declined after all. All that is told of one dispute has one reference.
+  # The defence against a chargeback failed after all. All notifications of a dispute share one reference, so the event
+  # id includes the event code.
   - type: refund
     when: { /eventCode: SECOND_CHARGEBACK }
     fields:
       event_id: { join: [/pspReference, /eventCode] }
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # What went back is there again: a refund failed after it was told, or a chargeback was defended.
+  # The shop gets refunded money back, because a refund failed after it was reported or a chargeback was defended.
   - type: purchase
     same_order: add
     when: { /eventCode: [REFUND_FAILED, REFUNDED_REVERSED, CHARGEBACK_REVERSED] }

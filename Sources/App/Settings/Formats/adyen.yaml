@@ -1,32 +1,34 @@
-# Adyen's standard webhooks: payments, refunds, chargebacks. Payments that are captured by hand: adyen-captures.
+# Adyen's standard webhooks: payments, refunds and chargebacks. For manual capture, use adyen-captures.
 each: /notificationItems/*/NotificationRequestItem
 test: { record/live: false }
 events:
-  # The same notification tells of what did not work.
+  # Adyen sends the same notifications for operations that failed.
   - type: skip
     when: { /success: false }
-  # A card is only looked at, for payments to come.
+  # A zero-amount authorisation only verifies a card for future payments.
   - type: skip
     when: { /eventCode: AUTHORISATION, /amount/value: 0 }
-  # What is captured was authorised before: one sale.
+  # The authorisation counts as the purchase. The later capture is the same sale.
   - type: purchase
     when: { /eventCode: AUTHORISATION }
     fields:
-      # The shop's own reference may be paid in parts, and refunds may have one of their own.
+      # The merchant reference is not used, because it may cover several payments, and a refund may have a different
+      # one.
       order_id: /pspReference
-      # Adyen names shoppers if the webhook's additional settings say so. If some pay without a name, put { of: nobody } behind these.
+      # Adyen sends these fields only if they are enabled in the webhook's additional settings. If some shoppers are
+      # anonymous, add { of: nobody } at the end of this list.
       customer_id:
         - /additionalData/shopperReference
         - /additionalData/recurring.shopperReference
         - /additionalData/tokenization.shopperReference
         - { at: /additionalData/shopperEmail, case: lower }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # Without an amount all of the payment goes back.
+  # A refund without an amount refunds the whole payment.
   - type: refund
     when:
       - { /eventCode: [CANCELLATION, TECHNICAL_CANCEL] }
       - { /eventCode: CANCEL_OR_REFUND, /amount/value: [null, 0] }
-      # It may also take back a refund.
+      # A reversal can also undo a refund, so check its action.
       - { /eventCode: REVERSAL, /additionalData/modification.action: [null, cancel, refund] }
     fields:
       customer_id: { of: order }
@@ -35,15 +37,16 @@ events:
     fields:
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # The defence of a chargeback was declined after all. All that is told of one dispute has one reference.
+  # The defence against a chargeback failed after all. All notifications of a dispute share one reference, so the event
+  # id includes the event code.
   - type: refund
     when: { /eventCode: SECOND_CHARGEBACK }
     fields:
       event_id: { join: [/pspReference, /eventCode] }
       customer_id: { of: order }
       amount: { at: /amount/value, unit: minor, digits: { CLP: 2, CVE: 0, IDR: 0, ISK: 2 } }
-  # What went back is there again: a refund failed after it was told, or a chargeback was defended. For the latter Adyen names the payment
-  # if the webhook's additional settings include originalReference.
+  # The shop gets refunded money back, because a refund failed after it was reported or a chargeback was defended. For a
+  # chargeback, Adyen names the payment only if the webhook's additional settings include originalReference.
   - type: purchase
     same_order: add
     when: { /eventCode: [REFUND_FAILED, REFUNDED_REVERSED, CHARGEBACK_REVERSED] }

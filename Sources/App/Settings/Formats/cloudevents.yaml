@@ -1,4 +1,4 @@
-# CloudEvents 1.0 in either mode, with rfmd's own names in their data; `type` ends in the kind, such as com.shop.purchase.
+# CloudEvents 1.0, structured or binary, with rfmd's field names in the data. `type` ends with the event kind, as in com.shop.purchase.
 kind:
   at: [header/ce_type, /type]
   purchase: [purchase, "*.purchase", "*.purchase.v*"]

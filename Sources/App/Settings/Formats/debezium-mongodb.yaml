@@ -1,15 +1,16 @@
-# Documents of a collection of orders that Debezium captures from MongoDB.
-# With the transformation ExtractNewDocumentState the record is the document alone.
+# Order documents that Debezium captures from a MongoDB collection.
+# With the ExtractNewDocumentState transformation, the record is just the document.
 each: [/after, record]
 names: loose
-# The first documents are what the collection held before.
+# Debezium's initial snapshot of the collection is backfill.
 backfill: [{ record/op: r }, { /__op: r }]
 events:
-  # Some updates tell only what changed.
+  # Skip deletes, and updates that contain only the changed fields.
   - type: skip
     when: [{ record/op: d }, { record/source/connector: "*", record/after: null }, { /__deleted: true }]
   - type: order
-    # A time as a text or a number: zeros mean never.
+    # The order has a cancellation time, as a date string or an epoch number. A time of all zeros means that it was not
+    # cancelled.
     when:
       - { /cancelled_at: ["20*", "15*", "16*", "17*", "18*"] }
       - { /canceled_at: ["20*", "15*", "16*", "17*", "18*"] }
@@ -22,7 +23,7 @@ events:
       status: { value: gone }
   - type: order
     fields:
-      # Whoever was named first: a guest may register later.
+      # The order stays with its first customer id, even if a guest registers later.
       customer_id: { of: order }
 fields:
   order_id: [/order_id, /order_no, /order_number, /number, /_id]
@@ -36,11 +37,11 @@ fields:
     - /user
     - { at: [/customer/email, /customer_email, /email], case: lower }
     - /buyer_id
-  # What is left to pay after a discount comes before the sum of what was ordered.
+  # The total after discounts takes precedence over the sum of the items.
   amount: [/grand_total, /final_total, /final_amount, /final_price, /pay_amount, /pay_price, /total, /amount, /total_amount, /total_price, /order_total]
   returned:
     - [/total_refunded, /refunded_amount, /amount_refunded, /refund_amount, /refunded_total, /refund_total, /total_refund, /returned]
-    # Those that say that they were made, or say nothing.
+    # Sum the refunds that succeeded or have no status.
     - sum:
         - "/refunds/[status=null]/amount"
         - "/refunds/[status=succ*]/amount"
@@ -50,27 +51,28 @@ fields:
         - "/refunds/[status=done]/amount"
         - "/refunds/[status=paid]/amount"
   currency: [/currency, /currency_code, /order_currency_code, /order_currency, /currency_iso_code]
-  # What a status says besides is named by an input's own fields: status: { at: /status, counts: [confirmed] }
+  # To map other status values, set them in the input's own fields: status: { at: /status, counts: [confirmed] }
   status:
     - at: [/status, /order_status, /state, /order_state, /payment_status, /payment_state, /financial_status]
       gone: [cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired]
       else: next
     - { at: /delivery_status, gone: [cancelled, canceled, returned], else: next }
-    # A flag is no sum.
+    # In some schemas these fields are Boolean flags rather than amounts.
     - { at: [/refunded, /is_refunded, /returned, /is_returned, /cancelled, /canceled, /is_cancelled, /is_canceled], gone: [true], else: next }
     - { at: [/payment_status, /payment_state, /financial_status], counts: [paid, captured, succeeded, completed, "partially*refunded"], else: next }
     - at: [/status, /order_status]
       counts: [paid, processing, "*shipped", sent, dispatched, "in*transit", "*fulfilled", delivered, completed, complete, done, invoiced, "refund*requested", "partially*"]
       pending: [pending, "pending*payment", "payment*failed", authorized, "awaiting*payment", unpaid, "on*hold", draft]
-    # A basket, a quotation, or the steps of a checkout. Other words may be a part of the customer's address.
+    # Baskets, quotations and checkout steps are pending. Other values are ignored, because `state` may be part of the
+    # customer's address.
     - at: [/state, /order_state, /payment_status, /payment_state, /financial_status]
       pending: [cart, draft, quotation, address, delivery, payment, confirm, pending, "pending*payment", "awaiting*", unpaid, authorized]
       else: next
     - { at: /order_status_id, pending: [0], else: next }
-    # Where nothing else says how an order stands.
+    # Fall back to a paid flag if no other field gives the order's status.
     - { at: [/paid, /is_paid], pending: [false], else: next }
-    # Orders without such a column count.
+    # An order without any status field counts.
     - value: counts
   occurred_at: { at: [/placed_at, /ordered_at, /order_date, /created_at], unit: any }
-  # When the database changed it.
+  # The time of the change in the database.
   updated_at: { at: [record/source/ts_ms, /__source_ts_ms, /__ts_ms, /updated_at, /changed_at], unit: any }

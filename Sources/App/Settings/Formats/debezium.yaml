@@ -1,20 +1,20 @@
-# Rows of a table that Debezium captures (PostgreSQL, MySQL, SQL Server, Oracle): events with rfmd's own names, or, with intake: true, orders as they stand.
-# With the transformation ExtractNewRecordState the record is the row alone.
-# Decimals that are base64 without a schema need their scale: fields: { amount: { at: /total, scale: 2 } }
+# Table rows that Debezium captures (PostgreSQL, MySQL, SQL Server, Oracle): events with rfmd's field names or, with intake: true, order updates.
+# With the ExtractNewRecordState transformation, the record is just the row.
+# A base64 decimal without a schema needs its scale: fields: { amount: { at: /total, scale: 2 } }
 each: [/after, /payload/after, record]
 names: loose
-# The first rows are what the table held before.
+# Debezium's initial snapshot of the table is backfill.
 backfill: [{ record/op: r }, { record/payload/op: r }, { /__op: r }]
 kind: { at: /type }
 events:
   - type: skip
     when: [{ record/op: [d, t, m] }, { record/payload/op: [d, t, m] }, { /__deleted: true }]
-  # What an order holds has tables of its own, and their rows have its number.
+  # Skip the tables of line items and other order details, whose rows also have an order id.
   - type: skip
     when:
       - { record/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
       - { record/payload/source/table: ["*_items", "*_item", "*_lines", "*_line", items, "*_products", "*_details", "*_status_history"], /order_id: "*" }
-  # One that its status takes back, or does not know of yet.
+  # A purchase with a cancelled or refunded status removes its order. A purchase that is still unpaid is skipped.
   - type: order
     when: { /type: purchase, /status: [cancelled, canceled, refunded, returned, voided, void, failed, rejected, expired] }
     fields:
@@ -23,10 +23,10 @@ events:
     when: { /type: purchase, /status: [pending, "pending*payment", "awaiting*payment", unpaid, draft] }
   - type: purchase
     when: { /type: purchase }
-  # One that is not granted yet, or never.
+  # Skip refunds that are still pending or were declined.
   - type: skip
     when: { /type: [refund, refunded, return, returned, credit, "credit*note", "credit*memo"], /status: [requested, pending, open, new, rejected, declined, denied, refused, failed, cancelled, canceled] }
-  # It names the order that it gives back, and has a number of its own.
+  # This refund row has its own id and refers to the original order.
   - type: refund
     when:
       - { /type: [refund, refunded, return, returned, credit, "credit*note", "credit*memo"], /orig_order_id: "*" }
@@ -47,7 +47,8 @@ events:
   - type: click
     when: { /type: click }
   - type: order
-    # A time as a text or a number: zeros mean never.
+    # The order has a cancellation time, as a date string or an epoch number. A time of all zeros means that it was not
+    # cancelled.
     when:
       - { /cancelled_at: ["20*", "15*", "16*", "17*", "18*"] }
       - { /canceled_at: ["20*", "15*", "16*", "17*", "18*"] }
@@ -58,7 +59,8 @@ events:
       - { /cancellation_date: ["20*", "15*", "16*", "17*", "18*"] }
     fields:
       status: { value: gone }
-  # A new row is older than its first change, also where that has whole seconds.
+  # Date an insert one second earlier, so that it precedes the row's first update even if that has whole-second
+  # precision.
   - type: order
     when: [{ record/op: c }, { record/payload/op: c }, { /__op: c }]
     fields:
@@ -68,40 +70,42 @@ events:
         - { at: [record/source/ts_ms, record/payload/source/ts_ms, /__source_ts_ms], unit: ms, earlier: 1s }
   - type: order
     fields:
-      # Whoever was named first: a guest may register later.
+      # The order stays with its first customer id, even if a guest registers later.
       customer_id: { of: order }
 fields:
   event_id: /event_id
   order_id: [/order_id, /order_no, /order_number, /id]
   customer_id: [/customer_id, /user_id, /buyer_id, /member_id, { at: [/customer_email, /email], case: lower }]
-  # What is left to pay after a discount comes before the sum of what was ordered.
+  # The total after discounts takes precedence over the sum of the items.
   amount: [/grand_total, /final_total, /final_amount, /final_price, /pay_amount, /pay_price, /total, /total_amount, /total_price, /order_total, /amount]
   returned: [/total_refunded, /refunded_amount, /amount_refunded, /refund_amount, /grand_total_refunded, /refunded_total, /refund_total, /total_refund, /returned, /refunded]
   currency: [/currency, /currency_code, /order_currency_code, /order_currency, /currency_iso_code]
-  # What a status says besides is named by an input's own fields: status: { at: /status, counts: [confirmed] }
+  # To map other status values, set them in the input's own fields: status: { at: /status, counts: [confirmed] }
   status:
     - at: [/status, /order_status, /state, /order_state, /payment_status, /payment_state, /financial_status]
       gone: [gone, cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired]
       else: next
     - { at: /delivery_status, gone: [cancelled, canceled, returned], else: next }
-    # A flag is no sum.
+    # In some schemas these fields are Boolean flags rather than amounts.
     - { at: [/refunded, /is_refunded, /returned, /is_returned, /cancelled, /canceled, /is_cancelled, /is_canceled], gone: [true], else: next }
     - { at: [/payment_status, /payment_state, /financial_status], counts: [paid, captured, succeeded, completed, "partially*refunded"], else: next }
     - at: [/status, /order_status]
       counts: [counts, paid, processing, "*shipped", sent, dispatched, "in*transit", "*fulfilled", delivered, completed, complete, done, invoiced, "refund*requested", "partially*"]
       pending: [pending, "pending*payment", "payment*failed", authorized, "awaiting*payment", unpaid, "on*hold", draft]
-    # A basket, a quotation, or the steps of a checkout. Other words may be a part of the customer's address.
+    # Baskets, quotations and checkout steps are pending. Other values are ignored, because `state` may be part of the
+    # customer's address.
     - at: [/state, /order_state, /payment_status, /payment_state, /financial_status]
       pending: [cart, draft, quotation, address, delivery, payment, confirm, pending, "pending*payment", "awaiting*", unpaid, authorized]
       else: next
     - { at: /order_status_id, pending: [0], else: next }
-    # Where nothing else says how an order stands.
+    # Fall back to a paid flag if no other field gives the order's status.
     - { at: [/paid, /is_paid], pending: [false], else: next }
-    # Orders without such a column count.
+    # An order without any status field counts.
     - value: counts
-  # Where no schema says what a number is, its size does. Debezium writes columns without a zone as what a clock showed.
+  # Without a schema, the magnitude of a number determines its unit. Debezium writes columns without a time zone as
+  # local time.
   occurred_at: { at: [/occurred_at, /placed_at, /ordered_at, /order_date, /created_at], unit: any, zone: input }
   updated_at:
     - { at: [/updated_at, /changed_at, /modified_at], unit: any, zone: input }
-    # Many tables leave it empty until the first change.
+    # Many tables leave that column empty until the first update, so fall back to the time of the change event.
     - { at: [record/source/ts_ms, record/payload/source/ts_ms, /__source_ts_ms, /__ts_ms, record/ts_ms], unit: ms }

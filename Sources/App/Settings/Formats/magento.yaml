@@ -1,7 +1,7 @@
-# Orders and credit memos of Magento and Adobe Commerce as their REST API has them, orders whole at every change.
+# Orders and credit memos from the REST API of Magento and Adobe Commerce, with the full order on every change.
 zone: UTC
 events:
-  # A credit memo. The order says later that it is contained in total_refunded.
+  # A credit memo. A later order update includes its amount in total_refunded.
   - type: refund
     when:
       - { /order_id: "*", /adjustment: "*", /state: [null, 2] }
@@ -10,22 +10,22 @@ events:
       event_id: /entity_id
       order_id: /order_id
       amount: /grand_total
-      # By the REST interface the order is told a moment before its credit memo is made.
+      # With the REST API, the order is updated a moment before its credit memo is created.
       occurred_at: { at: /created_at, earlier: 10s }
-  # An order is closed also when its items went back and its postage did not.
+  # An order is also closed if its items were refunded but its shipping was not.
   - type: order
     when: { /increment_id: "*", /order_id: null, /state: closed, /total_refunded: "*" }
     fields:
       status: [{ at: /total_refunded, gone: [0, "0.0", "0.00*"], counts: ["*"] }]
-  # Invoices and shipments have a number too, and name their order.
+  # Invoices and shipments also have an increment_id, but unlike orders they have an order_id.
   - type: order
     when: { /increment_id: "*", /order_id: null }
 fields:
   order_id: /entity_id
-  # Guests have no number; they are known by their e-mail address, also if they register later.
+  # Guests have no customer id. They are identified by their e-mail address, even if they register later.
   customer_id: [/customer_id, { at: /customer_email, case: lower }, { of: order }]
   amount: /grand_total
-  # A part that was never sent, and so never paid, is cancelled.
+  # total_canceled is the part of the order that was never shipped and so never paid.
   returned: [{ sum: [/total_refunded, /total_canceled] }, { value: 0 }]
   currency: /order_currency_code
   status:

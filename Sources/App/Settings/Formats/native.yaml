@@ -1,4 +1,4 @@
-# Flat JSON with rfmd's own names (docs/inputs.md).
+# Flat JSON with rfmd's own field names (docs/inputs.md).
 kind: { at: /type, purchase: [purchase], refund: [refund], order: [order], click: [click] }
 fields:
   event_id: /event_id

@@ -1,14 +1,14 @@
-# Calls of Segment and RudderStack with the names of their e-commerce specification, alone or in a batch.
+# Segment and RudderStack calls that follow their e-commerce specification, single or batched.
 each: [/batch/*, record]
 events:
   - type: skip
     when: { /type: [identify, page, screen, group, alias] }
   - type: purchase
     when: { /event: [order completed, completed order] }
-  # All of the order, whatever products it lists.
+  # A cancellation refunds the whole order, regardless of the products that it lists.
   - type: refund
     when: { /event: order cancelled }
-  # Without a sum it is what the products that came back cost; without products it is all of the order.
+  # Without a total, the refund is the price of the returned products. Without products, it is the whole order.
   - type: refund
     when: { /event: order refunded }
     fields:
@@ -31,8 +31,8 @@ fields:
   event_id: /messageId
   customer_id: [/userId, /anonymousId]
   order_id: [/properties/order_id, /properties/orderId]
-  # total has shipping and tax in it.
+  # total includes shipping and tax.
   amount: [/properties/total, /properties/revenue]
   currency: /properties/currency
-  # The device's own clock may be years off, so it comes last.
+  # originalTimestamp is the last resort, because the device's clock may be wrong by years.
   occurred_at: [/timestamp, /originalTimestamp]

@@ -1,10 +1,10 @@
-# 神策: events of Sensors Data. Shops name theirs themselves; say which are purchases: kind: { purchase: [PayOrder], refund: [RefundOrder] }
+# 神策 (Sensors Data) events. Each shop chooses its event names, so list yours: kind: { purchase: [PayOrder], refund: [RefundOrder] }
 kind: { at: /event }
 events:
-  # Properties of a person, and who somebody is.
+  # Skip profile, item and identity updates.
   - type: skip
     when: { /type: ["profile_*", "item_*", "track_signup", "track_id_*"] }
-  # What an app or a page does by itself.
+  # Skip the events that an app or a page sends without any user action.
   - type: skip
     when:
       /event:
@@ -25,7 +25,7 @@ events:
   - type: refund
     when: { /event: [RefundOrder, 退款成功] }
     fields:
-      # A refund may repeat what the order came to.
+      # A refund may also contain the order's total, so the refund fields come first.
       amount: [/properties/refund_amount, /properties/退款金额, /properties/amount]
   - type: click
     when: { /type: track }
@@ -40,6 +40,6 @@ fields:
     - /properties/支付金额
     - /properties/order_amount
     - /properties/订单金额
-  # Where there is none, amounts are in the base currency.
+  # If this field is missing, amounts are in the base currency.
   currency: /properties/currency
   occurred_at: { at: /time, unit: ms }

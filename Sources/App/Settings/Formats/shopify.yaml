@@ -1,13 +1,14 @@
-# Shopify's webhooks of orders and refunds (X-Shopify-Topic: orders/*, refunds/create), also as EventBridge wraps them, and orders of GraphQL.
+# Shopify order and refund webhooks (X-Shopify-Topic: orders/*, refunds/create), direct or through EventBridge, and GraphQL orders.
 each: [/detail/payload, record]
 names: loose
 test: [{ /test: true }, { /transactions/*/test: true }]
 events:
-  # It says what was edited, and not what the order comes to. orders/updated follows.
+  # An order edit lists the changes but not the new total. An orders/updated webhook follows it.
   - type: skip
     when: { /order_edit: "*" }
-  # A refund names neither its customer nor its sum, which is what was paid back, in the currency in which he paid: each needs its rate.
-  # Whoever has none may leave refunds/create out. orders/updated follows with what is left of the order, in the shop's currency.
+  # A refund has no customer and no total. Its amount is the sum of its transactions, which are in the buyer's currency,
+  # so each such currency needs a rate. A shop without those rates can leave out refunds/create, because orders/updated
+  # follows with the order's remaining amount in the shop's currency.
   - type: refund
     when:
       - header/X-Shopify-Topic: refunds/create
@@ -18,7 +19,7 @@ events:
       order_id: /order_id
       customer_id: { of: order }
       amount:
-        # Shopify Payments says at first that it is pending.
+        # Shopify Payments first reports a refund as pending.
         - sum: ["/transactions/[kind=refund][status=success]/amount", "/transactions/[kind=refund][status=pending]/amount"]
         - value: 0
       currency: /transactions/[kind=refund]/currency
@@ -28,8 +29,9 @@ events:
     fields:
       status: { value: gone }
       returned: { value: 0 }
-  # Money that went back without any item, as a goodwill, is not taken off current_total_price. Transactions are in the buyer's currency: where
-  # that is not the shop's, adjustments tell it. An edit that takes items out stands among the refunds too, without money.
+  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Transactions are
+  # in the buyer's currency. If that differs from the shop's, the amount comes from the order adjustments. An edit that
+  # removes items is also listed under refunds, but without any money.
   - type: order
     when:
       /financial_status: partially_refunded
@@ -50,7 +52,7 @@ events:
       amount: /total_price
       returned:
         sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
-  # What the order comes to today: edits and refunds are taken off already.
+  # The order's current total, with edits and refunds already deducted.
   - type: order
     when:
       - { /financial_status: "*", /current_total_price: "*" }
@@ -58,7 +60,7 @@ events:
       - { /display_financial_status: "*", /current_total_price_set: "*" }
     fields:
       returned: { value: 0 }
-  # What it came to at first.
+  # The order's original total, from which refunds must be deducted.
   - type: order
     when: [{ /financial_status: "*" }, { /display_financial_status: "*" }]
     fields:
@@ -66,9 +68,9 @@ events:
         - /total_refunded_set/shop_money/amount
         - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
 fields:
-  # GraphQL has gid://shopify/Order/5830114402561 and displayFinancialStatus.
+  # GraphQL uses ids such as gid://shopify/Order/5830114402561, and the field displayFinancialStatus.
   order_id: { at: /id, after: / }
-  # A guest has no account: he is known by his e-mail address. Whoever buys at a till may give none.
+  # A guest has no account and is identified by e-mail address. A point-of-sale buyer may have neither.
   customer_id:
     - { at: /customer/id, after: / }
     - { at: [/email, /contact_email, /customer/email], case: lower }

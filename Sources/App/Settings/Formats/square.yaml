@@ -1,23 +1,23 @@
-# Square's webhooks of payments, refunds and disputes (payment.*, refund.*, dispute.*).
+# Square's payment, refund and dispute webhooks (payment.*, refund.*, dispute.*).
 events:
   - type: order
     when: { /type: "payment.*" }
     fields:
-      # One order may be paid in parts, and each is a payment.
+      # A Square order may be paid in several parts. Each payment counts as an order.
       order_id: /data/object/payment/id
-      # Most who pay at a till give no name.
+      # Most point-of-sale buyers are anonymous.
       customer_id:
         - /data/object/payment/customer_id
         - { at: /data/object/payment/buyer_email_address, case: lower }
         - { of: nobody }
-      # With the tip.
+      # total_money includes the tip.
       amount: { at: [/data/object/payment/total_money/amount, /data/object/payment/amount_money/amount], unit: minor }
       returned: [{ at: /data/object/payment/refunded_money/amount, unit: minor }, { value: 0 }]
       currency: [/data/object/payment/total_money/currency, /data/object/payment/amount_money/currency]
       status: { at: /data/object/payment/status, counts: [completed], gone: [canceled, failed], pending: [approved, pending] }
       occurred_at: /data/object/payment/created_at
       updated_at: /data/object/payment/updated_at
-  # It is told when it is asked for, and again when it is done.
+  # Square reports a refund when it is requested and again when it completes. Only the completion counts.
   - type: refund
     when: { /type: "refund.*", /data/object/refund/status: completed }
     fields:
@@ -26,9 +26,10 @@ events:
       customer_id: { of: order }
       amount: { at: /data/object/refund/amount_money/amount, unit: minor }
       currency: /data/object/refund/amount_money/currency
-      # A payment that was told since has it in refunded_money, also while it is pending.
+      # Use the creation time, because later payment updates include the refund in refunded_money even while it is
+      # pending.
       occurred_at: [/data/object/refund/created_at, /data/object/refund/updated_at]
-  # A chargeback that was lost, or that the shop did not fight.
+  # A chargeback that the shop lost or did not contest.
   - type: refund
     when: { /type: "dispute.*", /data/object/dispute/state: [lost, accepted] }
     fields:

@@ -1,29 +1,29 @@
-# Stripe's events of charges and disputes (webhooks, or a destination that writes them to Kafka), also as EventBridge wraps them.
+# Stripe's charge and dispute events (from webhooks or an event destination that writes to Kafka), direct or through EventBridge.
 each: [/detail, record]
 test: { /livemode: false }
 events:
-  # One charge speaks several times: when it succeeds, when it is captured, when money goes back. An invoice, a checkout and a payment intent are
-  # the same sale once more.
+  # A charge produces an event when it succeeds, when it is captured and when it is refunded. Invoice, checkout and
+  # payment intent events describe the same sale, so they are not used.
   - type: order
     when:
       /type: [charge.succeeded, charge.refunded]
       /data/object/captured: true
       /api_version: [null, "201*", "2020-*", "2021-*", "2022-*", "2023-*", "2024-*", "*.acacia"]
     fields:
-      # In these versions what was not captured is in amount_refunded.
+      # In these API versions, amount_refunded includes the amount that was not captured.
       returned: { at: /data/object/amount_refunded, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
   - type: order
     when: { /type: [charge.succeeded, charge.refunded], /data/object/captured: true }
     fields:
       amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
       returned: { at: /data/object/amount_refunded, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
-  # It may be captured in part.
+  # A charge may be captured only in part.
   - type: order
     when: { /type: charge.captured }
     fields:
       amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
       returned: { value: 0 }
-  # A chargeback that was lost.
+  # A chargeback that the shop lost.
   - type: refund
     when: { /type: charge.dispute.closed, /data/object/status: lost }
     fields:
@@ -33,7 +33,7 @@ events:
       occurred_at: { at: /created, unit: s }
 fields:
   order_id: /data/object/id
-  # Whoever pays at a terminal may give no name.
+  # A buyer who pays at a terminal may be anonymous.
   customer_id:
     - /data/object/customer/id
     - /data/object/customer

@@ -1,8 +1,8 @@
-# 淘宝, 天猫: messages of the open platform (taobao_trade_*, taobao_refund_*).
+# 淘宝 (Taobao) and 天猫 (Tmall) Open Platform messages (taobao_trade_*, taobao_refund_*).
 zone: Asia/Shanghai
 names: loose
 events:
-  # All others say again what these said: that a trade was shipped, done, or closed after its money had gone back.
+  # Other messages add nothing to these two. They report that a trade was shipped, completed, or closed after a refund.
   - type: purchase
     when: { /topic: "*TradeBuyerPay" }
   - type: refund
@@ -13,7 +13,7 @@ events:
       occurred_at: [/content/modified, /pub_time]
 fields:
   order_id: /content/tid
-  # Some messages have the one, some the other: a refund goes to whoever paid.
+  # Messages have either of these ids, so a refund goes to the customer who paid for the order.
   customer_id: [/content/buyer_open_uid, /content/buyer_nick, { of: order }]
   amount: /content/payment
   currency: { value: CNY }

@@ -1,6 +1,6 @@
-# 微信小店: orders and after-sales orders as its API has them. Money is in fen.
+# 微信小店 (WeChat Shop) orders and after-sales orders from its API. Amounts are in fen.
 events:
-  # It is asked for, argued about, and counts once the money has gone back.
+  # A refund is requested and negotiated first. It counts only when the money has been paid back.
   - type: refund
     when: { /after_sale_order/status: [MERCHANT_REFUND_SUCCESS, MERCHANT_RETURN_SUCCESS] }
     fields:
@@ -13,12 +13,13 @@ events:
     when: { /order/order_id: "*" }
 fields:
   order_id: /order/order_id
-  # Whoever has several shops under one account names /order/unionid first, here and above.
+  # With several shops under one account, put /order/unionid first, here and in the refund above.
   customer_id: /order/openid
-  # With freight.
+  # The price includes shipping.
   amount: { at: /order/order_detail/price_info/order_price, unit: minor }
   currency: { value: CNY }
-  # Not paid, a present not taken, a group not full · paid, sent in part, sent, done · all given back, never paid.
+  # pending: unpaid, gift not accepted, group purchase not full. counts: paid, partly shipped, shipped, completed. gone:
+  # fully refunded, never paid.
   status: { at: /order/status, pending: [10, 12, 13], counts: [20, 21, 30, 100], gone: [200, 250] }
   occurred_at: { at: /order/create_time, unit: s }
   updated_at: { at: /order/update_time, unit: s }

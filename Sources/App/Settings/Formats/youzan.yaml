@@ -1,11 +1,12 @@
-# 有赞: messages of trades and refunds (trade_*), whose `msg` is URL-encoded JSON.
+# 有赞 (Youzan) trade and refund messages (trade_*), whose `msg` is URL-encoded JSON.
 zone: Asia/Shanghai
 test: { /test: true }
 events:
-  # Later messages of a trade repeat it.
+  # Later messages about the same trade repeat the purchase, so they are not used.
   - type: purchase
     when: { /type: [trade_TradePaid, trade_TradeBuyerPay] }
-  # What the seller agreed to, gave back himself, or youzan did for him; each is told once, by an older message or a newer one. None names its customer.
+  # Refunds that the seller approved, that the seller started, or that Youzan made for the seller. Each is reported
+  # once, by either an older or a newer message type. None of them names the customer.
   - type: refund
     when: { /type: [trade_refund_RefundSuccess, trade_refund_RefundSellerAgree, trade_refund_RefundSellerCreated, trade_refund_SysRefund, youzan_trade_RefundSuccess] }
     fields:
@@ -16,7 +17,7 @@ events:
       occurred_at: /msg/update_time
 fields:
   order_id: /msg/full_order_info/order_info/tid
-  # buyer_id is 0 for many. Whoever pays at a till may have neither.
+  # buyer_id is often 0. A point-of-sale buyer may have neither id.
   customer_id:
     - /msg/full_order_info/buyer_info/yz_open_id
     - /msg/full_order_info/buyer_info/buyer_id
