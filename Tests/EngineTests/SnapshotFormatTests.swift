@@ -49,7 +49,7 @@ import Testing
         let expected = ids.reduce(try bytes(of: "clicks")) { $0 + fixed + $1.utf8.count }
         #expect(customers.count == expected)
         // The remaining structures are written exactly as they are laid out in memory.
-        #expect(try bytes(of: "aged orders") == MemoryLayout<RolledUpOrders>.size)
-        #expect(try bytes(of: "whole entry") == MemoryLayout<Entry>.size)
+        #expect(try bytes(of: "rolled-up orders") == MemoryLayout<RolledUpOrders>.size)
+        #expect(try bytes(of: "unpacked entry") == MemoryLayout<Entry>.size)
     }
 }
