@@ -134,10 +134,10 @@ import Testing
     }
 
     @Test func manualDocumentsEveryMetricAndAlert() throws {
-        let page = try Repository.text("docs/operating.md")
+        let page = try Repository.text("docs/metrics.md")
         for name in names(Self.text()) where name.hasPrefix("rfmd_") {
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
-            #expect(page.contains("`\(family)`") || page.contains("`\(family){"), "docs/operating.md: \(family)")
+            #expect(page.contains("`\(family)`") || page.contains("`\(family){"), "docs/metrics.md: \(family)")
         }
         let manual = try Repository.text("docs/cockpit.md")
         for name in names(Self.cockpitText) where name.hasPrefix("rfmd_") {
@@ -149,9 +149,10 @@ import Testing
         }
         #expect(alerts.count >= 9)
         let rules = try Repository.text("docs/alerts/rfmd.rules.yml")
+        let runbook = try Repository.text("docs/tasks/monitor.md")
         for alert in alerts {
-            #expect(page.contains("| <a id=\"\(alert)\"></a>`\(alert)` |"), "docs/operating.md has no row for \(alert)")
-            #expect(rules.contains("operating.md#\(alert)\""))
+            #expect(runbook.contains("| <a id=\"\(alert)\"></a>`\(alert)` |"), "monitor.md has no row for \(alert)")
+            #expect(rules.contains("tasks/monitor.md#\(alert)\""))
         }
     }
 }

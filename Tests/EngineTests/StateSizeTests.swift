@@ -163,7 +163,7 @@ import Testing
     @Test func sizeFormulaMatchesTheDocumentation() throws {
         let text = try Repository.text("docs/limits.md")
         for part in [
-            "\(StateSize.customer) for a customer", "\(StateSize.slot) for each place",
+            "\(StateSize.customer) bytes for each customer", "\(StateSize.slot) bytes for each entry slot",
             "more than \(StateSize.shortID) bytes",
         ] { #expect(text.contains(part), "\(part)") }
         func bytes(_ entries: Int) -> Int { StateSize.customer + StateSize.slot * StateSize.slots(for: entries) }

@@ -1,16 +1,18 @@
-// Checks that docs/operating.md documents every log code, and explains each warning and error.
+// Checks that docs/log-codes.md documents every log code, and explains each warning and error. It also checks the
+// messages that docs/tasks/fix-a-failed-start.md quotes.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct LogCodeDocumentationTests {
-    private static let warningsHeading = "## Log messages"
-    private static let otherCodesHeading = "### Other log codes"
-    private static let refusalsHeading = "### Why rfmd refuses to go on"
+    private static let warningsHeading = "## Warnings and errors"
+    private static let otherCodesHeading = "## Other log codes"
+    private static let refusalsHeading = "## Reasons and remedies"
+    private static let refusalsPage = "docs/tasks/fix-a-failed-start.md"
 
-    /// Returns the cells of each row of the first table below `heading`.
-    private func rows(below heading: String) throws -> [[String]] {
-        let page = try Repository.text("docs/operating.md")
+    /// Returns the cells of each row of the first table below `heading` in the page at `path`.
+    private func rows(below heading: String, in path: String = "docs/log-codes.md") throws -> [[String]] {
+        let page = try Repository.text(path)
         let start = try #require(page.range(of: heading + "\n"), "the heading '\(heading)' is missing")
         let table = page[start.upperBound...].split(separator: "\n").drop { !$0.hasPrefix("|") }
         return table.prefix { $0.hasPrefix("|") }.dropFirst(2).map { line in
@@ -77,21 +79,21 @@ import Testing
         let documented = try documentedPriorities()
         #expect(logged.count > 50)
         for (code, priority) in logged {
-            #expect(documented[code] == priority, "docs/operating.md must list \(code) with priority \(priority)")
+            #expect(documented[code] == priority, "docs/log-codes.md must list \(code) with priority \(priority)")
         }
     }
 
     @Test func everyDocumentedCodeExists() throws {
         let logged = try loggedPriorities()
         for code in try documentedPriorities().keys {
-            #expect(logged[code] != nil, "docs/operating.md lists the unknown code \(code)")
+            #expect(logged[code] != nil, "docs/log-codes.md lists the unknown code \(code)")
         }
     }
 
     @Test func everyQuotedMessageIsInTheSources() throws {
         let sourceText = try sources()
         let warnings = try rows(below: LogCodeDocumentationTests.warningsHeading).map { $0[2] }
-        let refusals = try rows(below: LogCodeDocumentationTests.refusalsHeading).map { $0[0] }
+        let refusals = try rows(below: Self.refusalsHeading, in: Self.refusalsPage).map { $0[0] }
         #expect(warnings.count > 12 && refusals.count > 12)
         for cell in warnings + refusals {
             for quotation in quotations(in: cell) {

@@ -1,9 +1,10 @@
-# Each alert of rfmd.rules.yml when it is due, and when it is not: promtool test rules rfmd.rules.test.yml
+# Checks that each alert in rfmd.rules.yml fires when it should, and not otherwise.
+# Run it with: promtool test rules rfmd.rules.test.yml
 rule_files: [rfmd.rules.yml]
 evaluation_interval: 1m
 
 tests:
-  # All is well: lag comes and goes, counters of rejections stand still, a snapshot is written every ten minutes.
+  # A healthy daemon: the lag shrinks, no new records are rejected, and snapshots are not overdue.
   - interval: 1m
     input_series:
       - { series: 'up{job="rfmd", instance="a"}', values: '1x120' }
@@ -29,7 +30,7 @@ tests:
       - { expr: 'count(ALERTS) or vector(0)', eval_time: 30m, exp_samples: [{ value: 0 }] }
       - { expr: 'count(ALERTS) or vector(0)', eval_time: 110m, exp_samples: [{ value: 0 }] }
 
-  # Everything goes wrong at once, on a process that answers.
+  # Every problem occurs at once, in an instance that still responds to scrapes.
   - interval: 1m
     input_series:
       - { series: 'up{job="rfmd", instance="a"}', values: '1x120' }
@@ -71,7 +72,7 @@ tests:
           - { labels: '{alertname="RfmdConfigurationRefused"}', value: 1 }
           - { labels: '{alertname="RfmdRecoversOften"}', value: 1 }
 
-  # It is gone, and one that nobody asks any more.
+  # An instance stops responding. In the last case, the job has no targets at all.
   - interval: 1m
     input_series:
       - { series: 'up{job="rfmd", instance="a"}', values: '1x10 0x20' }
@@ -81,9 +82,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: rfmd, instance: a }
             exp_annotations:
-              summary: rfmd does not answer
-              description: Nobody answers at a/metrics. While no process of the group runs, nobody is told of anything.
-              runbook_url: "file:///usr/share/doc/rfmd/operating.md#RfmdDown"
+              summary: rfmd is down
+              description: Prometheus cannot scrape a/metrics. No events are emitted while all instances of the group are down.
+              runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDown"
   - interval: 1m
     promql_expr_test:
       - { expr: 'count(ALERTS{alertname="RfmdDown", alertstate="firing"})', eval_time: 5m, exp_samples: [{ value: 1 }] }
