@@ -7,7 +7,7 @@ kafka:
   group: rfmd
   properties: {}                     # any librdkafka property; pass secrets as { file: PATH } or { credential: NAME }
 # schema_registry: { url: "https://registry.example:8081" }   # needed for Avro records; see docs/mapping.md
-# http: { listen: "127.0.0.1:9469" }  # serves /metrics, /livez and /readyz; see docs/operating.md
+# http: { listen: "127.0.0.1:9469" }  # serves /metrics, /livez and /readyz; see docs/tasks/monitor.md
 # cockpit: { customer_link: "https://crm.example/people/{customer_id}" }   # settings for `rfmd cockpit`; see docs/cockpit.md
 inputs:
   - topic: shop.events               # JSON with rfmd's own field names; see docs/inputs.md

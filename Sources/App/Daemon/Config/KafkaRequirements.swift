@@ -24,7 +24,7 @@ struct KafkaRequirements {
         Topics that rfmd creates at startup if they are missing:
 
         \(topicLines.map { "  \($0)\n" }.joined())
-        ACLs that its user needs if the brokers use ACLs (docs/operating.md lists those for rfmd dlq):
+        ACLs that its user needs if the brokers use ACLs (docs/tasks/secure.md lists those for rfmd dlq):
 
         \(commands.map { "  \($0)\n" }.joined())
         """

@@ -1,4 +1,4 @@
-// The daemon's Prometheus metrics, as listed in docs/operating.md. The names are a public interface that dashboards and
+// The daemon's Prometheus metrics, as listed in docs/metrics.md. The names are a public interface that dashboards and
 // alerts rely on.
 import Codec
 import Engine

@@ -73,7 +73,7 @@ struct TopicPreparation: Sendable {
                 return .failure(
                     .refused(
                         "the input topic '\(input)' does not exist\(hint(input, existing)): create it, with as many partitions as the other inputs. If the brokers use ACLs, this user "
-                            + "may not be allowed to see it: docs/operating.md lists the required ACLs"
+                            + "may not be allowed to see it: docs/tasks/secure.md lists the required ACLs"
                     ))
             }
             if result.partitions == 0 { result.partitions = partitions }
@@ -93,7 +93,7 @@ struct TopicPreparation: Sendable {
                 return .failure(
                     .refused(
                         "the input topic '\(source)' does not exist\(hint(source, existing)): create it. If the brokers use ACLs, this user may not be allowed to see "
-                            + "it: docs/operating.md lists the required ACLs"))
+                            + "it: docs/tasks/secure.md lists the required ACLs"))
             }
             result.sourcePartitions += Int(partitions)
             result.updateLargestInput(try admin.configuration(of: source))
@@ -186,7 +186,7 @@ struct TopicPreparation: Sendable {
             if names.isEmpty { return nil }
             let message =
                 "\(names.map { "'\($0)'" }.joined(separator: ", ")) \(names.count == 1 ? "has" : "have") \(weakness): if a broker stops, "
-                + "events can be lost or duplicated. Exactly-once delivery needs three replicas and min.insync.replicas=2 (docs/operating.md)"
+                + "events can be lost or duplicated. Exactly-once delivery needs three replicas and min.insync.replicas=2 (docs/tasks/prepare-kafka.md)"
             return Warning(code: code, message: message)
         }
         return [

@@ -5,7 +5,7 @@ import { minutes } from './charts.js';
 
 const MINUTE = 60,
   HOUR = 3600;
-// From here on somebody should look: as the alarms in docs/operating.md have it.
+// These thresholds match the alerts in docs/tasks/monitor.md.
 const LATE = 5 * MINUTE,
   FULL = 0.9;
 
