@@ -39,25 +39,25 @@ private struct AvroCheck {
     ]
 
     init(_ bytes: UnsafeRawBufferPointer) {
-        var choices = Choices(bytes)
-        let choice = Int(choices.byte()) % (AvroCheck.schemas.count + 1)
-        schema = choice < AvroCheck.schemas.count ? AvroCheck.schemas[choice] : choices.text()
-        record = choices.remaining
+        var inputReader = FuzzInputReader(bytes)
+        let choice = Int(inputReader.byte()) % (AvroCheck.schemas.count + 1)
+        schema = choice < AvroCheck.schemas.count ? AvroCheck.schemas[choice] : inputReader.text()
+        record = inputReader.remaining
     }
 
     func run() throws(Finding) {
-        guard let once = try json() else { return }
+        guard let decodedJSON = try json() else { return }
         // Wrap the output in an object, because it may be a bare string or number. That adds one level of nesting.
         let object = ByteBuffer()
         object.append(contentsOf: "{\"a\":")
-        object.append(contentsOf: once)
+        object.append(contentsOf: decodedJSON)
         object.append(contentsOf: "}")
         try Finding.require(
             StrictJSON.isObject(object.bytes, depth: Limits.jsonDepth + 1), "the output is not valid JSON")
         // The last value that is written may exceed the limit.
         let maxBytes = Limits.avroTextBytes + 64 * record.count + 10_000
-        try Finding.require(once.count <= maxBytes, "\(record.count) bytes expand to \(once.count)")
-        try Finding.require(try json() == once, "decoding it again gives a different result")
+        try Finding.require(decodedJSON.count <= maxBytes, "\(record.count) bytes expand to \(decodedJSON.count)")
+        try Finding.require(try json() == decodedJSON, "decoding it again gives a different result")
     }
 
     /// Returns the record as JSON, or nil if it is rejected.

@@ -60,11 +60,12 @@ private struct ConfigurationCheck {
             return
         }
         try VersionCheck.checkUsable(configuration.version)
-        let again: Configuration
+        let reloaded: Configuration
         do throws(SettingsProblems) {
-            again = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
+            reloaded = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
         } catch { throw Finding("rejected on the second load: \(error)") }
-        try Finding.require(again.version == configuration.version, "the second load gives a different rules version")
+        try Finding.require(
+            reloaded.version == configuration.version, "the second load gives a different rules version")
     }
 
     private func check(_ problem: SettingsProblem) throws(Finding) {

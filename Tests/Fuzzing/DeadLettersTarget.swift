@@ -5,7 +5,7 @@ import Model
 import Worker
 
 extension FuzzTarget {
-    static let letters = FuzzTarget(
+    static let deadLetters = FuzzTarget(
         "letters",
         tokens: [
             "reason", "topic", "partition", "offset", "timestamp", "exception.message", "truncated", "true", "not_json",
@@ -25,18 +25,20 @@ private enum DeadLettersCheck {
     ]
 
     static func run(_ bytes: UnsafeRawBufferPointer) throws(Finding) {
-        var choices = Choices(bytes)
+        var inputReader = FuzzInputReader(bytes)
         var headers: [RecordHeader] = []
         for name in names {
-            guard let value = choices.optional({ [UInt8]($0.piece()) }) else { continue }
+            guard let value = inputReader.optional({ [UInt8]($0.lengthPrefixedBytes()) }) else { continue }
             headers.append(RecordHeader(name: DeadLetter.headerPrefix + name, value: value))
         }
-        for _ in 0..<choices.byte() % 3 {
-            headers.append(RecordHeader(name: choices.text(), value: choices.optional { [UInt8]($0.piece()) }))
+        for _ in 0..<inputReader.byte() % 3 {
+            headers.append(
+                RecordHeader(
+                    name: inputReader.text(), value: inputReader.optional { [UInt8]($0.lengthPrefixedBytes()) }))
         }
         let raw = RawRecord(
-            offset: 0, timestamp: nil, key: choices.optional { $0.piece() },
-            value: choices.isEmpty ? nil : choices.remaining, message: nil)
+            offset: 0, timestamp: nil, key: inputReader.optional { $0.lengthPrefixedBytes() },
+            value: inputReader.isEmpty ? nil : inputReader.remaining, message: nil)
         let id = DeadLetterID(partition: 3, offset: 77)
         guard
             let deadLetter = StoredDeadLetter(
@@ -51,9 +53,9 @@ private enum DeadLettersCheck {
         buffer.removeAll()
         DeadLetterText.appendTotals([deadLetter.reason: 1], replayed: 0, to: buffer)
         try checkTerminalSafe(buffer, lines: 1)
-        for whole in [false, true] {
+        for includesContents in [false, true] {
             buffer.removeAll()
-            DeadLetterText.appendJSON(deadLetter, includesContents: whole, to: buffer)
+            DeadLetterText.appendJSON(deadLetter, includesContents: includesContents, to: buffer)
             try Finding.require(
                 StrictJSON.isObject(buffer.bytes, depth: 8) && buffer.bytes.dropLast().allSatisfy { $0 >= 0x20 },
                 "not a single line of JSON: \(String(decoding: buffer.bytes, as: UTF8.self))")

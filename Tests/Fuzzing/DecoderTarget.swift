@@ -57,45 +57,49 @@ private struct DecoderCheck {
     }
 
     init(_ bytes: UnsafeRawBufferPointer) {
-        var choices = Choices(bytes)
-        mapping = DecoderCheck.mappings[Int(choices.byte()) % DecoderCheck.mappings.count]
-        if choices.byte() & 1 == 1 {
+        var inputReader = FuzzInputReader(bytes)
+        mapping = DecoderCheck.mappings[Int(inputReader.byte()) % DecoderCheck.mappings.count]
+        if inputReader.byte() & 1 == 1 {
             var headers = CloudEventAttributes()
             for name in ["ce_type", "ce_id", "ce_subject", "ce_time"] {
-                headers.addHeader(name, choices.optional { [UInt8]($0.piece()) })
+                headers.addHeader(name, inputReader.optional { [UInt8]($0.lengthPrefixedBytes()) })
             }
             self.headers = headers
         } else {
             headers = nil
         }
-        record = choices.remaining
+        record = inputReader.remaining
     }
 
     func run() throws(Finding) {
-        let fresh = RecordDecoder(mapping, money: DecoderCheck.money)
-        let once = try outcome(of: fresh.decode(record, headers: headers), by: fresh)
+        let freshDecoder = RecordDecoder(mapping, money: DecoderCheck.money)
+        let baseline = try outcome(of: freshDecoder.decode(record, headers: headers), by: freshDecoder)
         // Earlier records, whether longer or shorter, must not affect the result.
-        let used = RecordDecoder(mapping, money: DecoderCheck.money)
-        for earlier in DecoderCheck.earlierRecords { _ = earlier.withUnsafeBytes { used.decode($0) } }
-        let again = try outcome(of: used.decode(record, headers: headers), by: used)
+        let reusedDecoder = RecordDecoder(mapping, money: DecoderCheck.money)
+        for earlier in DecoderCheck.earlierRecords { _ = earlier.withUnsafeBytes { reusedDecoder.decode($0) } }
+        let afterOtherRecords = try outcome(of: reusedDecoder.decode(record, headers: headers), by: reusedDecoder)
         // Stale bytes after the record in the decoder's buffer must not affect the result.
         for filler in [UInt8(0x7D), 0x22, 0xFF] {
-            let wide = [UInt8](repeating: filler, count: record.count + 200)
-            _ = wide.withUnsafeBytes { used.decode($0) }
-            let withFiller = try outcome(of: used.decode(record, headers: headers), by: used)
-            try Finding.require(withFiller == once, "followed by byte \(filler): \(withFiller), expected \(once)")
+            let fillerRecord = [UInt8](repeating: filler, count: record.count + 200)
+            _ = fillerRecord.withUnsafeBytes { reusedDecoder.decode($0) }
+            let withFiller = try outcome(of: reusedDecoder.decode(record, headers: headers), by: reusedDecoder)
+            try Finding.require(
+                withFiller == baseline, "followed by byte \(filler): \(withFiller), expected \(baseline)")
         }
-        try Finding.require(again == once, "after other records: \(again), expected \(once)")
+        try Finding.require(
+            afterOtherRecords == baseline, "after other records: \(afterOtherRecords), expected \(baseline)")
         // Records that are read ahead together with this one must not affect the result.
         let run =
             DecoderCheck.earlierRecords + [Array(record)] + DecoderCheck.earlierRecords.reversed() + [Array(record)]
-        let together = try outcomes(of: run, by: used)
-        let separately = try run.map { bytes throws(Finding) in try outcomes(of: [bytes], by: fresh)[0] }
-        try Finding.require(together == separately, "among other records: \(together), separately: \(separately)")
-        let isJSON = StrictJSON.isObject(record, depth: Limits.jsonDepth)
-        let isRejected = once == RejectionReason.notJSON.name
+        let batchedOutcomes = try outcomes(of: run, by: reusedDecoder)
+        let individualOutcomes = try run.map { bytes throws(Finding) in try outcomes(of: [bytes], by: freshDecoder)[0] }
         try Finding.require(
-            isJSON != isRejected, "\(isJSON ? "valid" : "invalid") JSON, but the decoder returns \(once)")
+            batchedOutcomes == individualOutcomes,
+            "among other records: \(batchedOutcomes), separately: \(individualOutcomes)")
+        let isJSON = StrictJSON.isObject(record, depth: Limits.jsonDepth)
+        let isRejected = baseline == RejectionReason.notJSON.name
+        try Finding.require(
+            isJSON != isRejected, "\(isJSON ? "valid" : "invalid") JSON, but the decoder returns \(baseline)")
     }
 
     /// Decodes `run` while letting the decoder read ahead as far as it wants. Returns a description of each result.

@@ -6,8 +6,8 @@ package struct Finding: Error {
 
     init(_ message: String) { self.message = message }
 
-    static func require(_ holds: Bool, _ message: @autoclosure () -> String) throws(Finding) {
-        if !holds { throw Finding(message()) }
+    static func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(Finding) {
+        if !condition { throw Finding(message()) }
     }
 }
 
@@ -36,7 +36,7 @@ package struct FuzzTarget: Sendable {
     }
 
     package static let all: [FuzzTarget] = [
-        .decoder, .rules, .configuration, .state, .snapshot, .journal, .version, .letters, .arguments,
+        .decoder, .rules, .configuration, .state, .snapshot, .journal, .version, .deadLetters, .arguments,
         .avro, .mapping, .tables,
     ]
 }

@@ -9,11 +9,11 @@ extension FuzzTarget {
     static let journal = FuzzTarget(
         "journal",
         check: { bytes throws(Finding) in
-            var choices = Choices(bytes)
-            if choices.byte() & 1 == 0 {
-                try JournalCheck.read(choices.remaining)
+            var inputReader = FuzzInputReader(bytes)
+            if inputReader.byte() & 1 == 0 {
+                try JournalCheck.read(inputReader.remaining)
             } else {
-                try JournalCheck.write(&choices)
+                try JournalCheck.write(&inputReader)
             }
         })
 }
@@ -30,9 +30,9 @@ private enum JournalCheck {
         try Finding.require(copy == record, "sealing changed more than the chain")
     }
 
-    static func write(_ choices: inout Choices) throws(Finding) {
-        let previous = choices.digest()
-        var record = makeRecord(&choices)
+    static func write(_ inputReader: inout FuzzInputReader) throws(Finding) {
+        let previous = inputReader.digest()
+        var record = makeRecord(&inputReader)
         let bytes = record.seal(after: previous)
         let read = bytes.withUnsafeBytes { JournalRecord($0) }
         try Finding.require(read == record, "written \(record), read \(read.map { "\($0)" } ?? "nothing")")
@@ -40,38 +40,40 @@ private enum JournalCheck {
         let other = Digest(high: previous.high, low: previous.low &+ 1)
         try Finding.require(!record.follows(other), "the record chains to a wrong digest")
         // No prefix of the encoding may decode as a record.
-        let length = Int(choices.number(UInt16.self)) % bytes.count
+        let length = Int(inputReader.number(UInt16.self)) % bytes.count
         let truncated = bytes[..<length].withUnsafeBytes { JournalRecord($0) }
         try Finding.require(truncated == nil, "\(length) of \(bytes.count) bytes decode as a record")
     }
 
-    private static func makeRecord(_ choices: inout Choices) -> JournalRecord {
+    private static func makeRecord(_ inputReader: inout FuzzInputReader) -> JournalRecord {
         var genesis = Genesis(
-            id: choices.digest(), group: choices.text(), createdAt: choices.number(), emitFrom: choices.number(),
-            startOffsets: offsets(&choices))
-        genesis.rebuiltOffsets = offsets(&choices)
-        genesis.rebuiltUpTo = choices.number()
+            id: inputReader.digest(), group: inputReader.text(), createdAt: inputReader.number(),
+            emitFrom: inputReader.number(),
+            startOffsets: offsets(&inputReader))
+        genesis.rebuiltOffsets = offsets(&inputReader)
+        genesis.rebuiltUpTo = inputReader.number()
         var slices: [Slice] = []
-        for _ in 0..<choices.byte() % 5 {
+        for _ in 0..<inputReader.byte() % 5 {
             var slice = Slice(
-                version: choices.digest(), wallTime: choices.number(), caughtUpAt: choices.optional { $0.number() },
+                version: inputReader.digest(), wallTime: inputReader.number(),
+                caughtUpAt: inputReader.optional { $0.number() },
                 ranges: [])
-            slice.installsVersion = choices.byte() & 1 == 1
-            for _ in 0..<choices.byte() % 4 {
-                let (one, other) = (choices.number(Int64.self), choices.number(Int64.self))
+            slice.installsVersion = inputReader.byte() & 1 == 1
+            for _ in 0..<inputReader.byte() % 4 {
+                let (one, other) = (inputReader.number(Int64.self), inputReader.number(Int64.self))
                 slice.ranges.append(min(one, other)..<max(one, other))
             }
             slices.append(slice)
         }
         return JournalRecord(
-            genesis: genesis, shard: choices.number(), batch: choices.number(), slices: slices,
-            offsets: offsets(&choices), version: choices.digest(), clock: choices.optional { $0.number() },
-            effects: choices.digest())
+            genesis: genesis, shard: inputReader.number(), batch: inputReader.number(), slices: slices,
+            offsets: offsets(&inputReader), version: inputReader.digest(), clock: inputReader.optional { $0.number() },
+            effects: inputReader.digest())
     }
 
-    private static func offsets(_ choices: inout Choices) -> [String: Int64] {
+    private static func offsets(_ inputReader: inout FuzzInputReader) -> [String: Int64] {
         var offsets: [String: Int64] = [:]
-        for _ in 0..<choices.byte() % 4 { offsets[choices.text()] = choices.number() }
+        for _ in 0..<inputReader.byte() % 4 { offsets[inputReader.text()] = inputReader.number() }
         return offsets
     }
 }

@@ -68,30 +68,31 @@ private struct MappingCheck {
     }
 
     init(_ bytes: UnsafeRawBufferPointer) {
-        var choices = Choices(bytes)
-        let name = choices.text()
+        var inputReader = FuzzInputReader(bytes)
+        let name = inputReader.text()
         let fallbackIndex = name.utf8.count % MappingCheck.sources.count
         source = MappingCheck.sources.first { $0.topic == name } ?? MappingCheck.sources[fallbackIndex]
-        let key = choices.optional { $0.piece() }
-        let header = choices.optional { ($0.piece(), $0.piece()) }
+        let key = inputReader.optional { $0.lengthPrefixedBytes() }
+        let header = inputReader.optional { ($0.lengthPrefixedBytes(), $0.lengthPrefixedBytes()) }
         record = SourceRecord(
             topic: source.topic, partition: 0, offset: 7, timestamp: 1_757_837_552_000, key: key,
-            value: choices.remaining,
+            value: inputReader.remaining,
             headers: header.map { [(name: $0.0, value: $0.1)] } ?? [])
     }
 
     func run() throws(Finding) {
-        let once = try outcome(RecordMapper(source, owners: StubOwners()))
-        let used = RecordMapper(source, owners: StubOwners())
+        let baseline = try outcome(RecordMapper(source, owners: StubOwners()))
+        let reusedMapper = RecordMapper(source, owners: StubOwners())
         for before in MappingCheck.before {
             before.withUnsafeBytes { value in
                 var other = record
                 other.value = value
-                _ = used.read(other)
+                _ = reusedMapper.read(other)
             }
         }
-        let again = try outcome(used)
-        try Finding.require(once == again, "after other records: \(again), expected \(once)")
+        let afterOtherRecords = try outcome(reusedMapper)
+        try Finding.require(
+            baseline == afterOtherRecords, "after other records: \(afterOtherRecords), expected \(baseline)")
     }
 
     private static let before = [

@@ -28,9 +28,9 @@ private struct RulesCheck {
     private var random: RandomSource
 
     init(_ bytes: UnsafeRawBufferPointer) {
-        var choices = Choices(bytes)
-        var generator = RuleGenerator(seed: UInt64(choices.number(UInt32.self)))
-        text = String(decoding: choices.remaining, as: UTF8.self)
+        var inputReader = FuzzInputReader(bytes)
+        var generator = RuleGenerator(seed: UInt64(inputReader.number(UInt32.self)))
+        text = String(decoding: inputReader.remaining, as: UTF8.self)
         let zone = generator.random.pick(TestZones.all)
         now = generator.random.int64(1_740_000_000_000...1_790_000_000_000)
         let largest = generator.random.pick([30_000, Limits.amountMinorUnits])
@@ -61,7 +61,7 @@ private struct RulesCheck {
         try Finding.require(result.until > now, "'\(text)' changes at \(result.until), which is not after \(now)")
         for time in samples(until: result.until) {
             let expected = rule.holds(customer, at: time)
-            if expected == .close { continue }
+            if expected == .borderline { continue }
             try Finding.require(
                 (expected == .yes) == result.holds,
                 "'\(text)' is \(result.holds) from \(now) until \(result.until), but the reference gives \(expected) at \(time)"

@@ -10,11 +10,11 @@ extension FuzzTarget {
     static let snapshot = FuzzTarget(
         "snapshot", tokens: ["RFMDSNAP", "RFMDSEND", "rfmd", "shop.events"],
         check: { bytes throws(Finding) in
-            var choices = Choices(bytes)
-            if choices.byte() & 1 == 0 {
-                try SnapshotCheck().readRepaired([UInt8](choices.remaining))
+            var inputReader = FuzzInputReader(bytes)
+            if inputReader.byte() & 1 == 0 {
+                try SnapshotCheck().readRepaired([UInt8](inputReader.remaining))
             } else {
-                try SnapshotCheck().checkCorruption(&choices)
+                try SnapshotCheck().checkCorruption(&inputReader)
             }
         })
 }
@@ -35,12 +35,13 @@ struct SnapshotCheck {
 
     // MARK: Corrupting a valid file
 
-    func checkCorruption(_ choices: inout Choices) throws(Finding) {
+    func checkCorruption(_ inputReader: inout FuzzInputReader) throws(Finding) {
         let identity = SnapshotIdentity(
-            group: choices.text(), topics: (0..<choices.byte() % 4).map { _ in choices.text() },
-            shard: choices.number() & .max,
-            batch: choices.number(), chain: choices.digest(), journalRecord: [UInt8](choices.piece()))
-        let chunks = (0..<choices.byte() % 4).map { _ in [UInt8](choices.piece()) }
+            group: inputReader.text(), topics: (0..<inputReader.byte() % 4).map { _ in inputReader.text() },
+            shard: inputReader.number() & .max,
+            batch: inputReader.number(), chain: inputReader.digest(),
+            journalRecord: [UInt8](inputReader.lengthPrefixedBytes()))
+        let chunks = (0..<inputReader.byte() % 4).map { _ in [UInt8](inputReader.lengthPrefixedBytes()) }
         guard let name = disk.publish(identity, chunks, in: storage), let bytes = disk.files[name] else {
             throw Finding("\(identity) cannot be written")
         }
@@ -51,11 +52,11 @@ struct SnapshotCheck {
             listed.usable == [identity] && listed.damaged.isEmpty, "the snapshot is not listed: \(listed)")
 
         var changed = bytes
-        let index = Int(choices.number(UInt16.self)) % bytes.count
-        switch choices.byte() % 4 {
-        case 0: changed[index] ^= max(1, choices.byte())
+        let index = Int(inputReader.number(UInt16.self)) % bytes.count
+        switch inputReader.byte() % 4 {
+        case 0: changed[index] ^= max(1, inputReader.byte())
         case 1: changed.removeSubrange(index...)
-        case 2: changed.insert(choices.byte(), at: index)
+        case 2: changed.insert(inputReader.byte(), at: index)
         default: changed.remove(at: index)
         }
         disk.files[name] = changed
@@ -85,8 +86,8 @@ struct SnapshotCheck {
         guard disk.publish(identity, chunks, in: storage) == name else {
             throw Finding("the loaded content cannot be written again")
         }
-        let again = load(identity)
-        try Finding.require(again == .success(chunks), "the content changed in a round trip: \(again)")
+        let reloaded = load(identity)
+        try Finding.require(reloaded == .success(chunks), "the content changed in a round trip: \(reloaded)")
     }
 }
 

@@ -10,8 +10,8 @@ extension FuzzTarget {
     static let state = FuzzTarget(
         "state",
         check: { bytes throws(Finding) in
-            var choices = Choices(bytes)
-            try StateCheck(knowsOldRules: choices.byte() & 1 == 1).run(choices.remaining)
+            var inputReader = FuzzInputReader(bytes)
+            try StateCheck(knowsOldRules: inputReader.byte() & 1 == 1).run(inputReader.remaining)
         })
 }
 
@@ -52,29 +52,30 @@ struct StateCheck {
             written.header.bytes.elementsEqual(header + [UInt8](repeating: 0, count: 8)),
             "the written header differs: \(written.header.array)")
         try Finding.require(
-            written.customers.array == StateCheck.inOrder(customers),
+            written.customers.array == StateCheck.sortedByOrdinal(customers),
             "the written customers differ from the restored ones")
-        let again = StateCheck.engine()
+        let restoredCopy = StateCheck.engine()
         do throws(Engine.DamagedState) {
-            try restore(again, written.header.bytes, written.customers.bytes)
+            try restore(restoredCopy, written.header.bytes, written.customers.bytes)
         } catch { throw Finding("the engine's own snapshot is rejected: \(error.reason)") }
-        try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs")
+        try Finding.require(restoredCopy.stateDigest() == engine.stateDigest(), "the digest differs")
         // Both engines must make the same decisions from here on.
         var rules = (now: StateCheck.rules, before: StateCheck.oldRules)
-        for engine in [engine, again] where StateCheck.exercise(engine) {
+        for engine in [engine, restoredCopy] where StateCheck.exercise(engine) {
             rules = (StateCheck.oldRules, StateCheck.rules)
         }
-        try Finding.require(engine.effects.array == again.effects.array, "the two engines produce different effects")
-        try Finding.require(again.stateDigest() == engine.stateDigest(), "the digest differs at the end")
+        try Finding.require(
+            engine.effects.array == restoredCopy.effects.array, "the two engines produce different effects")
+        try Finding.require(restoredCopy.stateDigest() == engine.stateDigest(), "the digest differs at the end")
         // The resulting state must also survive a snapshot and a restore.
-        let later = StateCheck.snapshot(engine)
-        let last = Engine(rules: rules.now, hashKey: 7)
+        let finalSnapshot = StateCheck.snapshot(engine)
+        let finalCopy = Engine(rules: rules.now, hashKey: 7)
         do throws(Engine.DamagedState) {
-            try last.restoreHeader(later.header.bytes, oldRules: rules.before)
-            try last.restoreCustomers(later.customers.bytes)
-            try last.finishRestore()
+            try finalCopy.restoreHeader(finalSnapshot.header.bytes, oldRules: rules.before)
+            try finalCopy.restoreCustomers(finalSnapshot.customers.bytes)
+            try finalCopy.finishRestore()
         } catch { throw Finding("the final snapshot is rejected: \(error.reason)") }
-        try Finding.require(last.stateDigest() == engine.stateDigest(), "the last digest differs")
+        try Finding.require(finalCopy.stateDigest() == engine.stateDigest(), "the last digest differs")
     }
 
     private func restore(
@@ -101,7 +102,7 @@ struct StateCheck {
     }
 
     /// Returns the encoded customers of an accepted state, sorted by ordinal.
-    private static func inOrder(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
+    private static func sortedByOrdinal(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
         var found: [(ordinal: UInt32, bytes: UnsafeRawBufferPointer)] = []
         var rest = bytes
         while !rest.isEmpty {

@@ -19,8 +19,8 @@ enum VersionCheck {
     /// rules may still be rejected.
     static func checkUsable(_ version: Version) throws(Finding) {
         let bytes = version.encoded
-        let again = bytes.withUnsafeBytes { Version(encoded: $0) }
-        try Finding.require(again == version, "the rules version changed in a round trip")
+        let roundTripped = bytes.withUnsafeBytes { Version(encoded: $0) }
+        try Finding.require(roundTripped == version, "the rules version changed in a round trip")
         for time in [Limits.earliestTime, 0, 1_761_000_000_000, Limits.latestTime] {
             _ = version.zone.day(of: time)
         }

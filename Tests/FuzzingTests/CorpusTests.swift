@@ -13,11 +13,11 @@ import Testing
         }
     }
 
-    private static func check(_ target: FuzzTarget, _ bytes: [UInt8], _ what: String) {
+    private static func check(_ target: FuzzTarget, _ bytes: [UInt8], _ inputDescription: String) {
         do {
             try bytes.withUnsafeBytes { try target.check($0) }
         } catch {
-            Issue.record("\(target.name), \(what): \(error)\n\(Data(bytes).base64EncodedString())")
+            Issue.record("\(target.name), \(inputDescription): \(error)\n\(Data(bytes).base64EncodedString())")
         }
     }
 

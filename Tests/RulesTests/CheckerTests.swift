@@ -64,7 +64,7 @@ import Testing
         let windows = (1...Limits.windows).map { "orders(\($0)d) > 0" }.joined(separator: " && ")
         expectProblem(windows + " && §orders(99d) > 0", "there are more than \(Limits.windows) different windows")
         #expect(problem(windows + " && spend(1d) > 0 && orders(1100d) >= 0") != nil)
-        #expect(problem(windows + " && spend(48h) > 0") == nil, "48h is the window of 2d")
+        #expect(problem(windows + " && spend(48h) > 0") == nil, "48h and 2d are the same window")
     }
 
     @Test func refusesRulesWithUnpredictableChanges() {

@@ -80,8 +80,8 @@ import Testing
             measured = compiled.conditions.map { $0.measure(compiled.code, features, constants) }
         }
         for (comparison, measured) in zip(expected, measured) {
-            let truth = comparison.holds(customer, at: now)
-            #expect(truth == .close || (truth == .yes) == measured.holds, "\(context)")
+            let referenceResult = comparison.holds(customer, at: now)
+            #expect(referenceResult == .borderline || (referenceResult == .yes) == measured.holds, "\(context)")
             guard case .compare(_, let left, let right) = comparison else { continue }
             let isSwapped = left.isConstant && !right.isConstant
             try check(measured.value, isSwapped ? right : left, customer, at: now, context)
@@ -107,18 +107,20 @@ import Testing
             #expect(measured == nil, "\(context): \(side.text)")
             return
         }
-        let twice = LongRational.multiply(exact, LongRational(2 * scale))
+        let doubled = LongRational.multiply(exact, LongRational(2 * scale))
         guard let measured else {
-            let isOutOfRange = [twice, twice.negated].contains {
+            let isOutOfRange = [doubled, doubled.negated].contains {
                 LongRational.compare($0, LongRational(1 << 64 - 1)) >= 0
             }
             #expect(isOutOfRange, "\(context): \(side.text)")
             return
         }
-        let above = LongRational.compare(twice, LongRational(2 * Int128(measured) - 1))
-        let below = LongRational.compare(twice, LongRational(2 * Int128(measured) + 1))
+        let lowerBoundOrder = LongRational.compare(doubled, LongRational(2 * Int128(measured) - 1))
+        let upperBoundOrder = LongRational.compare(doubled, LongRational(2 * Int128(measured) + 1))
         let isEven = measured % 2 == 0
-        #expect(isEven ? above >= 0 && below <= 0 : above > 0 && below < 0, "\(context): \(side.text) is \(measured)")
+        #expect(
+            isEven ? lowerBoundOrder >= 0 && upperBoundOrder <= 0 : lowerBoundOrder > 0 && upperBoundOrder < 0,
+            "\(context): \(side.text) is \(measured)")
     }
 
     // MARK: Rounding
@@ -142,7 +144,7 @@ import Testing
         }
     }
 
-    @Test func bothWidthsRoundAlike() {
+    @Test func narrowAndWideNumbersRoundIdentically() {
         var random = RandomSource(seed: 6)
         let limbs = UnsafeMutableBufferPointer<UInt64>.allocate(capacity: 1_000)
         defer { limbs.deallocate() }

@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test func exponentialIsNearTheCLibrarys() {
+    @Test func exponentialIsCloseToLibm() {
         var random = RandomSource(seed: 1)
         for _ in 0..<20_000 {
             let x = -Double.random(in: 0...(random.one(in: 2) ? 4 : 900), using: &random)
@@ -101,7 +101,7 @@ import Testing
         #expect(Exponential.exp2(.nan) == 0)
     }
 
-    @Test func logarithmIsNearTheCLibrarys() {
+    @Test func logarithmIsCloseToLibm() {
         var random = RandomSource(seed: 2)
         for _ in 0..<20_000 {
             let x = exp2(Double.random(in: random.one(in: 2) ? -2...2 : -300...300, using: &random))

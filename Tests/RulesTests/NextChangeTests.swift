@@ -41,7 +41,7 @@ import Testing
             #expect(end > now, "seed \(seed): \(rule.text)")
             for sampleTime in NextChangeTests.samples(from: now, to: end, customer, &random) {
                 let expected = rule.holds(customer, at: sampleTime)
-                if expected == .close { continue }
+                if expected == .borderline { continue }
                 if (expected == .yes) != result.holds {
                     Issue.record(
                         "seed \(seed), zone \(customer.zone.name): '\(rule.text)' is \(result.holds) at \(CivilTime.text(now)) until \(result.until == .max ? "the end of time" : CivilTime.text(result.until)), and \(expected) at \(CivilTime.text(sampleTime))"
@@ -100,10 +100,12 @@ import Testing
     private static func samples(from: Int64, to: Int64, _ customer: Customer, _ random: inout RandomSource) -> [Int64] {
         var samples = [from, from + 1, to - 2, to - 1]
         var midnight = CivilTime.floorDivide(from, day) * day
-        let edges = Set(customer.zone.offsets.map { -$0 })
+        let midnightOffsets = Set(customer.zone.offsets.map { -$0 })
         var number = 0
         while midnight < to + day && number < 420 {
-            for edge in edges { samples += [midnight + edge - 1, midnight + edge] }
+            for midnightOffset in midnightOffsets {
+                samples += [midnight + midnightOffset - 1, midnight + midnightOffset]
+            }
             midnight += day
             number += 1
         }

@@ -49,7 +49,7 @@ import Testing
             for sampleTime in neighbours + between {
                 let expected = rule.holds(customer, at: sampleTime)
                 let context = "seed \(seed), \(zone.name): '\(rule.text)' from \(now) to \(end), at \(sampleTime)"
-                #expect(expected == .close || (expected == .yes) == result.holds, "\(context)")
+                #expect(expected == .borderline || (expected == .yes) == result.holds, "\(context)")
             }
             if result.until == .max { break }
             // An order leaving a window may change nothing, but a time-varying feature that crosses its threshold

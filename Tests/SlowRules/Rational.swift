@@ -91,7 +91,7 @@ package struct BigInteger: Equatable {
     package static func * (a: BigInteger, b: BigInteger) -> BigInteger {
         var digits = [Int](repeating: 0, count: a.digits.count + b.digits.count + 1)
         for i in a.digits.indices { for j in b.digits.indices { digits[i + j] += a.digits[i] * b.digits[j] } }
-        return BigInteger(carried(digits), isNegative: a.isNegative != b.isNegative)
+        return BigInteger(propagateCarries(digits), isNegative: a.isNegative != b.isNegative)
     }
 
     package static func + (a: BigInteger, b: BigInteger) -> BigInteger {
@@ -101,11 +101,11 @@ package struct BigInteger: Equatable {
         }
         let sums = (0..<count).map { signed(a, $0) + signed(b, $0) }
         let isNegative = (sums.last { $0 != 0 } ?? 0) < 0
-        return BigInteger(carried(sums.map { isNegative ? -$0 : $0 }), isNegative: isNegative)
+        return BigInteger(propagateCarries(sums.map { isNegative ? -$0 : $0 }), isNegative: isNegative)
     }
 
     /// Propagates carries so that every digit is between 0 and 9,999. The number must not be negative.
-    private static func carried(_ sums: [Int]) -> [Int] {
+    private static func propagateCarries(_ sums: [Int]) -> [Int] {
         var (digits, carry) = (sums, 0)
         for index in digits.indices {
             let value = digits[index] + carry

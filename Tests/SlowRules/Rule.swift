@@ -96,20 +96,22 @@ extension Rule {
 
 // MARK: Evaluation
 
-/// The result of a condition. It is `close` if a decaying feature is so near its threshold that one millisecond could
-/// change the result.
-package enum Truth: Equatable {
-    case yes, no, close
+/// The result of a condition. It is `borderline` if a decaying feature is so near its threshold that one millisecond
+/// could change the result.
+package enum ConditionResult: Equatable {
+    case yes, no, borderline
 
-    package static prefix func ! (truth: Truth) -> Truth { truth == .yes ? .no : truth == .no ? .yes : .close }
-    package static func && (a: Truth, b: Truth) -> Truth {
-        a == .no || b == .no ? .no : a == .yes && b == .yes ? .yes : .close
+    package static prefix func ! (result: ConditionResult) -> ConditionResult {
+        result == .yes ? .no : result == .no ? .yes : .borderline
     }
-    package static func || (a: Truth, b: Truth) -> Truth { !(!a && !b) }
+    package static func && (a: ConditionResult, b: ConditionResult) -> ConditionResult {
+        a == .no || b == .no ? .no : a == .yes && b == .yes ? .yes : .borderline
+    }
+    package static func || (a: ConditionResult, b: ConditionResult) -> ConditionResult { !(!a && !b) }
 }
 
 extension Rule {
-    package func holds(_ customer: Customer, at now: Int64) -> Truth {
+    package func holds(_ customer: Customer, at now: Int64) -> ConditionResult {
         do { return try holds(customer, at: now, as: Rational.self) } catch {
             do { return try holds(customer, at: now, as: LongRational.self) } catch {
                 preconditionFailure("LongRational cannot overflow")
@@ -118,7 +120,7 @@ extension Rule {
     }
 
     private func holds<Exact: Number>(_ customer: Customer, at now: Int64, as exact: Exact.Type) throws(Rational
-        .Overflow) -> Truth
+        .Overflow) -> ConditionResult
     {
         switch self {
         case .constant(let value): return value ? .yes : .no
@@ -153,10 +155,10 @@ extension Rule {
         }
     }
 
-    private static func compare(_ symbol: String, _ a: Double?, _ b: Double?) -> Truth {
+    private static func compare(_ symbol: String, _ a: Double?, _ b: Double?) -> ConditionResult {
         guard let a, let b else { return .no }
         // A decaying value loses about 1e-9 of itself per millisecond, and is practically zero after a few centuries.
-        if abs(a - b) <= max(3e-9 * max(abs(a), abs(b)), 1e-100) { return .close }
+        if abs(a - b) <= max(3e-9 * max(abs(a), abs(b)), 1e-100) { return .borderline }
         return holds(symbol, a < b ? -1 : 1) ? .yes : .no
     }
 

@@ -35,7 +35,7 @@ package struct RuleGenerator {
             return .compare(operation(), left, right)
         }
         let timeVarying = timeVarying(kind)
-        let steady = kind == .number && timeVarying.decays ? small() : steady(kind, depth: 1)
+        let steady = kind == .number && timeVarying.decays ? smallNumber() : steady(kind, depth: 1)
         var symbol = operation()
         if timeVarying.decays && (symbol == "==" || symbol == "!=") { symbol = "<" }
         return random.one(in: 3) ? .compare(symbol, steady, timeVarying) : .compare(symbol, timeVarying, steady)
@@ -60,19 +60,22 @@ package struct RuleGenerator {
             case 2: rule = .arithmetic("*", factor(), rule)
             case 3: rule = .arithmetic("/", rule, factor())
             case 4:
-                rule = .arithmetic(random.pick(["+", "-"]), rule, kind == .number ? small() : steady(kind, depth: 0))
+                rule = .arithmetic(
+                    random.pick(["+", "-"]), rule, kind == .number ? smallNumber() : steady(kind, depth: 0))
             default:
-                rule = .arithmetic(random.pick(["+", "-"]), kind == .number ? small() : steady(kind, depth: 0), rule)
+                rule = .arithmetic(
+                    random.pick(["+", "-"]), kind == .number ? smallNumber() : steady(kind, depth: 0), rule)
             }
         }
         return rule
     }
 
     private mutating func factor() -> Rule {
-        random.one(in: 3) ? .feature("orders_total", window: nil) : random.one(in: 4) ? .negate(small()) : small()
+        random.one(in: 3)
+            ? .feature("orders_total", window: nil) : random.one(in: 4) ? .negate(smallNumber()) : smallNumber()
     }
 
-    private mutating func small() -> Rule {
+    private mutating func smallNumber() -> Rule {
         number(random.pick([0, 1, 2, 3, 5, 7, 14, 30, 90]), tenths: random.int(0...9))
     }
 
@@ -103,7 +106,7 @@ package struct RuleGenerator {
         switch kind {
         case .number:
             return random.pick([
-                small(), small(), .feature("orders", window: window), .feature("orders_total", window: nil),
+                smallNumber(), smallNumber(), .feature("orders", window: window), .feature("orders_total", window: nil),
             ])
         case .money:
             return random.pick([

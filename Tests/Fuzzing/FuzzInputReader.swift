@@ -1,7 +1,7 @@
 // Reads numbers and byte strings from the front of a fuzz input. Reads past the end return zeros.
 import Model
 
-struct Choices {
+struct FuzzInputReader {
     private var rest: UnsafeRawBufferPointer
 
     init(_ bytes: UnsafeRawBufferPointer) { rest = bytes }
@@ -26,15 +26,17 @@ struct Choices {
     mutating func digest() -> Digest { Digest(high: number(), low: number()) }
 
     /// Reads a length byte, followed by that many bytes.
-    mutating func piece() -> UnsafeRawBufferPointer {
+    mutating func lengthPrefixedBytes() -> UnsafeRawBufferPointer {
         let length = min(Int(byte()), rest.count)
-        let piece = UnsafeRawBufferPointer(rebasing: rest[..<length])
+        let bytes = UnsafeRawBufferPointer(rebasing: rest[..<length])
         rest = UnsafeRawBufferPointer(rebasing: rest[length...])
-        return piece
+        return bytes
     }
 
-    mutating func text() -> String { String(decoding: piece(), as: UTF8.self) }
+    mutating func text() -> String { String(decoding: lengthPrefixedBytes(), as: UTF8.self) }
 
     /// Reads one byte, and returns nil if it is even. Otherwise reads a value.
-    mutating func optional<Value>(_ value: (inout Choices) -> Value) -> Value? { byte() & 1 == 0 ? nil : value(&self) }
+    mutating func optional<Value>(_ value: (inout FuzzInputReader) -> Value) -> Value? {
+        byte() & 1 == 0 ? nil : value(&self)
+    }
 }
