@@ -9,7 +9,9 @@ import Testing
     func everyFileIsEmbeddedUnchanged(target: String, folder: String) throws {
         let directory = Repository.root.appending(path: "\(target)/\(folder)")
         let names = try FileManager.default.contentsOfDirectory(atPath: directory.path()).filter { !$0.hasPrefix(".") }
-        #expect(Assets.names(in: folder).sorted() == names.sorted(), "Sources/C/CAssets/assets.c lists other files")
+        #expect(
+            Assets.names(in: folder).sorted() == names.sorted(),
+            "Sources/C/CAssets/assets.c does not list the same files")
         for name in names {
             let isUnchanged =
                 try Assets.file("\(folder)/\(name)") == Array(Data(contentsOf: directory.appending(path: name)))
@@ -18,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: ["", "Page", "Page/", "Page/../openapi.json", "main.js"])
-    func otherNamesFindNothing(name: String) {
+    func unknownAssetNamesReturnNil(name: String) {
         #expect(Assets.file(name) == nil)
     }
 }

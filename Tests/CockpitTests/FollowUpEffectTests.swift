@@ -54,11 +54,11 @@ import Testing
         }
         warnings.offsets = [HistoryBatch.Partition("t", 0): 30]
         try history.write(warnings)
-        let orders: [(ago: Int64, customers: ClosedRange<Int>)] = [
+        let orders: [(daysAgo: Int64, customers: ClosedRange<Int>)] = [
             (60, 0...29), (30, 0...7), (25, 8...8), (24, 9...10), (20, 20...22),
         ]
-        for (ago, customers) in orders {
-            for number in customers { FollowUpEffectTests.order("c\(number)", daysAgo: ago, engine) }
+        for (daysAgo, customers) in orders {
+            for number in customers { FollowUpEffectTests.order("c\(number)", daysAgo: daysAgo, engine) }
         }
 
         let shards = FollowedShards()

@@ -160,7 +160,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         (.seconds, "-100000.0005", -100_000_001), (.microseconds, "-100000000001", -100_000_001),
         (.milliseconds, "-100000000.5", -100_000_001),
     ])
-    func readsTimesInTheirUnit(unit: TimeUnit, json: String, timestamp: Int64) {
+    func readsTimestampsInTheConfiguredUnit(unit: TimeUnit, json: String, timestamp: Int64) {
         var mapping = Mapping.native(topic: "t")
         mapping.timeUnit = unit
         #expect(read(purchase("occurred_at", json), mapping) == DecodedText("purchase c7 e1 o1 \(timestamp) 12345"))
@@ -328,7 +328,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         ("currency", "\"CHF\"", "unknown_currency currency"),
         ("currency", "\"eu\"", "unknown_currency currency"), ("currency", "978", "wrong_field currency"),
     ])
-    func refusesFieldsByReason(field: String, json: String?, expected: String) {
+    func invalidFieldsAreRejectedWithTheRightReason(field: String, json: String?, expected: String) {
         #expect(read(purchase(field, json)) == DecodedText(expected))
     }
 
@@ -366,7 +366,7 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
         #expect(read(purchase("amount", json)) == DecodedText("\(reason) amount"))
     }
 
-    @Test func aRefundNeedsItsOrder() {
+    @Test func refundRequiresAnOrderID() {
         let refund = #"{"type":"refund","event_id":"r1","customer_id":"c7","occurred_at":"2026-11-23T10:00:00Z"}"#
         #expect(read(refund) == DecodedText("missing_field order_id"))
     }

@@ -9,9 +9,9 @@ import Testing
         let structured =
             #"{"specversion":"1.0","type":"com.shop.purchase","source":"/s","id":"ce1","subject":"c9","time":"2026-11-23T10:00:00Z","data":{"order_id":"o1","amount":"5.00"}}"#
         #expect(read(structured, mapping) == DecodedText("purchase c9 ce1 o1 1795428000000 500"))
-        let own =
+        let customRecord =
             #"{"type":"click","id":"ce1","subject":"c9","time":"2026-11-23T10:00:00Z","data":{"customer_id":"c1","event_id":"k1","occurred_at":"2026-11-23T10:00:00.001Z"}}"#
-        #expect(read(own, mapping) == DecodedText("click c1 k1 k1 1795428000001 -"))
+        #expect(read(customRecord, mapping) == DecodedText("click c1 k1 k1 1795428000001 -"))
         #expect(
             read(structured.replacing("com.shop.purchase", with: "com.shop.login"), mapping) == DecodedText("skipped"))
     }

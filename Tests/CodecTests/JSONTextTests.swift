@@ -43,7 +43,7 @@ import Testing
 
     /// Puts the lowest bytes that need no escape next to bytes that do. A borrow must not carry from one byte to the
     /// next.
-    @Test func neighboursDoNotMatter() {
+    @Test func adjacentBytesDoNotAffectEscaping() {
         for one in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {
             for other in [" ", "!", "#", "[", "]", "~", "\u{80}", "\"", "\\", "\u{1F}", "\u{7F}"] {
                 let text = "ab" + one + other + "cdef" + other + one

@@ -19,7 +19,7 @@ import Testing
     private static let texts: [[UInt8]?] =
         edgeCases + [nil, [], Array(purchase("event_id", "\"\(String(repeating: "e", count: 20_000))\"").utf8)]
 
-    private static func described(_ decoded: Decoded, by decoder: RecordDecoder) -> String {
+    private static func describe(_ decoded: Decoded, by decoder: RecordDecoder) -> String {
         switch decoded {
         case .skipped: return "skipped"
         case .rejected(let rejection): return "\(rejection.reason) \(rejection.field ?? "-")"
@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    private static func decoded(_ records: [[UInt8]?], ahead: Bool) -> [String] {
+    private static func decoded(_ records: [[UInt8]?], readsAhead: Bool) -> [String] {
         let values = records.map { record in
             record.map { bytes in
                 let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: 1)
@@ -43,22 +43,23 @@ import Testing
         let decoder = RecordDecoder(.native(topic: "t"), money: euro)
         var read = 0
         return values.indices.map { number in
-            if ahead && read == number {
+            if readsAhead && read == number {
                 read += decoder.readAhead(values.count - number) { values[number + $0] }
             }
-            return described(decoder.decode(values[number]), by: decoder)
+            return describe(decoder.decode(values[number]), by: decoder)
         }
     }
 
     @Test func neighbouringRecordsDoNotAffectEachOther() {
-        let alone = ReadAheadTests.texts.map { ReadAheadTests.decoded([$0], ahead: false)[0] }
-        #expect(alone[0] == "purchase c7 e1 o1 1795428000123 12345")
+        let individualResults = ReadAheadTests.texts.map { ReadAheadTests.decoded([$0], readsAhead: false)[0] }
+        #expect(individualResults[0] == "purchase c7 e1 o1 1795428000123 12345")
         for first in ReadAheadTests.texts.indices {
             for second in ReadAheadTests.texts.indices {
                 // A valid record comes last, so that the others have something to corrupt.
                 let run = [first, second, 0]
                 #expect(
-                    ReadAheadTests.decoded(run.map { ReadAheadTests.texts[$0] }, ahead: true) == run.map { alone[$0] },
+                    ReadAheadTests.decoded(run.map { ReadAheadTests.texts[$0] }, readsAhead: true)
+                        == run.map { individualResults[$0] },
                     "records \(first) and \(second)")
             }
         }
@@ -70,7 +71,8 @@ import Testing
             let records = (0..<random.int(0...30)).map { _ in
                 random.one(in: 3) ? random.pick(ReadAheadTests.texts) : Array(ReadAheadTests.validRecord.utf8)
             }
-            #expect(ReadAheadTests.decoded(records, ahead: true) == ReadAheadTests.decoded(records, ahead: false))
+            #expect(
+                ReadAheadTests.decoded(records, readsAhead: true) == ReadAheadTests.decoded(records, readsAhead: false))
         }
     }
 }

@@ -172,13 +172,13 @@ import Testing
                 halfLives: [7 * 86_400_000, 28 * 86_400_000], zone: .utc, clockMode: .wall, maxFuture: 600_000,
                 money: MoneyRules(currency: "USD", exponent: 2), mappings: [mapping])
         }
-        let without = version { $0.kinds["order"] = nil }
-        #expect(without.digest.description == "d427eb718d1135458e4a231e46fa73d5")
-        #expect(without.mappings[0].fields.count == 6)
-        let with = version { _ in }
-        #expect(with.digest != without.digest)
-        #expect(version { $0.fields[.returned] = .constant("0") }.digest != with.digest)
-        for version in [with, without] {
+        let withoutOrderUpdates = version { $0.kinds["order"] = nil }
+        #expect(withoutOrderUpdates.digest.description == "d427eb718d1135458e4a231e46fa73d5")
+        #expect(withoutOrderUpdates.mappings[0].fields.count == 6)
+        let withOrderUpdates = version { _ in }
+        #expect(withOrderUpdates.digest != withoutOrderUpdates.digest)
+        #expect(version { $0.fields[.returned] = .constant("0") }.digest != withOrderUpdates.digest)
+        for version in [withOrderUpdates, withoutOrderUpdates] {
             #expect(version.encoded.withUnsafeBytes { Version(encoded: $0) } == version)
         }
     }

@@ -47,7 +47,8 @@ struct CostTests {
         let allocations = try allocations(arguments.many) - allocations(arguments.few)
         print("\(part.name): \(instructions / events) instructions and \(allocations / events) allocations per event")
         #expect(
-            instructions / events > part.maxInstructions / 10, "\(part.name) does hardly anything: is it measured?")
+            instructions / events > part.maxInstructions / 10,
+            "\(part.name) costs almost nothing: check that it is measured")
         #expect(instructions / events <= part.maxInstructions, "\(part.name), instructions per event")
         #expect(allocations / events <= part.maxAllocations, "\(part.name), allocations per event")
         if instructions / events < 0.8 * part.maxInstructions { print("\(part.name): lower its limit") }

@@ -14,7 +14,7 @@ import Worker
         // The end is reported only once, and it resets the interval.
         let first = (reminder.end(), reminder.end())
         #expect(first == (true, false))
-        let again = (reminder.isDue(at: 5), reminder.isDue(at: 29_000), reminder.isDue(at: 30_005))
-        #expect(again == (true, false, true))
+        let dueAfterReset = (reminder.isDue(at: 5), reminder.isDue(at: 29_000), reminder.isDue(at: 30_005))
+        #expect(dueAfterReset == (true, false, true))
     }
 }

@@ -94,11 +94,11 @@ import Testing
             "printf $$ > '\(process.path)'; exec '\(try Repository.binary())' run --config '\(path)' 2>> '\(log.path)'"
         let terminal = try start(
             ["-c", "import pty, sys; pty.spawn(['/bin/sh', '-c', sys.argv[1]])", command], of: "/usr/bin/python3")
-        let inside = RunningProcess(child: terminal.child, log: log)
-        try inside.await("code=brokers_unreachable")
+        let daemonInTerminal = RunningProcess(child: terminal.child, log: log)
+        try daemonInTerminal.await("code=brokers_unreachable")
         try expectResponse(toReloadOf: try String(contentsOf: process, encoding: .utf8))
         terminal.child.signal(SIGKILL)
-        try wait(for: "the process to exit", seconds: 20) { try inside.output().contains("code=stopped\n") }
+        try wait(for: "the process to exit", seconds: 20) { try daemonInTerminal.output().contains("code=stopped\n") }
     }
 
     /// Outside a terminal, SIGHUP requests a configuration reload, and `rfmd reload` receives the result.

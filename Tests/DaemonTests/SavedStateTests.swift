@@ -32,8 +32,8 @@ import Testing
         #expect(try rfmd("query", "--state", state, "--count", "orders(45d) >= 1").outputText == "1\n")
         let explanation = try rfmd("explain", "--state", state, "ann")
         #expect(explanation.status == 0 && explanation.outputText.hasPrefix("ann: "), "\(explanation)")
-        let moves = try rfmd("whatif", "--state", state, SavedStateTests.configuration)
-        #expect(moves.outputText == "0 of 2 customers would move, and 0 events would be sent\n", "\(moves)")
+        let whatIf = try rfmd("whatif", "--state", state, SavedStateTests.configuration)
+        #expect(whatIf.outputText == "0 of 2 customers would move, and 0 events would be sent\n", "\(whatIf)")
         // The commands leave no other files behind.
         #expect(
             try FileManager.default.contentsOfDirectory(atPath: folder.url.path).sorted() == [
@@ -49,8 +49,8 @@ import Testing
             try folder.write(events.joined(separator: "\n"), to: "many"), folder.url("many.snapshot").path
         )
         try #require(try rfmd("replay", "--config", SavedStateTests.configuration, "--state", state, file).status == 0)
-        let best = try rfmd("query", "--state", state, "--csv", "--sort", "-spend_total", "--limit", "10002")
-        let ids = best.outputText.split(whereSeparator: \.isNewline).dropFirst().map { $0.prefix { $0 != "," } }
+        let topSpenders = try rfmd("query", "--state", state, "--csv", "--sort", "-spend_total", "--limit", "10002")
+        let ids = topSpenders.outputText.split(whereSeparator: \.isNewline).dropFirst().map { $0.prefix { $0 != "," } }
         #expect(ids.count == 10_002 && ids.first == "c100002" && ids.last == "c90001")
         #expect(
             try rfmd("query", "--state", state, "--csv", "--limit", "100001").errorText.contains(
@@ -64,8 +64,8 @@ import Testing
         let text = try String(contentsOfFile: SavedStateTests.configuration, encoding: .utf8)
         let other = try folder.write(
             text.replacing("currency: USD, rates: { EUR: \"1.08\" }", with: "currency: EUR"), to: "other.yaml")
-        let moves = try rfmd("whatif", "--state", state, other)
-        #expect(moves.status != 0 && moves.errorText.contains("money.currency cannot change"), "\(moves)")
+        let whatIf = try rfmd("whatif", "--state", state, other)
+        #expect(whatIf.status != 0 && whatIf.errorText.contains("money.currency cannot change"), "\(whatIf)")
     }
 
     @Test func invalidStateFileIsReported() throws {

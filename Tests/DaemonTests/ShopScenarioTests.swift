@@ -228,10 +228,10 @@ private let scenarios: [ShopScenario] = [
         var type: String
         var subject: String
         var time: String
-        var data: Details
+        var data: EventData
     }
 
-    private struct Details: Decodable {
+    private struct EventData: Decodable {
         var warning: String?
     }
 }

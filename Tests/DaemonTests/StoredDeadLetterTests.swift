@@ -1,4 +1,4 @@
-// Tests how stored dead letters are parsed, and how rfmd's headers are told apart from those of the original record.
+// Tests how stored dead letters are parsed, and how rfmd's headers are distinguished from those of the original record.
 import Model
 import Testing
 import Worker

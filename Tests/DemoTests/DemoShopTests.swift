@@ -89,23 +89,23 @@ import Testing
         #expect(shown == [] && shop.changes == DemoChanges())
 
         // Stands in for rfmd by writing a few events to the output topics.
-        let decided = "\"decided_at\":\"2026-02-04T00:00:00.000Z\""
+        let decidedAtField = "\"decided_at\":\"2026-02-04T00:00:00.000Z\""
         let events = [
             (
                 "rfm.tier-changes",
-                "{\"type\":\"rfm.tier.changed.v1\",\"data\":{\"customer_id\":\"a\",\"from\":null,\"to\":\"potential\",\(decided)}}"
+                "{\"type\":\"rfm.tier.changed.v1\",\"data\":{\"customer_id\":\"a\",\"from\":null,\"to\":\"potential\",\(decidedAtField)}}"
             ),
             (
                 "rfm.tier-changes",
-                "{\"type\":\"rfm.tier.changed.v1\",\"data\":{\"customer_id\":\"a\\\"x\",\"from\":\"potential\",\"to\":\"lost\",\(decided)}}"
+                "{\"type\":\"rfm.tier.changed.v1\",\"data\":{\"customer_id\":\"a\\\"x\",\"from\":\"potential\",\"to\":\"lost\",\(decidedAtField)}}"
             ),
             (
                 "rfm.churn-warnings",
-                "{\"type\":\"rfm.churn.warning.raised.v1\",\"data\":{\"customer_id\":\"b\",\"warning\":\"overdue\",\"severity\":\"medium\",\(decided)}}"
+                "{\"type\":\"rfm.churn.warning.raised.v1\",\"data\":{\"customer_id\":\"b\",\"warning\":\"overdue\",\"severity\":\"medium\",\(decidedAtField)}}"
             ),
             (
                 "rfm.churn-warnings",
-                "{\"type\":\"rfm.churn.warning.resolved.v1\",\"data\":{\"customer_id\":\"b\",\"warning\":\"overdue\",\"cause\":{\"event_id\":\"e1\"},\(decided)}}"
+                "{\"type\":\"rfm.churn.warning.resolved.v1\",\"data\":{\"customer_id\":\"b\",\"warning\":\"overdue\",\"cause\":{\"event_id\":\"e1\"},\(decidedAtField)}}"
             ),
         ]
         for (topic, event) in events {

@@ -37,7 +37,7 @@ import Testing
     }
 
     /// Runs the records of a 6 s demo (60 simulated days) through the real decoder and engine.
-    @Test func tiersChangeAndBothWarningsComeWithinSeconds() throws {
+    @Test func shortDemoEmitsTierChangesAndBothWarnings() throws {
         let records = days(60)
         let folder = try TemporaryFolder()
         var lines = Data()

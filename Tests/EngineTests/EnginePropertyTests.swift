@@ -82,10 +82,10 @@ import Testing
         var clock: Int64 = random.one(in: 2) ? 1_772_000_000_000 : 1_793_000_000_000
         var sent: [Event] = []
         // Only the copy gets prefetch announcements. They must change nothing, whichever customer comes next.
-        var announcing = RandomSource(seed: UInt64(seed) + 1_000)
+        var prefetchRandom = RandomSource(seed: UInt64(seed) + 1_000)
         for step in 0..<60 {
-            for _ in 0..<announcing.int(0...40) {
-                Array(announcing.pick(ids + ["nobody"]).utf8).withUnsafeBytes { copy.prefetchCustomer($0) }
+            for _ in 0..<prefetchRandom.int(0...40) {
+                Array(prefetchRandom.pick(ids + ["nobody"]).utf8).withUnsafeBytes { copy.prefetchCustomer($0) }
             }
             clock += random.pick([
                 0, 1, 60_000, random.int64(0...EnginePropertyTests.day), random.int64(0...40 * EnginePropertyTests.day),
@@ -138,7 +138,7 @@ import Testing
         _ step: Int, _ ids: [String], _ clock: Int64, _ sent: [Event], _ random: inout RandomSource
     ) -> Event {
         if !sent.isEmpty && random.one(in: 6) { return random.pick(sent) }
-        let late = random.pick([
+        let lateness = random.pick([
             0, 0, 0, 1, 3_600_000, random.int64(0...10 * day), random.int64(0...120 * day), random.int64(0...900 * day),
             -300_000,
         ])
@@ -146,7 +146,7 @@ import Testing
             kind: random.pick([.purchase, .purchase, .purchase, .refund, .refund, .order, .order, .click, .click]),
             customer: random.pick(ids),
             id: "e\(step)",
-            occurredAt: clock - late)
+            occurredAt: clock - lateness)
         event.isBackfill = random.one(in: 8)
         event.isReimported = !event.isBackfill && random.one(in: 8)
         switch event.kind {

@@ -106,8 +106,8 @@ import Testing
             copy.place(bytes, epoch: epoch, &other)
             withUnsafeMutablePointer(to: &other) { other in
                 #expect(areSame(copy.withOpenEntries(other) { Array(copy.entries(of: other)) }, entries))
-                copy.withStoredEntries(of: other) { again, epochAgain in
-                    #expect(bytes.elementsEqual(again) && epoch == epochAgain)
+                copy.withStoredEntries(of: other) { restoredBytes, restoredEpoch in
+                    #expect(bytes.elementsEqual(restoredBytes) && epoch == restoredEpoch)
                 }
             }
         }

@@ -61,7 +61,7 @@ import Testing
     }
 
     /// The sum and the delay share 64 bits, and setting one must not change the other.
-    @Test func ordersKeepTheirSumAndTheirDelay() {
+    @Test func sumAndDelayAreStoredIndependently() {
         for sum in [0, 1, -1, 123_456, -99_999, Limits.orderMinorUnits, -Limits.orderMinorUnits] {
             for delay in [0, 1, 511, 512, 4_711, Entry.maxReadDelayDays] {
                 var entry = Entry(.order, key: 1, time: 1_770_000_000_000, value: 0, flags: .refunded)
@@ -77,7 +77,7 @@ import Testing
     }
 
     /// A budget that is large enough for 90 days stays large enough when customers also have older orders.
-    @Test func aBudgetForTheWindowsIsEnough() throws {
+    @Test func retainedOrdersFitABudgetSizedForTheWindows() throws {
         let customers = 3_000
         // A customer with one order in the window takes 169 bytes. The rest is room for the order that leaves the
         // window and the one that arrives.

@@ -13,11 +13,11 @@ import Testing
         let weekly = LadderSource(
             name: "weekly",
             rungs: [.init(name: "big", rule: "spend(7d) > 150"), .init(name: "small", rule: nil)])
-        let thin = WarningSource(
+        let lowSpendWarning = WarningSource(
             name: "thin", severity: .high, rule: "spend(7d) < 50 && orders_total > 0", cooldown: 10 * day)
         return try [
             (Presets.fourTierLadders, Presets.fourTierWarnings),
-            ([Presets.fourTierLadders[0], weekly], [thin, Presets.fourTierWarnings[1]]),
+            ([Presets.fourTierLadders[0], weekly], [lowSpendWarning, Presets.fourTierWarnings[1]]),
         ].map { ladders, warnings in
             try Ruleset(
                 ladders: ladders, warnings: warnings, zone: random.pick(TestZones.all), currencyExponent: 2,

@@ -185,9 +185,9 @@ struct ReferenceCustomer {
     /// Returns whether the event falls within the date range of the rolled-up orders, which makes it a duplicate unless
     /// it is marked as backfill. A reimported order may be off by a day.
     private func isInRolledUpRange(_ event: Event, _ ledger: Ledger) -> Bool {
-        let slack = event.isReimported ? ReferenceCustomer.day : 0
-        return !event.isBackfill && ledger.rolledUp.contains { $0.time <= event.occurredAt + slack }
-            && ledger.rolledUp.contains { $0.time >= event.occurredAt - slack }
+        let tolerance = event.isReimported ? ReferenceCustomer.day : 0
+        return !event.isBackfill && ledger.rolledUp.contains { $0.time <= event.occurredAt + tolerance }
+            && ledger.rolledUp.contains { $0.time >= event.occurredAt - tolerance }
     }
 
     private func purchase(_ event: Event, to ledger: inout Ledger, at now: Int64) -> Outcome {
@@ -238,7 +238,7 @@ struct ReferenceCustomer {
         let all = (ledger.orders + ledger.rolledUp).filter(\.counts)
         let today = zone.day(of: now)
         // Rolled-up orders have left every window.
-        let inside = rules.windows.map { window in
+        let ordersPerWindow = rules.windows.map { window in
             ledger.orders.filter { $0.counts && today - zone.day(of: $0.time) < Int64(window) }
         }
         let last = all.map(\.time).max()
@@ -249,7 +249,8 @@ struct ReferenceCustomer {
             ledger.clicks.reduce(0) { $0 + exp2(-Double(now - $1) / (halfLife * Double(ReferenceCustomer.day))) }
         }
         return FeatureValues(
-            orders: inside.map { Int64($0.count) }, spend: inside.map { $0.reduce(0) { $0 + $1.net } },
+            orders: ordersPerWindow.map { Int64($0.count) },
+            spend: ordersPerWindow.map { $0.reduce(0) { $0 + $1.net } },
             recency: last.map { max(0, today - zone.day(of: $0)) }, ordersTotal: all.count,
             idle: max(0, now - (ledger.lastEvent ?? now)), sinceOrder: last.map { max(0, now - $0) },
             typicalGap: gap,

@@ -69,12 +69,12 @@ import Testing
         try restored.finishRestore()
         #expect(restored.stateDigest() == engine.stateDigest())
         // A duplicate customer is detected even if the first copy was deferred.
-        let twice = Engine(rules: RestoreTests.rules, hashKey: 7)
-        try header.withUnsafeBytes { try twice.restoreHeader($0, oldRules: nil) }
+        let engineWithDuplicate = Engine(rules: RestoreTests.rules, hashKey: 7)
+        try header.withUnsafeBytes { try engineWithDuplicate.restoreHeader($0, oldRules: nil) }
         let last = try #require(chunks.last)
         #expect(throws: Engine.DamagedState.self) {
-            for chunk in [last] + chunks { try chunk.withUnsafeBytes { try twice.restoreCustomers($0) } }
-            try twice.finishRestore()
+            for chunk in [last] + chunks { try chunk.withUnsafeBytes { try engineWithDuplicate.restoreCustomers($0) } }
+            try engineWithDuplicate.finishRestore()
         }
     }
 
@@ -234,8 +234,8 @@ import Testing
         let before = try RestoreTests.residentBytes()
         // A leak would cost about 20 KB per iteration.
         for _ in 0..<8_000 { try startAndAbandon() }
-        let grown = try RestoreTests.residentBytes() - before
-        #expect(grown < 50 << 20, "\(grown) bytes are not freed")
+        let memoryGrowth = try RestoreTests.residentBytes() - before
+        #expect(memoryGrowth < 50 << 20, "\(memoryGrowth) bytes are not freed")
     }
 
     private static func residentBytes() throws -> Int {

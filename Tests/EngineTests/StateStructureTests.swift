@@ -136,16 +136,16 @@ import Testing
             wheel.collect(upTo: clock, table.rows)
             var found: [Int] = []
             var next = wheel.due.next(from: 0)
-            while let one = next {
-                if table.row(one).pointee.due <= clock { found.append(one) }
-                next = wheel.due.next(from: one + 1)
+            while let dueOrdinal = next {
+                if table.row(dueOrdinal).pointee.due <= clock { found.append(dueOrdinal) }
+                next = wheel.due.next(from: dueOrdinal + 1)
             }
             let expected = (0..<customers).filter { table.row($0).pointee.due <= clock }
             #expect(found == expected, "seed \(seed), step \(step)")
-            for one in found {
-                let row = table.row(one)
+            for dueOrdinal in found {
+                let row = table.row(dueOrdinal)
                 row.pointee.due = random.one(in: 3) ? CustomerRow.never : clock + random.int64(1...1 << 36)
-                wheel.update(one, table.rows)
+                wheel.update(dueOrdinal, table.rows)
             }
         }
     }
@@ -207,38 +207,41 @@ import Testing
     /// The pages that an array will grow into, or has skipped, are handed out for prefaulting exactly once. They are
     /// whole huge pages at the addresses where the values will be stored.
     @Test func pagesArePrefaultedOnlyOnce() {
-        let (huge, stride) = (2 << 20, MemoryLayout<Entry>.stride)
+        let (hugePageBytes, stride) = (2 << 20, MemoryLayout<Entry>.stride)
         var array = SegmentedArray<Entry>(shift: 18)
         defer { array.deallocate() }
-        var taken: [UnsafeRawBufferPointer] = []
-        array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
-        #expect(taken.isEmpty, "a small array must not prefault pages")
+        var prefaultRanges: [UnsafeRawBufferPointer] = []
+        array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &prefaultRanges)
+        #expect(prefaultRanges.isEmpty, "a small array must not prefault pages")
         var count = 0
         while array.bytes < 200 << 20 {
             count += count == 4_000_000 ? 1_000_000 : 10_000
             array.grow(toHold: count)
             array[count - 1] = Entry(.order, key: UInt64(count), time: 0, value: 0)
-            let before = taken.count
-            array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &taken)
-            for pages in taken[before...] {
-                #expect(pages.count > 0 && pages.count % huge == 0)
-                #expect(UInt(bitPattern: pages.baseAddress) % UInt(huge) == 0)
+            let before = prefaultRanges.count
+            array.takePagesToPrefault(PrefaultRequest.Lead(divisor: 16, maxBytes: 16 << 20), into: &prefaultRanges)
+            for pages in prefaultRanges[before...] {
+                #expect(pages.count > 0 && pages.count % hugePageBytes == 0)
+                #expect(UInt(bitPattern: pages.baseAddress) % UInt(hugePageBytes) == 0)
                 let digest = Digest(of: pages)
                 for _ in 0..<2 { rfmd_pages_touch(pages.baseAddress, pages.count) }
-                #expect(Digest(of: pages) == digest, "touching changed a byte")
+                #expect(Digest(of: pages) == digest, "prefaulting changed a byte")
             }
         }
-        let prefaultedBytes = taken.reduce(0) { $0 + $1.count }
+        let prefaultedBytes = prefaultRanges.reduce(0) { $0 + $1.count }
         #expect(prefaultedBytes >= array.bytes && prefaultedBytes < array.bytes + 20 << 20)
-        let starts = Set(taken.flatMap { pages in (0..<pages.count / huge).map { pages.baseAddress! + $0 * huge } })
-        #expect(starts.count * huge == prefaultedBytes, "a page was handed out twice")
+        let starts = Set(
+            prefaultRanges.flatMap { pages in
+                (0..<pages.count / hugePageBytes).map { pages.baseAddress! + $0 * hugePageBytes }
+            })
+        #expect(starts.count * hugePageBytes == prefaultedBytes, "a page was handed out twice")
         // All pages belong to the array, and the values written earlier are intact.
         array.grow(toHold: count + (20 << 20) / stride)
         let arrayPages = Set(
             Swift.stride(from: 0, to: array.reservedCount, by: 1_000).map {
-                UInt(bitPattern: array.pointer($0)) / UInt(huge)
+                UInt(bitPattern: array.pointer($0)) / UInt(hugePageBytes)
             })
-        #expect(starts.allSatisfy { arrayPages.contains(UInt(bitPattern: $0) / UInt(huge)) })
+        #expect(starts.allSatisfy { arrayPages.contains(UInt(bitPattern: $0) / UInt(hugePageBytes)) })
         for written in Swift.stride(from: 10_000, through: count, by: 10_000)
         where written <= 4_000_000 || written >= 5_000_000 {
             #expect(array[written - 1].key == UInt64(written))
@@ -287,7 +290,7 @@ import Testing
     }
 
     /// Each customer is found only by their exact id bytes, regardless of insertion order and of how the index grew.
-    @Test func tableFindsByBytes() {
+    @Test func tableFindsCustomersByExactIDBytes() {
         var table = CustomerTable(seed: 3)
         defer { table.deallocate() }
         let ids: [[UInt8]] =

@@ -21,10 +21,10 @@ import Testing
     }
 
     /// Fills the first customer's entries directly up to `count`, which is much faster than applying that many events.
-    private static func fill(_ engine: Engine, upTo count: Int, _ make: (Int) -> Entry) {
+    private static func fill(_ engine: Engine, upTo count: Int, _ makeEntry: (Int) -> Entry) {
         let row = engine.table.row(0)
         let savedBlock = engine.store.open(row)
-        while Int(row.pointee.entryCount) < count { engine.append(make(Int(row.pointee.entryCount)), row) }
+        while Int(row.pointee.entryCount) < count { engine.append(makeEntry(Int(row.pointee.entryCount)), row) }
         engine.store.close(row, savedBlock)
     }
 

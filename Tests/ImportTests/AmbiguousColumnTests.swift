@@ -135,11 +135,11 @@ import Testing
     @Test(arguments: ambiguousTables) func ambiguousTableIsRefusedAndSuggestedOptionsWork(ambiguous: AmbiguousTable)
         throws
     {
-        let refusal = Imported.refusal(ambiguous.table)
+        let refusal = ImportResults.refusal(ambiguous.table)
         for (option, orders) in ambiguous.ordersByOption {
             #expect(refusal.contains(option), "\(refusal)")
-            let events = try Imported.events(ambiguous.table) { $0.applyOptions(option) }
-            #expect(Imported.orders(events) == orders, "\(option)")
+            let events = try ImportResults.events(ambiguous.table) { $0.applyOptions(option) }
+            #expect(ImportResults.orders(events) == orders, "\(option)")
         }
     }
 
@@ -151,12 +151,12 @@ import Testing
             7;14.01.2025;Ann Lee;1;4,00;ja;
             8;15.01.2025;Bo Lind;1;4,00;zut;
             """
-        #expect(Imported.refusal(table).contains("--buyer COLUMN: perhaps 'Cc', such as Ann Lee"))
-        let events = try Imported.events(table) {
+        #expect(ImportResults.refusal(table).contains("--buyer COLUMN: perhaps 'Cc', such as Ann Lee"))
+        let events = try ImportResults.events(table) {
             $0.columns = [.order: "aa", .time: "Bb", .buyer: "Cc", .quantity: "Dd", .amount: "Ee", .refunded: "Gg"]
             $0.nonSaleStatuses = ["zut"]
         }
-        #expect(Imported.orders(events) == ["Ann Lee 14.00 -1.00"] && events.first?["order_id"] == "7")
+        #expect(ImportResults.orders(events) == ["Ann Lee 14.00 -1.00"] && events.first?["order_id"] == "7")
     }
 
     @Test func columnOptionAppliesToTheTablesThatHaveTheColumn() throws {
@@ -164,7 +164,7 @@ import Testing
         var choices = ImportChoices()
         choices.columns[.amount] = "Xyzzy"
         let importer = try Importer.read(files.map { MemoryFile($0) }, choices, currency: "EUR")
-        #expect(Imported.orders(importer.events) == ["ann 5.00", "bo 4.00"])
+        #expect(ImportResults.orders(importer.events) == ["ann 5.00", "bo 4.00"])
         #expect(importer.report.contains("such as 5.00; by --amount") && importer.report.contains("4.00; by its name"))
         choices.columns[.time] = "Dat"
         let refusal = #expect(throws: Refusal.self) { try Importer.read(files.map { MemoryFile($0) }, choices) }
@@ -173,7 +173,7 @@ import Testing
 
     @Test func explicitTimeColumnMustContainDates() {
         let refusal = #expect(throws: Refusal.self) {
-            try Imported.events("Date,Customer,Total\n2025-01-14,ann,5.00\n") { $0.columns[.time] = "Customer" }
+            try ImportResults.events("Date,Customer,Total\n2025-01-14,ann,5.00\n") { $0.columns[.time] = "Customer" }
         }
         #expect(refusal?.message.contains("--time: 'Customer' has no dates that can be read") == true)
     }
@@ -186,21 +186,24 @@ import Testing
             3,2025-01-16,cy,3.00,Xa,Draft
             4,2025-01-17,di,4.00,Xb,Completed
             """
-        #expect(Imported.orders(try Imported.events(table) { $0.saleStatuses = ["Xa"] }) == ["ann 1.00"])
+        #expect(ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = ["Xa"] }) == ["ann 1.00"])
     }
 
     @Test(arguments: [("Stage", "Won"), ("Estado", "Entregado"), ("Statut", "Xc")])
     func unknownStatusesAreRefusedUnderAnyStatusHeader(column: String, word: String) {
         let rows = [word, "Xa", "Xb"].map { "2025-01-14,ann,1.00,\($0)\n" }.joined()
-        #expect(Imported.refusal("Date,Customer,Total,\(column)\n" + rows).contains("which orders count? '\(column)'"))
+        #expect(
+            ImportResults.refusal("Date,Customer,Total,\(column)\n" + rows).contains("which orders count? '\(column)'"))
     }
 
     @Test func mostlyUnreadableTableIsRefused() throws {
         let table =
             "Date,Customer,Amount,Xyzzy\n2025-01-14,ann,1.00,1\n"
             + String(repeating: "2025-01-15,bo,-2.00,2\n", count: 12)
-        #expect(Imported.refusal(table).contains("12 of 13 rows would be left out, such as row 3: refund of an order"))
-        #expect(Imported.orders(try Imported.events(table) { $0.columns[.amount] = "Amount" }) == ["ann 1.00"])
+        #expect(
+            ImportResults.refusal(table).contains("12 of 13 rows would be left out, such as row 3: refund of an order"))
+        #expect(
+            ImportResults.orders(try ImportResults.events(table) { $0.columns[.amount] = "Amount" }) == ["ann 1.00"])
     }
 
     @Test func invoicesAndTheirPaymentsDoNotBothCount() throws {
@@ -235,12 +238,14 @@ import Testing
 
     @Test func suggestedOptionsAreShellQuoted() {
         let table = "Date,Customer,Total,Status\n2025-01-14,ann,1.00,Paid\n2025-01-15,bo,2.00,x'; date 'x\n"
-        #expect(Imported.refusal(table).contains(#"--no-sales 'x'\''; date '\''x'"#), "\(Imported.refusal(table))")
+        #expect(
+            ImportResults.refusal(table).contains(#"--no-sales 'x'\''; date '\''x'"#), "\(ImportResults.refusal(table))"
+        )
     }
 
     @Test func priceIsNotMistakenForASerialDate() {
         let table = "Order,Customer,Total,Compare at price\n1,ann,40000,45900\n2,bo,41000,45901\n"
-        #expect(Imported.refusal(table).contains("no column was found for the order date"))
+        #expect(ImportResults.refusal(table).contains("no column was found for the order date"))
     }
 }
 

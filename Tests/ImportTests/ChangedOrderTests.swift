@@ -30,7 +30,7 @@ struct ChangedOrderTests {
             1002,bo@x.de,9/15/2025,20.00,Partially refunded
             """
         let importer = try importer(text)
-        #expect(Imported.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
+        #expect(ImportResults.orders(importer.events) == ["ann@x.de 50.00", "bo@x.de 20.00"])
         #expect(
             importer.report.contains(
                 "Not sure\n  1 partly refunded by an unknown amount, and counted in full: row 3\n"))
@@ -47,7 +47,7 @@ struct ChangedOrderTests {
             08/30/25,2,oldkettle,37.40,Partially Refunded,27.40
             """
         let importer = try importer(text)
-        #expect(Imported.orders(importer.events) == ["oldkettle 37.40 -10.00", "teapotfan 40.00"])
+        #expect(ImportResults.orders(importer.events) == ["oldkettle 37.40 -10.00", "teapotfan 40.00"])
         #expect(importer.pendingDecision == nil)
     }
 
@@ -67,12 +67,12 @@ struct ChangedOrderTests {
             1,u1,5.50,2,\(cells[1]),2025-09-14T08:12:31Z
             2,u2,7.00,1,\(cells[2]),2025-09-15T08:12:31Z
             """
-        #expect(try Imported.orders(text) == orders)
+        #expect(try ImportResults.orders(text) == orders)
     }
 
     @Test func discountThatMayBeAFractionIsRefused() {
         let text = "order_id,user_id,price,qty,discount,date\n1,u1,10.00,3,0.15,2025-09-14\n2,u2,7.00,1,0,2025-09-15\n"
-        #expect(Imported.refusal(text).contains("'discount' may be money or a share, such as '0.15'"))
+        #expect(ImportResults.refusal(text).contains("'discount' may be money or a share, such as '0.15'"))
     }
 
     @Test(arguments: [("is_test", "0", "1"), ("Livemode", "true", "false"), ("Test", "no", "yes")])
@@ -83,7 +83,7 @@ struct ChangedOrderTests {
             2,u1,2025-09-15T10:00:00Z,40.00,\(test)
             """
         let importer = try importer(text)
-        #expect(Imported.orders(importer.events) == ["u1 10.00"])
+        #expect(ImportResults.orders(importer.events) == ["u1 10.00"])
         #expect(importer.report.contains("1 a test: row 3\n"))
     }
 }

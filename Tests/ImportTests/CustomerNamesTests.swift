@@ -28,12 +28,12 @@ import Testing
         (0..<40).map { "+49 170 12345\(10 + $0)" }, (0..<40).map { "017012345\(10 + $0)" },
         (0..<40).map { "138001380\(10 + $0)" }, (0..<40).map { "21255512\(10 + $0)" },
     ])
-    func phoneNumbersDoNotMatchCustomerNumbers(telephones: [String]) throws {
-        let message = try #require(CustomerNames.mismatch(Self.numbers, Set(telephones)))
-        #expect(message.contains("by telephone number in the files, as '\(telephones[0])'"), "\(message)")
+    func phoneNumbersDoNotMatchCustomerNumbers(phoneNumbers: [String]) throws {
+        let message = try #require(CustomerNames.mismatch(Self.numbers, Set(phoneNumbers)))
+        #expect(message.contains("by telephone number in the files, as '\(phoneNumbers[0])'"), "\(message)")
         #expect(
             message.contains("by number in the live records, as '482211'. None of the 40 customers in the files is"))
-        let reversedMessage = try #require(CustomerNames.mismatch(Set(telephones), Self.numbers))
+        let reversedMessage = try #require(CustomerNames.mismatch(Set(phoneNumbers), Self.numbers))
         #expect(
             reversedMessage.contains("by number in the files")
                 && reversedMessage.contains("by telephone number in the live records"))
@@ -42,9 +42,9 @@ import Testing
     /// A shop's customer numbers grow over time, and some have as many digits as a phone number.
     @Test func customerNumbersOfDifferentLengthsMatch() {
         #expect(CustomerNames.mismatch(Self.numbers, Set((1...5_000).map(String.init))) == nil)
-        let long = { (from: Int) in Set((0..<40).map { "\(from + 32_767 * $0)" }) }
-        #expect(CustomerNames.mismatch(long(7_402_118_864_129), long(4_211_886_412)) == nil)
-        #expect(CustomerNames.mismatch(long(7_402_118_864), long(7_302_118_864)) == nil)
+        let customerNumbers = { (from: Int) in Set((0..<40).map { "\(from + 32_767 * $0)" }) }
+        #expect(CustomerNames.mismatch(customerNumbers(7_402_118_864_129), customerNumbers(4_211_886_412)) == nil)
+        #expect(CustomerNames.mismatch(customerNumbers(7_402_118_864), customerNumbers(7_302_118_864)) == nil)
     }
 
     @Test func guestEmailsOnlyInLiveRecordsAreAccepted() {

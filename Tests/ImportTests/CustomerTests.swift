@@ -14,7 +14,7 @@ struct CustomerTests {
             3;16.09.2025;Weber;c.weber@example.de;20,00
             """
         #expect(
-            try Imported.orders(text) == [
+            try ImportResults.orders(text) == [
                 "a.mueller@example.de 100.00", "b.mueller@example.de 50.00", "c.weber@example.de 20.00",
             ])
     }
@@ -23,7 +23,7 @@ struct CustomerTests {
     @Test func namesAreUsedWhenFewRowsHaveAnEmail() throws {
         let rows = (1...9).map { "\($0),2025-09-1\($0 % 10),Name\("abcdefghi".dropFirst($0 - 1).first!),,9.00\n" }
         let text = "order no,date,customer,email,total\n" + rows.joined() + "10,2025-09-18,Zoe,zoe@x.de,8.00\n"
-        #expect(try Imported.orders(text).count == 10)
+        #expect(try ImportResults.orders(text).count == 10)
         var choices = ImportChoices()
         choices.currency = "EUR"
         let report = try Importer.read([MemoryFile(text)], choices).report
@@ -43,7 +43,7 @@ struct CustomerTests {
         var choices = ImportChoices()
         choices.currency = "EUR"
         let importer = try Importer.read([MemoryFile(text)], choices)
-        #expect(Imported.orders(importer.events) == ["K1 100.00"])
+        #expect(ImportResults.orders(importer.events) == ["K1 100.00"])
         let report = importer.report
         #expect(report.contains("1 no customer: row 3\n") && report.contains("2 no order number: rows 4, 5\n"))
         #expect(report.contains("1 no amount that can be read: row 6\n"), "\(report)")

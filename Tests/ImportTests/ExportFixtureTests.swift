@@ -45,24 +45,24 @@ private struct Expected: Decodable {
         }
     }
 
-    struct LeftOut: Decodable { var row: Row }
+    struct SkippedRow: Decodable { var row: Row }
 
     var files: [String]
     var options: [String: String]?
     var events: [Event]?
-    var leftOut: [LeftOut]?
+    var leftOut: [SkippedRow]?
     var customers: [String: Customer]?
     var refuse: String?
     var messageNames: [String]?
     /// The options that resolve the refusal. If only a different file would help, the JSON has a string and this is
     /// nil.
-    var settledBy: [String: String]?
+    var resolvingOptions: [String: String]?
 
     private enum CodingKeys: String, CodingKey {
         case files, options, events, customers, refuse
         case leftOut = "left out"
         case messageNames = "message names"
-        case settledBy = "settled by"
+        case resolvingOptions = "settled by"
     }
 
     init(from decoder: any Decoder) throws {
@@ -70,11 +70,11 @@ private struct Expected: Decodable {
         files = try values.decode([String].self, forKey: .files)
         options = try values.decodeIfPresent([String: String].self, forKey: .options)
         events = try values.decodeIfPresent([Event].self, forKey: .events)
-        leftOut = try values.decodeIfPresent([LeftOut].self, forKey: .leftOut)
+        leftOut = try values.decodeIfPresent([SkippedRow].self, forKey: .leftOut)
         customers = try values.decodeIfPresent([String: Customer].self, forKey: .customers)
         refuse = try values.decodeIfPresent(String.self, forKey: .refuse)
         messageNames = try values.decodeIfPresent([String].self, forKey: .messageNames)
-        settledBy = try? values.decode([String: String].self, forKey: .settledBy)
+        resolvingOptions = try? values.decode([String: String].self, forKey: .resolvingOptions)
     }
 }
 
@@ -101,9 +101,9 @@ private struct ExportFixture {
 
     var resolvedChoices: ImportChoices {
         var choices = choices
-        if expected.settledBy?["dates"] != nil { choices.dateOrder = .dayFirst }
-        if expected.settledBy?["decimal sign"] != nil { choices.decimalSeparator = 0x2C }
-        choices.columns[.amount] = expected.settledBy?["amount"]
+        if expected.resolvingOptions?["dates"] != nil { choices.dateOrder = .dayFirst }
+        if expected.resolvingOptions?["decimal sign"] != nil { choices.decimalSeparator = 0x2C }
+        choices.columns[.amount] = expected.resolvingOptions?["amount"]
         return choices
     }
 }
@@ -119,7 +119,7 @@ struct ExportFixtureTests {
             #expect(refusal.message.contains(word), "\(refusal.message)")
         }
         for (ambiguity, option) in ["dates": "--dates", "decimal sign": "--decimal", "amount": "--amount"]
-        where fixture.expected.settledBy?[ambiguity] != nil {
+        where fixture.expected.resolvingOptions?[ambiguity] != nil {
             #expect(refusal.message.contains(option))
         }
     }

@@ -174,25 +174,28 @@ import Testing
             ("Returns.csv", "Order;Date;Customer;Amount\n2;2025-01-20;18;10.00\n"),
             ("Angebote.csv", "Order;Date;Customer;Amount\n9;2025-01-20;18;1000.00\n"),
         ].map { MemoryFile($0, Array($1.utf8)) }
-        #expect(Imported.orders(try Importer.read(files, currency: "EUR").events) == ["17 20.00", "18 30.00 -10.00"])
+        #expect(
+            ImportResults.orders(try Importer.read(files, currency: "EUR").events) == ["17 20.00", "18 30.00 -10.00"])
     }
 
     @Test func currencyNamesAreRecognised() throws {
         let table = "Nr;Datum;Kunde;Betrag;Währung\n1;14.01.2025;ann;20,00;Franken\n2;15.01.2025;ann;20,00;Euro\n"
-        #expect(try Imported.events(table, currency: "CHF").map { $0["currency"] } == ["CHF", "EUR"])
-        #expect(Imported.refusal(table.replacing("Franken", with: "Taler")).contains("'Taler' in 'Währung', row 2"))
+        #expect(try ImportResults.events(table, currency: "CHF").map { $0["currency"] } == ["CHF", "EUR"])
+        #expect(
+            ImportResults.refusal(table.replacing("Franken", with: "Taler")).contains("'Taler' in 'Währung', row 2"))
     }
 
     @Test func currencyWithoutCentsResolvesAnAmbiguousSeparator() throws {
         let table = "注文番号,注文日,顧客,合計金額\n1,2025/1/3,ann,\"1,200円\"\n2,2025/1/4,ann,\"12,000円\"\n"
-        #expect(Imported.orders(try Imported.events(table, currency: nil)) == ["ann 1200", "ann 12000"])
+        #expect(ImportResults.orders(try ImportResults.events(table, currency: nil)) == ["ann 1200", "ann 12000"])
     }
 
     /// `--sales` applies to the column that contains its statuses. The other status column still decides what was paid.
     @Test func salesOptionKeepsThePaymentStatusInForce() throws {
         let table =
             "Number,Invoice Date,Partner,Total,Status,Payment Status\nI1,2025-09-14,ann,121.00,Posted,Paid\nI2,2025-09-15,ann,242.00,Posted,Not Paid\nI3,2025-09-16,ann,9.00,,Paid\n"
-        #expect(Imported.orders(try Imported.events(table) { $0.saleStatuses = ["Posted"] }) == ["ann 121.00"])
+        #expect(
+            ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = ["Posted"] }) == ["ann 121.00"])
     }
 
     /// Only a customer's first row has the name. The following rows have their own dates.
@@ -200,7 +203,7 @@ import Testing
         let table = "Order,Date,Customer,Total\n1,2025-01-14,ann,5.00\n2,2025-01-15,,6.00\n3,2025-01-16,bo,7.00\n"
         #expect(try Importer.read([MemoryFile(table)], currency: "EUR").report.contains("--named-once"))
         #expect(
-            Imported.orders(try Imported.events(table) { $0.isNamedOnce = true }) == [
+            ImportResults.orders(try ImportResults.events(table) { $0.isNamedOnce = true }) == [
                 "ann 5.00", "ann 6.00", "bo 7.00",
             ])
     }
@@ -235,7 +238,7 @@ import Testing
         let name: [UInt8] = [0x82, 0xB3, 0x82, 0xAD, 0x82, 0xE7, 0x83, 0x5E, 0x83, 0x8D, 0x83, 0x45]
         let bytes =
             header + Array("\n1,2025/1/3,".utf8) + name + Array(",1200\n2,2025/1/4,".utf8) + name + Array(",300\n".utf8)
-        let orders = Imported.orders(try Importer.read([MemoryFile("order.csv", bytes)], currency: "JPY").events)
+        let orders = ImportResults.orders(try Importer.read([MemoryFile("order.csv", bytes)], currency: "JPY").events)
         #expect(orders == ["さくらタロウ 1200", "さくらタロウ 300"], "\(orders)")
     }
 
@@ -243,6 +246,7 @@ import Testing
     @Test func mergedIdsApplyToAllTheirRows() throws {
         let file = Repository.root.appending(path: "Tests/ImportTests/Workbooks/merged-numbers.xlsx")
         let workbook = MemoryFile("merged-numbers.xlsx", Array(try Data(contentsOf: file)))
-        #expect(Imported.orders(try Importer.read([workbook], currency: "EUR").events) == ["501 50.00", "502 10.00"])
+        #expect(
+            ImportResults.orders(try Importer.read([workbook], currency: "EUR").events) == ["501 50.00", "502 10.00"])
     }
 }

@@ -8,7 +8,7 @@ import Testing
 struct LiveRecordsTests {
     private static let day: Int64 = CivilTime.parse("2025-09-14T08:12:31Z") ?? 0
 
-    private struct Live {
+    private struct LiveOrder {
         var customer: String
         var order: String
         var day: Int64 = 0
@@ -22,7 +22,7 @@ struct LiveRecordsTests {
             [MemoryFile(orders)], customers: customers.map { MemoryFile("customers.csv", Array($0.utf8)) }, choices)
     }
 
-    private func records(_ importer: Importer, _ live: [Live]) -> LiveRecords {
+    private func records(_ importer: Importer, _ live: [LiveOrder]) -> LiveRecords {
         let records = LiveRecords(importer)
         for record in live {
             let time = LiveRecordsTests.day + record.day * CivilTime.millisecondsPerDay
@@ -43,7 +43,8 @@ struct LiveRecordsTests {
         #1042,Ann@x.de,2025-09-14 10:12:31 +0200,129.90,5830114402561
         """
     private static let live = [
-        Live(customer: "7402118864129", order: "5830114402561"), Live(customer: "bo@x.de", order: "5830127739137"),
+        LiveOrder(customer: "7402118864129", order: "5830114402561"),
+        LiveOrder(customer: "bo@x.de", order: "5830127739137"),
     ]
 
     @Test func liveCustomerIdsTakePrecedence() throws {
@@ -70,7 +71,7 @@ struct LiveRecordsTests {
     @Test func guestsAndNumberedCustomersAreNotDuplicated() throws {
         let rows = (0..<100).map { "\(1_000 + $0),2025-09-14T08:12:31Z,user\($0)@x.de,10.00\n" }
         let live = (0..<100).map { number in
-            Live(customer: number % 10 < 6 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
+            LiveOrder(customer: number % 10 < 6 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
         }
         let importer = try importer("Order Number,Order Date,Email,Order Total\n" + rows.joined())
         _ = try records(importer, live).join()
@@ -81,7 +82,7 @@ struct LiveRecordsTests {
     @Test func unmatchedCustomersWhoMayHaveANumberAreRefused() throws {
         let rows = (0..<40).map { "\(1_000 + $0),2025-0\($0 < 20 ? 1 : 9)-14T08:12:31Z,user\($0)@x.de,10.00\n" }
         let live = (20..<40).map { number in
-            Live(customer: number % 10 < 8 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
+            LiveOrder(customer: number % 10 < 8 ? "user\(number)@x.de" : "\(500 + number)", order: "\(1_000 + number)")
         }
         let importer = try importer("Order Number,Order Date,Email,Order Total\n" + rows.joined())
         let refusal = #expect(throws: Refusal.self) { try records(importer, live).join() }
@@ -95,7 +96,7 @@ struct LiveRecordsTests {
 
     @Test func reusedOrderNumberDoesNotMatchALiveOrder() throws {
         let importer = try importer("receipt no,date,customer no,total\n17,2024-09-14,K1,30.00\n")
-        _ = try records(importer, [Live(customer: "K2", order: "17")]).join()
+        _ = try records(importer, [LiveOrder(customer: "K2", order: "17")]).join()
         #expect(owners(importer) == ["17 K1"])
     }
 
@@ -109,7 +110,7 @@ struct LiveRecordsTests {
             """
         func knownOrders(isTruncated: Bool) throws -> [String: Bool] {
             let importer = try importer(orders)
-            let live = [Live(customer: "K1", order: "A-2"), Live(customer: "K2", order: "A-3")]
+            let live = [LiveOrder(customer: "K1", order: "A-2"), LiveOrder(customer: "K2", order: "A-3")]
             let records = records(importer, live)
             records.isTruncated = isTruncated
             _ = try records.join()
@@ -129,7 +130,7 @@ struct LiveRecordsTests {
 
     @Test func ordersKeepTheCustomerIdsOfAnEarlierImport() throws {
         let importer = try importer("order no,date,customer no,total\nA-1,2025-09-14,17,30.00\n")
-        let summary = try records(importer, [Live(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
+        let summary = try records(importer, [LiveOrder(customer: "ann@x.de", order: "A-1", isImported: true)]).join()
         #expect(owners(importer) == ["A-1 ann@x.de"])
         #expect(summary == "1 orders were assigned to another customer id by an earlier import, and keep it\n")
     }
@@ -140,8 +141,8 @@ struct LiveRecordsTests {
         for _ in 0..<2 {
             let importer = try importer(file)
             let before = [
-                Live(customer: "ann", order: "2", isImported: true),
-                Live(customer: "ann", order: "2/2026-01-20", day: 128, isImported: true),
+                LiveOrder(customer: "ann", order: "2", isImported: true),
+                LiveOrder(customer: "ann", order: "2/2026-01-20", day: 128, isImported: true),
             ]
             _ = try records(importer, before).join()
             #expect(owners(importer) == ["2/2026-01-20 ann", "3 ann"])
@@ -153,7 +154,7 @@ struct LiveRecordsTests {
         let file =
             "order no,date,customer,total,refunded\nA-17,2025-09-14,ann,50.00,10.00\nA-18,2025-09-15,ann,9.00,0\n"
         let importer = try importer(file)
-        let records = records(importer, [Live(customer: "ann", order: "A-17")])
+        let records = records(importer, [LiveOrder(customer: "ann", order: "A-17")])
         records.addRefund(of: "A-17", at: LiveRecordsTests.day)
         _ = try records.join()
         records.addRefund(of: "A-17", at: LiveRecordsTests.day + 5 * CivilTime.millisecondsPerDay)

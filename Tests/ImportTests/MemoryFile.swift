@@ -58,7 +58,7 @@ extension Importer {
 }
 
 /// Imports a table and returns the result in a form that is easy to compare.
-enum Imported {
+enum ImportResults {
     static func events(
         _ text: String, currency: String? = "EUR", _ change: (inout ImportChoices) -> Void = { _ in }
     ) throws(Refusal) -> [[String: String]] {

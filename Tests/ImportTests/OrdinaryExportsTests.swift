@@ -213,7 +213,7 @@ import Testing
         var choices = ImportChoices()
         (choices.currency, choices.zone) = ("EUR", "UTC")
         let files = export.files.enumerated().map { MemoryFile("orders-\($0).csv", Array($1.utf8)) }
-        let found = Imported.orders(try Importer.read(files, choices).events)
+        let found = ImportResults.orders(try Importer.read(files, choices).events)
         #expect(found == export.orders, "\(found)")
     }
 
@@ -221,15 +221,16 @@ import Testing
     @Test func aTableWithoutBuyersIsRefused() {
         let table =
             "Order,Name,Kind,Created At,Status,Amount,Currency\n5001,#1001,sale,2025-09-14 10:00:00 +0200,success,20.00,EUR\n5002,#1002,sale,2025-09-15 10:01:00 +0200,success,26.00,EUR\n"
-        #expect(Imported.refusal(table).contains("the customer (use --buyer"))
+        #expect(ImportResults.refusal(table).contains("the customer (use --buyer"))
     }
 
     @Test func numericStatusesRequireAnOption() throws {
         let table =
             "orderId;customerId;orderTime;invoiceAmount;status\n57;1;2025-09-14;201.86;2\n58;2;2025-09-15;50.00;-1\n59;2;2025-09-16;51.00;4\n"
-        #expect(Imported.refusal(table).contains("--no-sales '-1,2,4'"))
-        #expect(Imported.orders(try Imported.events(table) { $0.saleStatuses = ["2"] }) == ["1 201.86"])
-        #expect(Imported.orders(try Imported.events(table) { $0.nonSaleStatuses = ["-1", "4"] }) == ["1 201.86"])
+        #expect(ImportResults.refusal(table).contains("--no-sales '-1,2,4'"))
+        #expect(ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = ["2"] }) == ["1 201.86"])
+        #expect(
+            ImportResults.orders(try ImportResults.events(table) { $0.nonSaleStatuses = ["-1", "4"] }) == ["1 201.86"])
     }
 
     /// Excluding an unknown status with `--no-sales` keeps the statuses that are known to be sales.
@@ -237,11 +238,11 @@ import Testing
         let table =
             "ID;Client;Total;État;Date\n12;J. DUPONT;50,00;Paiement accepté;14/11/2025\n13;M. ROUX;20,00;Livré;15/11/2025\n14;M. ROUX;9,00;Xyzzy;15/12/2025\n"
         #expect(
-            Imported.refusal(table).contains(
+            ImportResults.refusal(table).contains(
                 "--no-sales 'Xyzzy'. If they count, list them with the others: --sales 'Livré,Paiement accepté,Xyzzy'"
             ))
         #expect(
-            Imported.orders(try Imported.events(table) { $0.nonSaleStatuses = ["Xyzzy"] }) == [
+            ImportResults.orders(try ImportResults.events(table) { $0.nonSaleStatuses = ["Xyzzy"] }) == [
                 "J. DUPONT 50.00", "M. ROUX 20.00",
             ])
     }
@@ -255,7 +256,7 @@ import Testing
         let text =
             "\(header)\n1;14/09/2025;\(name);10,00 \u{20ac}\n2;15/09/2025;\(name);20,00 \u{20ac}\n3;16/09/2025;Ann Weber;5,00 \u{20ac}\n"
         let bytes = text.unicodeScalars.map { $0 == "\u{20ac}" ? 0x80 : UInt8($0.value) }
-        let orders = Imported.orders(try Importer.read([MemoryFile("orders.csv", bytes)]).events)
+        let orders = ImportResults.orders(try Importer.read([MemoryFile("orders.csv", bytes)]).events)
         #expect(orders == ["\(name) 10.00", "\(name) 20.00", "Ann Weber 5.00"], "\(orders)")
     }
 
@@ -269,7 +270,7 @@ import Testing
         for index in bytes.indices.dropLast() where bytes[index + 1] == 0x6C && bytes[index] == 0x32 {
             bytes[index] = letters[1]
         }
-        let orders = Imported.orders(try Importer.read([MemoryFile("orders.csv", bytes)], currency: "EUR").events)
+        let orders = ImportResults.orders(try Importer.read([MemoryFile("orders.csv", bytes)], currency: "EUR").events)
         #expect(orders == ["J\u{f6}rn M\u{fc}ller 10.00", "J\u{f6}rn M\u{fc}ller 20.00"], "\(orders)")
     }
 
@@ -279,7 +280,7 @@ import Testing
     }
 
     @Test func mergedCellAppliesToAllItsRows() throws {
-        let orders = Imported.orders(try Importer.read([try workbook("merged.xlsx")], currency: "EUR").events)
+        let orders = ImportResults.orders(try Importer.read([try workbook("merged.xlsx")], currency: "EUR").events)
         #expect(orders == ["ann 20.00", "ann 30.00"])
     }
 

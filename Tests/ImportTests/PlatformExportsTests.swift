@@ -218,8 +218,8 @@ import Testing
     ]
 
     @Test(arguments: exports) func importsTheExpectedOrders(export: Export) throws {
-        let events = try Imported.events(export.files[0]) { $0.zone = "UTC" }
-        #expect(Imported.orders(events) == export.orders)
+        let events = try ImportResults.events(export.files[0]) { $0.zone = "UTC" }
+        #expect(ImportResults.orders(events) == export.orders)
     }
 
     private static func table(_ column: String, _ words: String...) -> String {
@@ -234,23 +234,24 @@ import Testing
         (table("订单状态", "未付款", "甲", "乙"), "which orders count?"),
         (table("Status", "paid", "paid", "paid", "Xa", "Xb"), "--sales 'paid,Xa,Xb'"),
     ]) func missingDataAndUnknownStatusesAreRefused(table: String, reason: String) {
-        #expect(Imported.refusal(table).contains(reason), "\(Imported.refusal(table))")
+        #expect(ImportResults.refusal(table).contains(reason), "\(ImportResults.refusal(table))")
     }
 
     @Test func cashOnDeliveryOrdersCanBeDeclaredSales() throws {
         let table =
             "Name,Email,Financial Status,Total,Created at,Outstanding Balance\n#1,a@x.com,pending,9.00,2025-01-24,9.00\n"
-        #expect(Imported.orders(try Imported.events(table) { $0.saleStatuses = ["pending"] }) == ["a@x.com 9.00"])
+        #expect(
+            ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = ["pending"] }) == ["a@x.com 9.00"])
     }
 
     @Test func pivotTableAlongsideOrdersIsSkipped() throws {
         let pivot = MemoryFile("pivot.csv", Array("Region,Sum of Sales,Sum of Sales\nEast,10,20\n".utf8))
         let importer = try Importer.read([pivot, MemoryFile(Self.table("Status", "paid"))], currency: "EUR")
-        #expect(Imported.orders(importer.events) == ["c0 5.00"])
+        #expect(ImportResults.orders(importer.events) == ["c0 5.00"])
     }
 
     @Test func transactionDateIsPreferredToCreationDate() throws {
-        let events = try Imported.events(
+        let events = try ImportResults.events(
             "id,customer_id,created_at,transaction_date,total\n1,7,2025-03-20,2025-01-14,5.00\n")
         #expect(events.map { $0["occurred_at"]?.prefix(10) } == ["2025-01-14"])
     }
@@ -259,21 +260,24 @@ import Testing
     func returnsTableMayListOnlyOrderNumbers(returns: String) throws {
         let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
         let importer = try Importer.read(files, currency: "EUR")
-        #expect(Imported.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
+        #expect(ImportResults.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
         #expect(importer.report.contains("1 orders that it lists were returned in full"))
     }
 
     @Test func twoPriceColumnsRequireTheAmountOption() throws {
         let table = "Pedido,Cliente,Cantidad,Precio compra,Precio venta,Fecha\n1,ana,2,60.50,100,2025-01-20\n"
-        #expect(Imported.refusal(table).contains("--amount 'Precio venta'"))
-        #expect(Imported.orders(try Imported.events(table) { $0.columns[.amount] = "Precio venta" }) == ["ana 200.00"])
+        #expect(ImportResults.refusal(table).contains("--amount 'Precio venta'"))
+        #expect(
+            ImportResults.orders(try ImportResults.events(table) { $0.columns[.amount] = "Precio venta" }) == [
+                "ana 200.00"
+            ])
     }
 
     @Test(arguments: [("checkouts_export_1.csv", "c0 5.00"), ("Credit_Note.csv", "c0 5.00 -2.00")])
     func fileNameMarksATableWithoutSales(name: String, order: String) throws {
         let other = MemoryFile(name, Array("Date,Customer,Total\n2025-01-20,c0,2.00\n".utf8))
         let importer = try Importer.read([MemoryFile(Self.table("Sales person", "Bob")), other], currency: "EUR")
-        #expect(Imported.orders(importer.events) == [order] && importer.currencies == ["EUR"])
+        #expect(ImportResults.orders(importer.events) == [order] && importer.currencies == ["EUR"])
     }
 
     @Test func alternativeDateAndCustomerColumnsAreReported() throws {

@@ -8,17 +8,17 @@ import Testing
 struct TablePitfallTests {
     private func read(_ text: String, _ currency: String? = "EUR", _ change: (inout ImportChoices) -> Void = { _ in })
         throws -> [[String: String]]
-    { try Imported.events(text, currency: currency, change) }
+    { try ImportResults.events(text, currency: currency, change) }
 
     private func refusal(_ text: String, _ currency: String? = "EUR") -> String {
-        Imported.refusal(text, currency: currency)
+        ImportResults.refusal(text, currency: currency)
     }
 
-    private func summaries(_ events: [[String: String]]) -> [String] { Imported.orders(events) }
+    private func summaries(_ events: [[String: String]]) -> [String] { ImportResults.orders(events) }
 
     // MARK: Rows
 
-    @Test func aTotalOnEachRowCountsOnceAndDifferentOnesAreAddedUp() throws {
+    @Test func repeatedTotalCountsOnceAndDifferentAmountsAreSummed() throws {
         let header = "order no,date,customer,item,total\n"
         let repeated = "1,2025-09-14,ann,lamp,30.00\n1,2025-09-14,ann,bulb,30.00\n2,2025-09-15,bo,lamp,9.00\n"
         #expect(summaries(try read(header + repeated)) == ["ann 30.00", "bo 9.00"])
@@ -26,7 +26,7 @@ struct TablePitfallTests {
         #expect(summaries(try read(header + parts)) == ["ann 35.00", "bo 9.00"])
     }
 
-    @Test func equalRowsAreAddedUpIfEachIsItsOwnPriceTimesItsQuantity() throws {
+    @Test func equalAmountsAreSummedIfEachIsPriceTimesQuantity() throws {
         let text = """
             order no,date,customer,item,quantity,unit price,amount
             1,2025-09-14,ann,lamp,2,5.00,10.00
@@ -357,9 +357,10 @@ struct TablePitfallTests {
             // The dates are in the shop's local time.
             #expect(report.contains("from 2025-09-14 to 2025-10-01\n"))
         }
-        let unclear = "Order,Date,Total\n3,2025-09-14,9.00\n"
+        let tableWithoutCustomers = "Order,Date,Total\n3,2025-09-14,9.00\n"
         let refusal = #expect(throws: Refusal.self) {
-            try Importer.read([MemoryFile(orders), MemoryFile("other.csv", Array(unclear.utf8))], choices)
+            try Importer.read(
+                [MemoryFile(orders), MemoryFile("other.csv", Array(tableWithoutCustomers.utf8))], choices)
         }
         #expect(refusal?.message.contains("other.csv: no column was found for the customer") == true)
     }

@@ -68,7 +68,7 @@ import Testing
         #expect(message.hasPrefix("status: expected") && message.contains("'packed'") && message.contains("/state"))
     }
 
-    @Test func aRefundFindsTheCustomerByItsOrder() throws {
+    @Test func refundIsAttributedToTheCustomerOfItsOrder() throws {
         let owners = TestOwners()
         let mapper = try mapper(EventTests.orders, owners)
         #expect(try describeOutcome(mapper, #"{"kind":"refund","no":1,"id":5}"#).contains("of the order '1'"))

@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func aRefundFindsItsCustomerByAnOrderOfAnotherTopic() throws {
+    @Test func refundIsAttributedThroughAnOrderInAnotherTopic() throws {
         let configuration = try Configuration.load(text: Array(ShopTests.text.utf8), file: "test", isForKafka: false)
         #expect(configuration.sources.map(\.tracksOwners) == [true, true, false])
         let owners = TestOwners()

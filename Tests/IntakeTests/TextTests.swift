@@ -32,7 +32,7 @@ import Testing
         ("12 apples", "noAmount"), ("1,234.5.6", "noAmount"), ("12%", "noAmount"), ("--", "noAmount"),
         ("99999999999999999999", "tooLarge"),
     ])
-    func readsAmountsAsPeopleWriteThem(text: String, expected: String) { #expect(amount(text) == expected, "\(text)") }
+    func parsesHumanFormattedAmounts(text: String, expected: String) { #expect(amount(text) == expected, "\(text)") }
 
     @Test func explicitDecimalSeparatorResolvesAmbiguity() {
         #expect(amount("1,234", ",") == "1.234")
@@ -68,7 +68,7 @@ import Testing
         ("2025-09-14 25:00:00", "none"), ("2025-09-14 10:00:00 CEST", "none"), ("", "none"), ("2025", "none"),
         ("2025-09-14 10:00:00 +02:00x", "none"),
     ])
-    func readsTimesAsProgramsWriteThem(text: String, expected: String) { #expect(time(text) == expected, "\(text)") }
+    func parsesMachineFormattedTimestamps(text: String, expected: String) { #expect(time(text) == expected, "\(text)") }
 
     @Test(arguments: [
         ("14.09.2025", "date 2025-09-14"), ("3.4.2025 10:12", "local 2025-04-03T10:12:00.000Z"),

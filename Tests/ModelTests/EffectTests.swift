@@ -33,7 +33,7 @@ import Testing
         for condition in conditions.dropFirst() { buffer.append(condition) }
     }
 
-    @Test func aDistanceIsReadBack() throws {
+    @Test func distanceSurvivesARoundTrip() throws {
         let buffer = ByteBuffer()
         EffectTests.write(.warningRaised, to: buffer)
         EffectTests.write(.rungChanged, to: buffer)

@@ -3,7 +3,7 @@ import Model
 import Testing
 
 @Suite struct RawBytesTests {
-    @Test func everyByteCounts() {
+    @Test func equalityComparesEveryByte() {
         for length in 0...40 {
             let bytes = (0..<length).map { UInt8($0 * 7 & 0xFF) }
             bytes.withUnsafeBytes { one in

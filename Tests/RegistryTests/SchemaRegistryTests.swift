@@ -9,9 +9,9 @@ import Testing
 @Suite struct SchemaRegistryTests {
     /// A clock in milliseconds that follows real time. A test can also move it forward.
     private final class Clock {
-        var ahead: Int64 = 0
+        var offset: Int64 = 0
 
-        func now() -> Int64 { Int64(ProcessInfo.processInfo.systemUptime * 1_000) + ahead }
+        func now() -> Int64 { Int64(ProcessInfo.processInfo.systemUptime * 1_000) + offset }
     }
 
     private let clock = Clock()
@@ -31,7 +31,7 @@ import Testing
         }
         #expect(try server.requestedPaths() == ["/schemas/ids/7", "/schemas/ids/8", "/schemas/ids/99"])
         // An unknown schema is requested again later, because it may have been registered in the meantime.
-        clock.ahead += 61_000
+        clock.offset += 61_000
         #expect(registry.schema(99) == .unknown)
         #expect(try server.requestedPaths().count == 4)
     }
@@ -60,7 +60,7 @@ import Testing
         // The retry is delayed, to avoid adding load to a registry that is already failing.
         #expect(registry.schema(7) == failed)
         #expect(try server.requestedPaths().count == 1)
-        clock.ahead += 1_000
+        clock.offset += 1_000
         #expect(registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")))
     }
 
@@ -99,8 +99,8 @@ import Testing
         let server = try MockSchemaRegistry(
             ["registry/schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--plain"])
         #expect(registry(RegistryOptions(url: server.url() + "/registry")).schema(99) == .unknown)
-        let wrong = registry(RegistryOptions(url: server.url())).schema(7)
-        guard case .unreachable(let message) = wrong else { return #expect(Bool(false), "\(wrong)") }
+        let wrongURLResult = registry(RegistryOptions(url: server.url())).schema(7)
+        guard case .unreachable(let message) = wrongURLResult else { return #expect(Bool(false), "\(wrongURLResult)") }
         #expect(message.hasSuffix("there is no registry at this URL (Apicurio's ends with /apis/ccompat/v7)"))
     }
 

@@ -257,8 +257,8 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
                 }
             }
         }
-        let own = try withFile("hunter2\n") { try password("{ file: \($0) }") }
-        #expect(own == "hunter2")
+        let fromPrivateFile = try withFile("hunter2\n") { try password("{ file: \($0) }") }
+        #expect(fromPrivateFile == "hunter2")
         let shared = try withFile("hunter2", mode: 0o640) { try password("{ file: \($0) }") }
         #expect(shared.contains("is accessible to other users: chmod 600 it"))
         #expect(try withFile("hunter2\r\n") { try password("{ file: \($0) }") } == "hunter2")

@@ -6,20 +6,21 @@ import Testing
 @Suite struct CommandTests {
     @Test func printsCountsAndAReproductionCommand() throws {
         let program = try SeedTests.program()
-        let good = try Command.run(program, ["--seeds", "12", "--first", "5"])
-        #expect(good.status == 0)
-        #expect(good.outputText.hasSuffix("12 passed, 0 failed\n"))
-        #expect(good.outputText.contains("seeds a second"))
+        let passingRun = try Command.run(program, ["--seeds", "12", "--first", "5"])
+        #expect(passingRun.status == 0)
+        #expect(passingRun.outputText.hasSuffix("12 passed, 0 failed\n"))
+        #expect(passingRun.outputText.contains("seeds a second"))
 
-        let bad = try Command.run(program, ["--seeds", "12", "--mutation", "commitBeforeFlush"])
-        #expect(bad.status == 1)
-        let failed = try #require(bad.outputText.firstMatch(of: /repeat it by 'make simulate SEED=(\d+) MUTATION=/))
-        let count = bad.outputText.matches(of: /repeat it by/).count
-        #expect(bad.outputText.hasSuffix("\(12 - count) passed, \(count) failed\n"))
+        let failingRun = try Command.run(program, ["--seeds", "12", "--mutation", "commitBeforeFlush"])
+        #expect(failingRun.status == 1)
+        let failed = try #require(
+            failingRun.outputText.firstMatch(of: /repeat it by 'make simulate SEED=(\d+) MUTATION=/))
+        let count = failingRun.outputText.matches(of: /repeat it by/).count
+        #expect(failingRun.outputText.hasSuffix("\(12 - count) passed, \(count) failed\n"))
 
-        let again = try Command.run(program, ["--seed", String(failed.1), "--mutation", "commitBeforeFlush"])
-        #expect(again.status == 1)
-        #expect(again.outputText.hasSuffix("0 passed, 1 failed\n"))
+        let reproduction = try Command.run(program, ["--seed", String(failed.1), "--mutation", "commitBeforeFlush"])
+        #expect(reproduction.status == 1)
+        #expect(reproduction.outputText.hasSuffix("0 passed, 1 failed\n"))
     }
 
     /// A failed precondition crashes the child process that runs the seed. This test imitates that with a signal.

@@ -38,16 +38,16 @@ import Testing
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
         for seed: UInt64 in 1...90 { all.add(Simulation.run(seed).statistics) }
-        for (count, what) in [
+        for (count, counterName) in [
             (all.kills, "kills"), (all.resets, "resets"), (all.fromSnapshot, "recoveries from a snapshot"),
-            (all.fromGenesis, "from the genesis"), (all.fromMemory, "from memory"),
+            (all.fromGenesis, "recoveries from the genesis"), (all.fromMemory, "recoveries from memory"),
             (all.replayedBatches, "replayed batches"),
             (all.unusableSnapshots, "unusable snapshots"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
-            (all.clockJumps, "clock jumps"), (all.versions, "versions"), (all.deadLetters, "dead letters"),
+            (all.clockJumps, "clock jumps"), (all.versions, "rules versions"), (all.deadLetters, "dead letters"),
             (all.events, "events"),
             (all.intakes, "intakes"), (all.intakeWaits, "times the intake was blocked"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
-        ] { #expect(count > 5, "\(what): \(count)") }
+        ] { #expect(count > 5, "\(counterName): \(count)") }
     }
 
     @Test func aSeedIsTheSameRunEveryTime() {

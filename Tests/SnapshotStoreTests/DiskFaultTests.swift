@@ -20,7 +20,7 @@ import Worker
     private func storage(writingThrough gate: Gate) throws -> FileSnapshotStorage {
         var calls = FileCalls.system
         calls.write = { descriptor, bytes, count in
-            gate.pass()
+            gate.waitUntilOpen()
             return Glibc.write(descriptor, bytes, count)
         }
         return try storage(calls)
@@ -47,8 +47,8 @@ import Worker
     /// Until the folder is synced, a power failure can undo a snapshot's rename. Such a snapshot must not count as
     /// retained.
     @Test func nothingIsPrunedUnlessTheFolderIsSynced() throws {
-        let real = try storage(.system)
-        for batch: UInt64 in [1, 2] { try real.publish(identity(batch: batch), []) }
+        let healthyStorage = try storage(.system)
+        for batch: UInt64 in [1, 2] { try healthyStorage.publish(identity(batch: batch), []) }
         var calls = FileCalls.system
         calls.sync = { _ in
             errno = EIO
@@ -266,12 +266,12 @@ final class Counter: @unchecked Sendable {
     }
 }
 
-/// Blocks every thread that calls `pass` until `open` is called.
+/// Blocks every thread that calls `waitUntilOpen` until `open` is called.
 final class Gate: @unchecked Sendable {
     private let lock = ConditionLock()
     private var isOpen = false
 
-    func pass() { lock.withLock { while !isOpen { lock.wait() } } }
+    func waitUntilOpen() { lock.withLock { while !isOpen { lock.wait() } } }
 
     func open() {
         lock.withLock {

@@ -203,7 +203,7 @@ import Testing
     @Test func theJournalOfAnotherGroupIsRefused() throws {
         let (ours, theirs) = (RecoveryTests.journal(of: "rfmd", 1), RecoveryTests.journal(of: "other", 2))
         let valid: [[[UInt8]]] = [[], ours, ours + [theirs[0]], [ours[0], theirs[0], ours[1]]]
-        let foreign = [
+        let otherGroupJournals = [
             theirs, [theirs[0]], [theirs[0], ours[0]], [ours[0], theirs[0], theirs[1]], [theirs[1], ours[0]],
         ]
         func read(_ records: [[UInt8]]) throws(WorkerFailure) -> JournalHistory {
@@ -212,7 +212,7 @@ import Testing
         for records in valid {
             #expect(try read(records).entries.map(\.bytes) == records.filter(ours.contains))
         }
-        for records in foreign {
+        for records in otherGroupJournals {
             do throws(WorkerFailure) {
                 _ = try read(records)
                 Issue.record("another group's journal was accepted")
@@ -275,8 +275,8 @@ import Testing
             executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             tick: {})
-        let facts = ShardRecoveryInputs(index: 0, committed: [:], journal: journal, retained: nil)
-        return ShardRecovery(context, options, facts, randomID: { Digest(high: 3, low: 4) })
+        let recoveryInputs = ShardRecoveryInputs(index: 0, committed: [:], journal: journal, retained: nil)
+        return ShardRecovery(context, options, recoveryInputs, randomID: { Digest(high: 3, low: 4) })
     }
 }
 

@@ -22,7 +22,7 @@ import Worker
 
     // MARK: Pruning
 
-    @Test func keepsTheNewest() throws {
+    @Test func pruningKeepsTheNewestSnapshots() throws {
         #expect(prune(keep: 2) == nil)
         try storage.publish(identity(batch: 10), [[1]])
         #expect(prune(keep: 2) == nil, "with too few snapshots, the journal must be kept as the fallback")
@@ -33,7 +33,7 @@ import Worker
         #expect(prune(keep: 1) == 40 && storage.batches() == [40])
     }
 
-    @Test func leavesOtherShardsAndGroups() throws {
+    @Test func pruningIgnoresOtherShardsAndGroups() throws {
         let others = [
             identity(batch: 1, shard: 33), identity(batch: 1, group: "rfmd2"), identity(batch: 1, group: "rfmd.x"),
         ]
@@ -71,7 +71,7 @@ import Worker
             try folder.write(name, Array(try folder.read(name).dropLast()))
         }
         #expect(prune(keep: 3) == nil)
-        #expect(folder.snapshots.count == 4, "there are only two good ones: nothing is removed")
+        #expect(folder.snapshots.count == 4, "only two snapshots are usable, so none is removed")
         #expect(prune(keep: 1) == 30)
         #expect(
             folder.snapshots.map { SnapshotName($0)?.batch } == [30, 40],
@@ -104,23 +104,23 @@ import Worker
     @Test func crashLeftoversAreIgnoredAndRemoved() throws {
         try storage.publish(identity(batch: 10), [[1]])
         let complete = try folder.read(folder.snapshots[0])
-        let own = temporary("one", "abc", 1)
-        try folder.write(own, complete)
+        let ownFile = temporary("one", "abc", 1)
+        try folder.write(ownFile, complete)
         #expect(storage.batches() == [10])
-        #expect(prune(keep: 1) == 10 && folder.names.contains(own))
+        #expect(prune(keep: 1) == 10 && folder.names.contains(ownFile))
         try storage.publish(identity(batch: 11), [[1]])
-        #expect(!folder.names.contains(own))
+        #expect(!folder.names.contains(ownFile))
         #expect(storage.batches() == [11, 10])
     }
 
     @Test func onlyAbandonedTemporaryFilesAreRemoved() throws {
-        let (own, locked, other, old) = (
+        let (ownFile, locked, other, old) = (
             temporary("one", "abc", 1), temporary("one", "abc", 2), temporary("two", "abc", 3),
             temporary("two", "abc", 4)
         )
-        for name in [own, locked, other, old] { try folder.write(name, [1]) }
-        let holder = try #require(Descriptor(folder.file(locked), O_RDONLY, .system))
-        #expect(flock(holder.number, LOCK_EX | LOCK_NB) == 0)
+        for name in [ownFile, locked, other, old] { try folder.write(name, [1]) }
+        let lockHolder = try #require(Descriptor(folder.file(locked), O_RDONLY, .system))
+        #expect(flock(lockHolder.number, LOCK_EX | LOCK_NB) == 0)
         var times = [timespec(), timespec()]
         #expect(clock_gettime(CLOCK_REALTIME, &times[0]) == 0)
         times[0].tv_sec -= Limits.snapshotAbandonedSeconds + 60
@@ -128,13 +128,13 @@ import Worker
         #expect(utimensat(AT_FDCWD, folder.file(old), times, 0) == 0)
         try storage.publish(identity(batch: 1), [[1]])
         #expect(folder.names.filter { $0.hasSuffix(".tmp") } == [locked, other].sorted())
-        withExtendedLifetime(holder) {}
+        withExtendedLifetime(lockHolder) {}
     }
 
     @Test func unfinishedFilesOfThisProcessAreKept() throws {
         let first = try storage.beginFile(identity(batch: 1))
-        let twin = try FileSnapshotStorage(folder: folder.path, instance: "one")
-        try twin.publish(identity(batch: 2), [[2]])
+        let sameInstanceStorage = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        try sameInstanceStorage.publish(identity(batch: 2), [[2]])
         first.write(chunk([1]))
         first.finish()
         first.waitUntilDone()
@@ -168,8 +168,8 @@ import Worker
     @Test func diagnosticsFileSurvivesPruning() throws {
         try storage.publish(identity(batch: 8), [[1]])
         let path = try storage.saveDiagnostics(group: "rfmd", shard: 3, batch: 7, bytes: [1, 2, 3])
-        let again = try storage.saveDiagnostics(group: "rfmd", shard: 3, batch: 7, bytes: [4, 5])
-        #expect(path == again && path.hasPrefix(folder.path + "/evidence-rfmd."))
+        let secondPath = try storage.saveDiagnostics(group: "rfmd", shard: 3, batch: 7, bytes: [4, 5])
+        #expect(path == secondPath && path.hasPrefix(folder.path + "/evidence-rfmd."))
         #expect(prune(keep: 1) == 8 && storage.list(group: "rfmd", shard: 3).damaged == [])
         #expect(try folder.read(String(path.dropFirst(folder.path.count + 1))) == [4, 5])
         #expect(folder.openDescriptors == 0)
@@ -185,8 +185,9 @@ import Worker
             do {
                 let storage = try FileSnapshotStorage(folder: path, instance: "process \(shard)")
                 for round in 1...rounds {
-                    let own = identity(batch: UInt64(round), shard: Int32(shard))
-                    try storage.publish(own, [[UInt8(shard)], [UInt8](repeating: UInt8(round), count: 50_000)])
+                    let snapshotIdentity = identity(batch: UInt64(round), shard: Int32(shard))
+                    try storage.publish(
+                        snapshotIdentity, [[UInt8(shard)], [UInt8](repeating: UInt8(round), count: 50_000)])
                     // The neighbouring shard is being written and pruned concurrently. Every snapshot that is listed
                     // must be complete.
                     let neighbour = storage.list(group: "rfmd", shard: Int32((shard + 1) % shards))
@@ -196,7 +197,7 @@ import Worker
                     {
                         problems.add("shard \(shard), round \(round): prune returned the wrong batch")
                     }
-                    if try storage.chunks(of: own).first != [UInt8(shard)] {
+                    if try storage.chunks(of: snapshotIdentity).first != [UInt8(shard)] {
                         problems.add("shard \(shard) has the content of another shard")
                     }
                 }

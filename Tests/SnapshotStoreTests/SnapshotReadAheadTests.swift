@@ -34,35 +34,35 @@ import Worker
     }
 
     /// Counts the bytes that are read, and the executors that are created and ended.
-    private final class Meter: ExecutorFactory {
+    private final class CountingExecutorFactory: ExecutorFactory {
         let bytesRead = Atomic<Int>(0)
         let created = Atomic<Int>(0)
         let ended = Atomic<Int>(0)
-        private let real = ThreadExecutorFactory()
+        private let wrapped = ThreadExecutorFactory()
 
-        private final class MeteredExecutor: BackgroundExecutor {
-            private let real: any BackgroundExecutor
-            private let meter: Meter
+        private final class CountingExecutor: BackgroundExecutor {
+            private let wrapped: any BackgroundExecutor
+            private let counters: CountingExecutorFactory
 
-            init(_ real: any BackgroundExecutor, _ meter: Meter) {
-                self.real = real
-                self.meter = meter
+            init(_ wrapped: any BackgroundExecutor, _ counters: CountingExecutorFactory) {
+                self.wrapped = wrapped
+                self.counters = counters
             }
 
-            func run(_ work: @escaping @Sendable () -> Void) { real.run(work) }
+            func run(_ work: @escaping @Sendable () -> Void) { wrapped.run(work) }
 
             func end() {
-                real.end()
-                meter.ended.add(1, ordering: .relaxed)
+                wrapped.end()
+                counters.ended.add(1, ordering: .relaxed)
             }
         }
 
         func makeExecutor(_ name: String, _ priority: ExecutorPriority) -> any BackgroundExecutor {
             created.add(1, ordering: .relaxed)
-            return MeteredExecutor(real.makeExecutor(name, priority), self)
+            return CountingExecutor(wrapped.makeExecutor(name, priority), self)
         }
 
-        func wait(until isDone: () -> Bool) -> Bool { real.wait(until: isDone) }
+        func wait(until isDone: () -> Bool) -> Bool { wrapped.wait(until: isDone) }
 
         var calls: FileCalls {
             var calls = FileCalls.system
@@ -79,23 +79,23 @@ import Worker
         }
     }
 
-    private func expectAllEnded(_ meter: Meter) {
+    private func expectAllEnded(_ counters: CountingExecutorFactory) {
         #expect(folder.openDescriptors == 0, "the file is closed when the load returns")
-        #expect(meter.created.load(ordering: .relaxed) == 1 && meter.ended.load(ordering: .relaxed) == 1)
+        #expect(counters.created.load(ordering: .relaxed) == 1 && counters.ended.load(ordering: .relaxed) == 1)
         // No reads happen after the load has returned.
-        let before = meter.bytesRead.load(ordering: .relaxed)
+        let before = counters.bytesRead.load(ordering: .relaxed)
         usleep(20_000)
-        #expect(meter.bytesRead.load(ordering: .relaxed) == before)
+        #expect(counters.bytesRead.load(ordering: .relaxed) == before)
     }
 
     @Test func readAheadStopsAtItsLimit() throws {
-        let meter = Meter()
-        let storage = try meter.storage(folder)
+        let counters = CountingExecutorFactory()
+        let storage = try counters.storage(folder)
         var taken = 0
         var sizes: [Int] = []
         try storage.load(original) { (chunk) throws(SnapshotFailure) in
             sizes.append(chunk.count)
-            let ahead = { meter.bytesRead.load(ordering: .relaxed) - taken }
+            let ahead = { counters.bytesRead.load(ordering: .relaxed) - taken }
             // While the first chunk is being processed, wait for the read-ahead buffer to fill up.
             let deadline = ContinuousClock.now + .seconds(30)
             while taken == 0 && ahead() < SnapshotLoader.readAheadBytes && ContinuousClock.now < deadline {
@@ -109,7 +109,7 @@ import Worker
             taken += chunk.count
         }
         #expect(sizes == chunks.map(\.count))
-        expectAllEnded(meter)
+        expectAllEnded(counters)
     }
 
     /// The chunks before the corrupt one are delivered in order, and none after it.
@@ -119,8 +119,8 @@ import Worker
         // All chunks have the same size, and the header before them is only a few hundred bytes.
         let chunkSize = (size - SnapshotFormat.footerBytes) / chunks.count
         try flip(name, at: damaged * chunkSize + chunkSize / 2)
-        let meter = Meter()
-        let storage = try meter.storage(folder)
+        let counters = CountingExecutorFactory()
+        let storage = try counters.storage(folder)
         var seen: [[UInt8]] = []
         let failure = #expect(throws: SnapshotFailure.self) {
             try storage.load(original) { (chunk) throws(SnapshotFailure) in seen.append([UInt8](chunk)) }
@@ -131,12 +131,12 @@ import Worker
         }
         #expect(reason.hasPrefix("a chunk does not match its checksum"))
         #expect(seen == chunks[..<damaged].map { SnapshotReadAheadTests.scrambled($0) })
-        expectAllEnded(meter)
+        expectAllEnded(counters)
     }
 
     @Test(arguments: [1, 2, 20]) func cancelledLoadEndsItsExecutor(after count: Int) throws {
-        let meter = Meter()
-        let storage = try meter.storage(folder)
+        let counters = CountingExecutorFactory()
+        let storage = try counters.storage(folder)
         let rejection = SnapshotFailure.damaged(file: "state", reason: "no engine leaves such a customer")
         var seen = 0
         #expect(throws: rejection) {
@@ -146,13 +146,13 @@ import Worker
             }
         }
         #expect(seen == count)
-        expectAllEnded(meter)
+        expectAllEnded(counters)
     }
 
     /// A read fails while earlier chunks are still queued.
     @Test func readErrorFollowsTheEarlierChunks() throws {
-        let meter = Meter()
-        var calls = meter.calls
+        let counters = CountingExecutorFactory()
+        var calls = counters.calls
         let system = calls.pread
         calls.pread = { descriptor, target, count, offset in
             if offset > 5 << 20 && offset < 6 << 20 {
@@ -161,7 +161,7 @@ import Worker
             }
             return system(descriptor, target, count, offset)
         }
-        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls, executors: meter)
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one", calls: calls, executors: counters)
         var seen = 0
         let failure = #expect(throws: SnapshotFailure.self) {
             try storage.load(original) { (_) throws(SnapshotFailure) in seen += 1 }
@@ -171,7 +171,7 @@ import Worker
             return
         }
         #expect(seen == 10, "the chunks before the failed read are delivered")
-        expectAllEnded(meter)
+        expectAllEnded(counters)
     }
 
     /// The executors of a dead process never run anything. The load must fail instead of waiting forever.

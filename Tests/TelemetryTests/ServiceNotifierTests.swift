@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.serialized) struct ServiceNotifierTests {
     /// A stand-in for systemd. $NOTIFY_SOCKET points to it for as long as it exists.
-    private final class Manager {
+    private final class FakeServiceManager {
         let descriptor: Int32
         let path: String
 
@@ -49,7 +49,7 @@ import Testing
 
     /// systemd 253 and later only matches the next READY=1 to a reload if the same message carries a timestamp.
     @Test func aReloadNotificationCarriesATimestamp() throws {
-        let manager = try Manager()
+        let manager = try FakeServiceManager()
         ServiceNotifier().reloading()
         let message = try #require(manager.messages().first)
         let timestamp = try #require(message.wholeMatch(of: /RELOADING=1\nMONOTONIC_USEC=(\d+)/)).1
@@ -59,7 +59,7 @@ import Testing
     }
 
     @Test func sendsEachNotificationUnderItsName() throws {
-        let manager = try Manager()
+        let manager = try FakeServiceManager()
         let notifier = ServiceNotifier()
         notifier.extendTimeout(microseconds: 30_000_000)
         notifier.ready()
@@ -71,7 +71,7 @@ import Testing
     }
 
     @Test func aStatusIsOneLineAndOnlySentWhenItChanges() throws {
-        let manager = try Manager()
+        let manager = try FakeServiceManager()
         let notifier = ServiceNotifier()
         notifier.status("waiting for a broker")
         notifier.status("waiting for a broker")
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func nothingIsSentWithoutASocket() throws {
-        let manager = try Manager()
+        let manager = try FakeServiceManager()
         unsetenv("NOTIFY_SOCKET")
         let notifier = ServiceNotifier()
         notifier.ready()
@@ -90,7 +90,7 @@ import Testing
 
     /// The notifying thread also handles signals, so a hung service manager must not prevent the process from stopping.
     @Test(.timeLimit(.minutes(1))) func doesNotBlockIfTheManagerDoesNotRead() throws {
-        let manager = try Manager()
+        let manager = try FakeServiceManager()
         let notifier = ServiceNotifier()
         // This is more than the kernel queues for the socket.
         for number in 0..<2_000 { notifier.status("word \(number)") }

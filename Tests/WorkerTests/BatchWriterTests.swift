@@ -121,7 +121,7 @@ private final class NoMembership: Membership {}
 
     /// The client adds partitions to a transaction in sequential requests, each triggered by the first message for a
     /// new partition. So every partition should get a message early.
-    @Test func everyPartitionHasAMessageEarlyAndKeepsItsOrder() throws {
+    @Test func everyPartitionGetsAnEarlyMessageAndKeepsMessageOrder() throws {
         let rules = try Ruleset(
             ladders: [], warnings: [WarningSource(name: "quiet", severity: .low, rule: "idle > 1d")], zone: .utc,
             currencyExponent: 2, halfLives: [1, 2])
@@ -142,7 +142,7 @@ private final class NoMembership: Membership {}
             let keys = sink.recorded.filter { $0.topic == "warnings" && $0.partition == shard }.compactMap(\.key)
             #expect(keys == customers.map { Array($0.utf8) }, "shard \(shard)")
         }
-        #expect(Set(sink.recorded.compactMap(\.value)).count == 301, "each event has an id of its own")
+        #expect(Set(sink.recorded.compactMap(\.value)).count == 301, "each event has a unique id")
     }
 
     private static func warnings(_ customers: [String]) -> ByteBuffer {

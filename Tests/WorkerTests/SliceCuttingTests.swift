@@ -38,8 +38,8 @@ import Testing
         shard.inputs[input].noteRead(end: end)
     }
 
-    private static func endOffset(_ offset: Int64, ago: Int64 = 100) -> EndOffsetSample {
-        EndOffsetSample(offset: offset, requestedAt: wallTime - ago)
+    private static func endOffset(_ offset: Int64, age: Int64 = 100) -> EndOffsetSample {
+        EndOffsetSample(offset: offset, requestedAt: wallTime - age)
     }
 
     private static func ranges(_ shard: Shard, _ endOffsets: [EndOffsetSample?]) -> [Range<Int64>]? {
@@ -58,7 +58,7 @@ import Testing
         let silent = try SliceCuttingTests.shard(["a", "b"])
         SliceCuttingTests.read(silent, 0, 0, end: 2)
         SliceCuttingTests.read(silent, 1, 1)
-        #expect(SliceCuttingTests.ranges(silent, [nil, nil]) == nil, "b waits for a")
+        #expect(SliceCuttingTests.ranges(silent, [nil, nil]) == nil, "input b must wait for input a")
         #expect(silent.emptySlice(wallTime: SliceCuttingTests.wallTime).ranges == [0..<2, 0..<0])
     }
 
@@ -91,9 +91,9 @@ import Testing
         #expect(SliceCuttingTests.ranges(shard, [nil, SliceCuttingTests.endOffset(0)]) == [0..<2, 0..<0])
         #expect(
             SliceCuttingTests.ranges(shard, [nil, SliceCuttingTests.endOffset(1)]) == nil,
-            "b has a record that was not read yet")
+            "input b has a record that was not read yet")
         #expect(
             SliceCuttingTests.ranges(
-                shard, [nil, SliceCuttingTests.endOffset(0, ago: Limits.endOffsetMaxAgeMilliseconds + 1)]) == nil)
+                shard, [nil, SliceCuttingTests.endOffset(0, age: Limits.endOffsetMaxAgeMilliseconds + 1)]) == nil)
     }
 }

@@ -34,17 +34,17 @@ import Testing
     }
 
     @Test func validEventIsAcceptedWhenTheClockIsBehind() throws {
-        for behind in [3_600_000, Self.day] {
-            #expect(try Self.apply(at: Self.now, timestamp: Self.now, wallTime: Self.now - behind) == .accepted)
+        for clockLag in [3_600_000, Self.day] {
+            #expect(try Self.apply(at: Self.now, timestamp: Self.now, wallTime: Self.now - clockLag) == .accepted)
         }
     }
 
     @Test func eventAheadOfItsKafkaTimestampIsRejected() throws {
-        let early = Disposition.rejected(Rejection(.tooFarInFuture, field: "occurred_at"))
-        #expect(try Self.apply(at: Self.now + 600_001, timestamp: Self.now, wallTime: Self.now) == early)
-        let ahead = Self.now + Self.day + 600_001
+        let tooFarInFuture = Disposition.rejected(Rejection(.tooFarInFuture, field: "occurred_at"))
+        #expect(try Self.apply(at: Self.now + 600_001, timestamp: Self.now, wallTime: Self.now) == tooFarInFuture)
+        let futureTime = Self.now + Self.day + 600_001
         #expect(
-            try Self.apply(at: ahead, timestamp: ahead, wallTime: Self.now) == early,
+            try Self.apply(at: futureTime, timestamp: futureTime, wallTime: Self.now) == tooFarInFuture,
             "the producer's clock is wrong too"
         )
     }
