@@ -48,7 +48,7 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 // Folders of test data, read by path and not compiled.
 let fixtures: [String: [String]] = [
     "BrokerTests": ["Preload", "Support/openapi.py"], "DaemonTests": ["Preload"], "EngineTests": ["Scripts"],
-    "IntakeTests": ["Topics"],
+    "IntakeTests": ["Topics"], "KafkaTransportTests": ["Plugin"],
     "ImportTests": ["Histories", "Workbooks"],
     "RegistryTests": ["registry.py"], "SchemaTests": ["validate.py"],
     "SettingsTests": ["Fixtures"], "SnapshotStoreTests": ["Left"],

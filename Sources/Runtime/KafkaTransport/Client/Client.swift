@@ -174,6 +174,8 @@ final class Client {
     func destroy() {
         if isDestroyed { return }
         isDestroyed = true
+        // Destroying a producer serves its callbacks on the other thread, possibly after their owner is gone.
+        (callbacks.onDelivery, callbacks.onError) = (nil, nil)
         let destruction = Destruction(pointer, callbacks)
         SystemThread.detached("client-end") { destruction.run() }
         let deadline = TrustedClock.monotonic() + Client.destroyTimeoutMilliseconds
@@ -197,7 +199,7 @@ final class Client {
         var hasShutDown: Bool { ended.load(ordering: .acquiring) }
 
         func run() {
-            rd_kafka_destroy_flags(pointer, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
+            ClientHandle.destroy(pointer)
             ended.store(true, ordering: .releasing)
         }
     }

@@ -8,10 +8,11 @@ import Worker
 /// Owns a librdkafka client and destroys it on deinit.
 final class KafkaClient {
     let pointer: OpaquePointer
+    /// Retained because the delivery callback writes to it, even while the client is being destroyed.
+    private let times: AppendTimes?
 
-    init(
-        _ kind: rd_kafka_type_t, _ properties: [(String, String)], prepare: (OpaquePointer) -> Void = { _ in }
-    ) throws(BenchFailure) {
+    init(_ kind: rd_kafka_type_t, _ properties: [(String, String)], times: AppendTimes? = nil) throws(BenchFailure) {
+        self.times = times
         let configuration: OpaquePointer = rd_kafka_conf_new()
         var text = [CChar](repeating: 0, count: 512)
         // Log only errors. Automatic retries, for example against a broker that has just started, are not worth
@@ -21,14 +22,14 @@ final class KafkaClient {
                 throw BenchFailure(message: "\(name): \(KafkaClient.string(text))")
             }
         }
-        prepare(configuration)
+        times?.installDeliveryCallback(configuration)
         guard let client = rd_kafka_new(kind, configuration, &text, text.count) else {
             throw BenchFailure(message: KafkaClient.string(text))
         }
         pointer = client
     }
 
-    deinit { rd_kafka_destroy_flags(pointer, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE) }
+    deinit { ClientHandle.destroy(pointer) }
 
     private static func string(_ text: [CChar]) -> String {
         String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
@@ -42,7 +43,6 @@ final class KafkaLoad {
     private let client: KafkaClient
     private let topic: OpaquePointer?
     private let name: String
-    private let times: AppendTimes?
     private let writer = RecordWriter()
     private let record = UnsafeMutableRawPointer.allocate(byteCount: Workload.recordBytes, alignment: 64)
 
@@ -54,14 +54,13 @@ final class KafkaLoad {
     ) throws(BenchFailure) {
         self.workload = workload
         self.partitions = partitions
-        self.times = times
         name = topic
         client = try KafkaClient(
             RD_KAFKA_PRODUCER,
             [
                 ("bootstrap.servers", bootstrap), ("compression.codec", compression), ("linger.ms", String(linger)),
                 ("acks", "1"), ("batch.size", "1000000"), ("queue.buffering.max.messages", "500000"),
-            ], prepare: { times?.installDeliveryCallback($0) })
+            ], times: times)
         self.topic = rd_kafka_topic_new(client.pointer, topic, nil)
     }
 

@@ -1,0 +1,29 @@
+// Destroys a librdkafka client handle without triggering a double free in librdkafka.
+import CRDKafka
+
+package enum ClientHandle {
+    /// Destroys the handle without leaving a group or waiting for responses. A producer's undelivered messages are
+    /// discarded, and its delivery and error callbacks may run on the calling thread. Blocks until librdkafka's threads
+    /// have exited.
+    package static func destroy(_ handle: OpaquePointer) {
+        if rd_kafka_type(handle) == RD_KAFKA_PRODUCER { discardMessages(of: handle) }
+        rd_kafka_destroy_flags(handle, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
+    }
+
+    /// Returns once the producer holds no message, and so has no Produce request left that could fail.
+    ///
+    /// librdkafka frees the text of the last transaction error (`rd_kafka_txns_term`) before it stops its broker
+    /// threads, and keeps the pointer. If a Produce request fails fatally in between, as those of a fenced producer do,
+    /// `rd_kafka_txn_set_fatal_error` frees the text again and corrupts the heap (docs/development/decisions/0002).
+    private static func discardMessages(of producer: OpaquePointer) {
+        // The purge fails the open transaction, which librdkafka would log as an error.
+        rd_kafka_set_log_level(producer, -1)
+        rd_kafka_poll(producer, 0)
+        // One purge can miss messages that are moving to another broker's thread. A message counts until its delivery
+        // report has been served.
+        while rd_kafka_outq_len(producer) > 0 {
+            rd_kafka_purge(producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT)
+            rd_kafka_poll(producer, 10)
+        }
+    }
+}

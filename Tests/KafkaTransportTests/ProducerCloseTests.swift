@@ -1,0 +1,69 @@
+// Tests closing a producer that still has requests in flight, against librdkafka's mock cluster.
+import CRDKafka
+import Glibc
+import TestSupport
+import Testing
+import Worker
+
+@testable import KafkaTransport
+
+@Suite struct ProducerCloseTests {
+    private static let produceAPIKey: Int16 = 0
+
+    /// Two brokers reject a producer as fenced. The first response fails the commit, and the second one is due while
+    /// the client is being destroyed. If librdkafka handles it then, it frees its error text twice and corrupts the
+    /// heap (docs/development/decisions/0002).
+    @Test func fencedProducerHandlesNoResponseWhileItIsDestroyed() throws {
+        let plugin = PreloadLibrary("Tests/KafkaTransportTests/Plugin/slow_exit.c", libraries: ["-lrdkafka"])
+        defer { withExtendedLifetime(plugin) {} }
+        let library = try #require(dlopen(try plugin.path(), RTLD_NOW))
+        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
+        defer { rd_kafka_destroy(host) }
+        let cluster = try #require(rd_kafka_mock_cluster_new(host, 3))
+        defer { rd_kafka_mock_cluster_destroy(cluster) }
+        let (fastLeader, slowLeader, coordinator): (Int32, Int32, Int32) = (1, 2, 3)
+        rd_kafka_mock_topic_create(cluster, "t", 2, 3)
+        rd_kafka_mock_partition_set_leader(cluster, "t", 0, fastLeader)
+        rd_kafka_mock_partition_set_leader(cluster, "t", 1, slowLeader)
+        rd_kafka_mock_coordinator_set(cluster, "transaction", "shop/a-0", coordinator)
+        // The commit is still waiting to send its offsets when it fails, so it never gets to flush.
+        rd_kafka_mock_coordinator_set(cluster, "group", "shop", slowLeader)
+
+        let options = ClientOptions(
+            bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
+            instance: "a", properties: [("plugin.library.paths", try plugin.path())])
+        let producer = try TransactionalProducer(options, worker: 0, messageBytes: 1 << 20)
+        defer { producer.close() }
+        try producer.initialize { false }
+        // The first transaction opens the connections.
+        #expect(try commitToBothPartitions(producer) == .committed(offsets: []))
+
+        rd_kafka_mock_broker_set_rtt(cluster, fastLeader, 200)
+        rd_kafka_mock_broker_set_rtt(cluster, slowLeader, 1_000)
+        var errors = [RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH, RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH]
+        rd_kafka_mock_push_request_errors_array(cluster, ProducerCloseTests.produceAPIKey, errors.count, &errors)
+        let failure = #expect(throws: TransportFailure.self) { try commitToBothPartitions(producer) }
+        guard case .fenced? = failure else {
+            Issue.record("the producer was not fenced: \(String(describing: failure))")
+            return
+        }
+        producer.close()
+
+        try wait(for: "the producer's main thread to exit") { try counter("slow_exit_exits", in: library) == 1 }
+        #expect(try counter("slow_exit_late_results", in: library) == 0)
+    }
+
+    private func commitToBothPartitions(_ producer: TransactionalProducer) throws -> CommitOutcome {
+        let messages = [0, 1].map { OutputMessage(topic: 0, partition: $0, key: nil, value: 0..<1, headers: 0) }
+        try [UInt8(1)].withUnsafeBytes {
+            try producer.produce(MessageRun(topics: ["t"], bytes: $0, messages: messages, headers: [[]]))
+        }
+        let membership = ConsumerMembership(rd_kafka_consumer_group_metadata_new("shop"))
+        return try producer.commit(
+            InputOffsets(offsets: [(TopicPartition(topic: "t", partition: 0), 1)], membership: membership))
+    }
+
+    private func counter(_ name: String, in library: UnsafeMutableRawPointer) throws -> Int32 {
+        unsafeBitCast(try #require(dlsym(library, name)), to: (@convention(c) () -> Int32).self)()
+    }
+}
