@@ -1,6 +1,7 @@
 // Kafka clients for tests. They produce records as a shop would, read or set a group's offsets, and join a group.
 import CRDKafka
 import Foundation
+import KafkaTransport
 import TestSupport
 import Worker
 
@@ -52,7 +53,7 @@ final class TestProducer: @unchecked Sendable {
         if transactionalID != nil, let error = rd_kafka_init_transactions(client, 30_000) { throw failure(error) }
     }
 
-    deinit { rd_kafka_destroy(client) }
+    deinit { ClientHandle.destroy(client) }
 
     private func failure(_ error: OpaquePointer) -> UnmetExpectation {
         defer { rd_kafka_error_destroy(error) }
