@@ -89,7 +89,7 @@ let package = Package(
         library("Support/HTTPClient", ["CCurl", "Model"]),
 
         // App: the configuration, the commands and the executable.
-        library("App/Settings", ["CYAML", "Model", "Assets"], assets: ["Formats"]),
+        library("App/Settings", ["CYAML", "Model", "Assets"], assets: ["Formats", "Presets"]),
         library("App/Options", ["CGetopt", "Model"]),
         library("App/Demo", ["CRDKafka", "Model"]),
         library(

@@ -29,6 +29,8 @@ extension Change {
         case .rungChanged: summary = "\(name) \(effect.from.map(text) ?? "null") -> \(text(effect.to))"
         case .warningRaised: summary = "raised \(name) \(text(effect.to))"
         case .warningResolved: summary = "resolved \(name) \(text(effect.to))"
+        case .downgradePending: summary = "pending \(name) \(effect.from.map(text) ?? "null") -> \(text(effect.to))"
+        case .downgradeWithdrawn: summary = "withdrawn \(name) \(text(effect.to))"
         }
         switch effect.cause {
         case .event: cause = text(effect.event)

@@ -29,7 +29,7 @@ import Testing
             shard = Shard(
                 index: 0, genesis: genesis,
                 applier: RecordApplier(
-                    engine: Engine(rules: try version.ruleset(), hashKey: genesis.id.low), version: version),
+                    engine: Engine(rules: try version.ruleset(), hashKey: genesis.hashKey), version: version),
                 bounds: BatchBounds(), versionDigest: version.digest, previousVersion: nil, offsets: ["t": 0],
                 sealed: JournalPosition(batch: 0, chain: record.chain, record: journal[0]))
         }

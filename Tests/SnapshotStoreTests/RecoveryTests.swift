@@ -83,7 +83,7 @@ import Testing
         cache.stored = [old.digest: old.encoded]
         let genesis = Genesis(
             id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: ["t": 0])
-        let engine = Engine(rules: try old.ruleset(), hashKey: genesis.id.low)
+        let engine = Engine(rules: try old.ruleset(), hashKey: genesis.hashKey)
         RecoveryTests.createTimerBacklog(engine)
         while isSettled && !engine.isSettled { engine.finishSlice(advancingTo: nil) }
         try #require(engine.isSettled == isSettled)

@@ -11,10 +11,13 @@ package struct Settings: Sendable {
     package var inputs: [InputSettings] = []
     package var time = TimeSettings()
     package var money = MoneySettings()
-    /// `four-tier` or `none`. nil means `four-tier`.
+    /// The first preset that the file names, which may be `none`.
     package var preset: Located<String>?
+    /// The ladders and warnings of the presets, merged with the file's own.
     package var ladders: [LadderSettings] = []
     package var warnings: [WarningSettings] = []
+    package var scores: ScoringSettings?
+    package var fit = FitSettings()
     /// The two half-lives of activity, in milliseconds.
     package var halfLives: [Int64] = [7 * 86_400_000, 28 * 86_400_000]
     package var outputs = OutputSettings()
@@ -89,10 +92,15 @@ package struct LadderSettings: Sendable {
         package var labels: [String: String]
         package var when: Located<String>?
         package var location: FileLocation
+        package var rank: Int?
+        package var isLost: Bool?
     }
 
     package var name: Located<String>
     package var rungs: [Rung]
+    /// The grace period in milliseconds, and the margin in thousandths.
+    package var grace: Int64?
+    package var margin: Int64?
 }
 
 package struct WarningSettings: Sendable {

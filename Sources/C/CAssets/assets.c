@@ -125,6 +125,12 @@ static const rfmd_asset assets[] = {
     {"Formats/youzan.yaml", (const unsigned char[]){
 #embed "../../App/Settings/Formats/youzan.yaml"
     , 0}},
+    {"Presets/adaptive.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/adaptive.yaml"
+    , 0}},
+    {"Presets/four-tier.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/four-tier.yaml"
+    , 0}},
 };
 
 const rfmd_asset *rfmd_assets(int *count) {

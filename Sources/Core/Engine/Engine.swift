@@ -41,6 +41,9 @@ package final class Engine {
     /// The ordinal of the next customer to prune when the state is low on space (see StateSize).
     var pruneCursor = 0
 
+    /// The time of the latest order that was rolled up, or .min if there is none. It is derived from the customers.
+    var latestRolledUpAt = Int64.min
+
     /// The key for hashing order and event ids. It comes from the genesis.
     package let hashKey: UInt64
     /// Timers that are due before this time emit no events.
@@ -65,6 +68,11 @@ package final class Engine {
     /// Scratch buffers that every decision reuses.
     let windowValues: UnsafeMutablePointer<WindowValues>
     let rungStringIDs: UnsafeMutablePointer<Int32>
+    var dayScratch = DaySet()
+    /// A copy of the ruleset's scorer, if it has one.
+    var scorer: UnsafeMutablePointer<Scorer>?
+    /// True while a customer is decided for the first time with a fit.
+    var isApplyingFirstFit = false
 
     var snapshot: SnapshotCursor?
     /// Customers with a lower ordinal belong to the snapshot in progress. It is 0 if there is none.
@@ -91,8 +99,12 @@ package final class Engine {
 
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`
     /// come from the shard's genesis. An `emitFrom` of Int64.min mutes nothing.
+    ///
+    /// `indexSeed` is the seed of the customer index, which is not part of the state. It must be unpredictable, or
+    /// chosen customer ids could all collide. It defaults to `hashKey`.
     package init(
-        rules: Ruleset, limits: StateLimits = StateLimits(), hashKey: UInt64, emitFrom: Int64 = .min,
+        rules: Ruleset, limits: StateLimits = StateLimits(), hashKey: UInt64, indexSeed: UInt64? = nil,
+        emitFrom: Int64 = .min,
         rebuiltUpTo: Int64 = .min
     ) {
         self.rules = rules
@@ -101,7 +113,8 @@ package final class Engine {
         self.emitFrom = emitFrom
         self.rebuiltUpTo = rebuiltUpTo
         names = RuleNames(rules)
-        table = CustomerTable(seed: hashKey)
+        scorer = rules.allocateScorer()
+        table = CustomerTable(seed: indexSeed ?? hashKey)
         windowValues = .allocate(capacity: Limits.windows)
         windowValues.initialize(repeating: WindowValues(lastDayBeforeWindow: .max), count: Limits.windows)
         rungStringIDs = .allocate(capacity: Limits.ladders)
@@ -117,6 +130,7 @@ package final class Engine {
         headcount.deallocate()
         windowValues.deallocate()
         rungStringIDs.deallocate()
+        scorer?.deallocate()
     }
 
     package var customerCount: Int { table.count }

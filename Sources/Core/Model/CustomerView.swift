@@ -17,6 +17,10 @@ package struct CustomerView {
     package var lastOrder: Int64?
     /// The names of the open warnings, in configuration order.
     package var warnings: [String]
+    /// The value of each `Score`, in the order of its cases. It is empty if the rules have no scorer.
+    package var scores: [Int64?] = []
+    /// The ladders on which a downgrade is pending, and the time at which each takes effect.
+    package var pendingDowngrades: [(ladder: String, at: Int64)] = []
 
     package init(
         id: UnsafeRawBufferPointer, rungs: [String], recency: Int64?, ordersTotal: Int64, spendTotal: Int64,

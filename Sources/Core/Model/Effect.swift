@@ -3,7 +3,14 @@
 
 public enum Cause: UInt8, Sendable { case event, deadline, version }
 
-public enum EffectKind: UInt8, Sendable { case rungChanged, warningRaised, warningResolved }
+public enum EffectKind: UInt8, Sendable {
+    case rungChanged, warningRaised, warningResolved
+    /// A downgrade has begun its grace period, or was prevented during it.
+    case downgradePending, downgradeWithdrawn
+
+    /// Set in the encoded kind of an effect that carries scores.
+    static let hasScoresFlag: UInt8 = 0x80
+}
 
 /// One decision, decoded from an engine's effects. Its strings are valid until the buffer changes.
 public struct Effect {
@@ -14,11 +21,12 @@ public struct Effect {
     public var name: UnsafeRawBufferPointer
     public var from: UnsafeRawBufferPointer?
     public var to: UnsafeRawBufferPointer
-    /// For a rung change, the index of the new rung in the ladder.
+    /// For a rung change, the index of the new rung in the ladder. For a pending downgrade, it is the rung whose rule
+    /// decides whether the downgrade is prevented.
     public var rung: UInt8
     /// The time of the decision in ms. For a timer, this is the time at which it was due.
     public var decidedAt: Int64
-    /// For a warning, the time at which it was raised, in ms.
+    /// For a warning, the time at which it was raised, in ms. For a downgrade, it is the end of the grace period.
     public var raisedAt: Int64
     /// The days since the last order, or nil if there is none.
     public var recency: Int32?
@@ -27,7 +35,10 @@ public struct Effect {
     public var event: UnsafeRawBufferPointer
     /// The orders and the spend in minor units for each window of the ruleset.
     public var windows: EffectWindows
-    /// For a rung change, the distance to the neighbouring rungs. It is empty for other kinds.
+    /// The customer's predictions and scores, or nil if the ruleset has no scorer.
+    public var scores: EffectScores?
+    /// For a rung change, the distance to the neighbouring rungs. For a pending downgrade, `next` holds the conditions
+    /// of the rule that would prevent it. It is empty for other kinds.
     public var distance: EffectDistance
 }
 
@@ -51,7 +62,8 @@ public struct EffectWindows: RandomAccessCollection {
 // - decidedAt and raisedAt (8 each), and recency (4, or -1 if absent)
 // - for each window, orders and spend (8 each)
 // - name, from, to, customer and event, each as a length (2) and the bytes; an empty from means no rung
-// - for a rung change, the distance (see EffectDistance.swift)
+// - if the kind has `hasScoresFlag`, the scores (see Score.swift)
+// - for a rung change or a pending downgrade, the distance (see EffectDistance.swift)
 
 /// The byte offsets of the fields of an encoded effect.
 private enum EffectOffsets {
@@ -107,7 +119,10 @@ extension ByteReader {
     /// Reads the effect at the current offset.
     public mutating func readEffect() throws(Damaged) -> Effect {
         let start = offset
-        guard let kind = EffectKind(rawValue: try read()), let cause = Cause(rawValue: try read()) else {
+        let kindAndFlag: UInt8 = try read()
+        guard let kind = EffectKind(rawValue: kindAndFlag & ~EffectKind.hasScoresFlag),
+            let cause = Cause(rawValue: try read())
+        else {
             throw Damaged(offset: start)
         }
         let rung: UInt8 = try read()
@@ -123,14 +138,16 @@ extension ByteReader {
             rung: rung,
             decidedAt: decidedAt, raisedAt: raisedAt, recency: recency < 0 ? nil : recency,
             customer: try readShortString(),
-            event: try readShortString(), windows: windows, distance: try readDistance(for: kind))
+            event: try readShortString(), windows: windows,
+            scores: kindAndFlag & EffectKind.hasScoresFlag == 0 ? nil : try readScores(),
+            distance: try readDistance(for: kind))
     }
 
     @inline(__always)
     private mutating func readDistance(for kind: EffectKind) throws(Damaged) -> EffectDistance {
         switch kind {
-        case .rungChanged: return try readDistance()
-        case .warningRaised, .warningResolved: return .none
+        case .rungChanged, .downgradePending: return try readDistance()
+        case .warningRaised, .warningResolved, .downgradeWithdrawn: return .none
         }
     }
 

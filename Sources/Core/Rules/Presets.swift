@@ -1,4 +1,5 @@
-// The built-in ladders and warnings, which a configuration can use without defining its own.
+// The default preset as Swift values, for benchmarks, the simulator and tests, which read no configuration. A test keeps
+// it equal to four-tier.yaml.
 
 package enum Presets {
     /// The ladders of the preset: a tier by value and recency, and a lifecycle stage. Its two warnings follow below.
@@ -35,28 +36,4 @@ package enum Presets {
             name: "overdue", severity: .medium,
             rule: "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap"),
     ]
-
-    /// Merges configured ladders and warnings into a preset. Each one replaces the preset's entry of the same name, or
-    /// is appended if there is none.
-    package static func merge(
-        ladders: [LadderSource], warnings: [WarningSource],
-        into preset: (ladders: [LadderSource], warnings: [WarningSource])
-    ) -> (ladders: [LadderSource], warnings: [WarningSource]) {
-        var result = preset
-        for ladder in ladders {
-            if let index = result.ladders.firstIndex(where: { $0.name == ladder.name }) {
-                result.ladders[index] = ladder
-            } else {
-                result.ladders.append(ladder)
-            }
-        }
-        for warning in warnings {
-            if let index = result.warnings.firstIndex(where: { $0.name == warning.name }) {
-                result.warnings[index] = warning
-            } else {
-                result.warnings.append(warning)
-            }
-        }
-        return result
-    }
 }

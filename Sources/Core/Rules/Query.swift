@@ -70,7 +70,10 @@ package final class Query: Sendable {
             windows: rules.windows, halfLives: [Int64(rules.constants.halfLife0), Int64(rules.constants.halfLife1)],
             currencyExponent: rules.currencyExponent,
             ladders: rules.ladders.map { ($0.source.name, $0.source.rungs.map(\.name)) }, texts: rules.texts)
-        scope.query = QueryScope(warnings: rules.warnings.map(\.source.name), retentionDays: rules.longestWindow)
+        scope.query = QueryScope(
+            warnings: rules.warnings.map(\.source.name), retentionDays: rules.retentionDays,
+            statistics: rules.statistics.map(\.name) + (rules.fit?.statistics.keys.sorted() ?? []))
+        (scope.scores, scope.fit) = (rules.scores, rules.fit)
         condition = try Query.compile(source.condition, .condition, .condition, &scope)
         let order = try Query.compile(source.order, .value(orLadder: true), .order, &scope)
         let sum = try Query.compile(source.sum, .value(orLadder: false), .sum, &scope)

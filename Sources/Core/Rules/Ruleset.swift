@@ -1,30 +1,6 @@
 // The compiled rules of a configuration: its ladders, its warnings and the constants that their rules share.
 import Model
 
-/// The definition of a ladder before it is compiled. The last rung has no rule.
-package struct LadderSource: Sendable, Equatable {
-    package struct Rung: Sendable, Equatable {
-        package var name: String
-        /// The display label, by language code.
-        package var labels: [String: String]
-        package var rule: String?
-
-        package init(name: String, labels: [String: String] = [:], rule: String?) {
-            self.name = name
-            self.labels = labels
-            self.rule = rule
-        }
-    }
-
-    package var name: String
-    package var rungs: [Rung]
-
-    package init(name: String, rungs: [Rung]) {
-        self.name = name
-        self.rungs = rungs
-    }
-}
-
 package struct WarningSource: Sendable, Equatable {
     package enum Severity: String, Sendable, CaseIterable { case low, medium, high }
 
@@ -55,12 +31,15 @@ package final class Ladder: Sendable {
     package let source: LadderSource
     /// One rule for each rung except the last.
     let compiled: [CompiledRule]
+    /// The same rules, loosened by the margin.
+    private let loosened: [CompiledRule]
     package let code: LadderCode
 
-    init(source: LadderSource, compiled: [CompiledRule], texts: [Int32]) {
+    init(source: LadderSource, compiled: [CompiledRule], loosened: [CompiledRule], texts: [Int32]) {
+        self.loosened = loosened
         self.source = source
         self.compiled = compiled
-        code = LadderCode(compiled.map(\.code), texts)
+        code = LadderCode(source, compiled, keeping: loosened, texts)
     }
 
     deinit { code.deallocate() }
@@ -75,7 +54,11 @@ package final class Warning: Sendable {
     /// A hash of the name. It identifies the warning in the state, regardless of its position in the configuration.
     package let key: UInt64
 
-    init(source: WarningSource, compiled: CompiledRule, key: UInt64) {
+    /// True if the rule depends on the fit, directly or through a ladder.
+    package let readsFit: Bool
+
+    init(source: WarningSource, compiled: CompiledRule, key: UInt64, readsFit: Bool) {
+        self.readsFit = readsFit
         self.source = source
         self.compiled = compiled
         self.key = key
@@ -97,6 +80,20 @@ package final class Ruleset: Sendable {
     /// The length of the longest window in days. It is never less than `Limits.minLongestWindowDays`.
     package let longestWindow: Int
     package let texts: [String]
+    package let scores: ScoreSettings
+    package let fit: Fit?
+    /// The scorer, or nil if there is no fit and the scores are neither configured nor used. Events carry scores only
+    /// if there is one.
+    package let scorer: Scorer?
+    /// True if a rule reads the churn model.
+    package let needsModel: Bool
+    /// The population statistics that the rules and the scores need, without repeats.
+    package let statistics: [Statistic]
+
+    package var needsFit: Bool { needsModel || !statistics.isEmpty }
+
+    /// The longest window that the retained orders can serve, in days.
+    package var retentionDays: Int { max(longestWindow, Limits.orderRetentionDays) }
 
     /// The length of each window in days, by window index. The state and the effects list windows in this order.
     package var windows: [Int] { shared.windows }
@@ -104,12 +101,24 @@ package final class Ruleset: Sendable {
 
     package init(
         ladders ladderSources: [LadderSource], warnings warningSources: [WarningSource], zone: ZoneTable,
-        currencyExponent: Int, halfLives: [Int64]
+        currencyExponent: Int, halfLives: [Int64], scores: ScoreSettings? = nil, fit: Fit? = nil
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         var scope = RuleScope(halfLives: halfLives, currencyExponent: currencyExponent)
+        (scope.scores, scope.fit) = (scores ?? ScoreSettings(), fit)
         let (ladders, warnings, problems) = Ruleset.compile(ladderSources, warningSources, &scope)
         if let first = problems.first { throw first }
+        let reads = (ladders.flatMap(\.compiled) + warnings.map(\.compiled)).map(\.reads)
+        let usesScores = scores != nil || reads.contains(where: \.scores)
+        var seen: Set<Statistic> = []
+        statistics = (reads.flatMap(\.statistics) + (usesScores ? Array(scope.scores.quintiles.joined()) : []))
+            .filter { seen.insert($0).inserted }
+        if statistics.count > Fit.maxStatistics / 4 {
+            throw .shape("the rules use more than \(Fit.maxStatistics / 4) different statistics")
+        }
+        needsModel = reads.contains(where: \.model)
+        (self.scores, self.fit) = (scope.scores, fit)
+        scorer = usesScores || fit != nil ? Ruleset.makeScorer(&scope) : nil
         if scope.windows.isEmpty { scope.windows = [Limits.minLongestWindowDays] }
         self.ladders = ladders
         self.warnings = warnings
@@ -126,14 +135,34 @@ package final class Ruleset: Sendable {
 
     deinit { decisions.deallocate() }
 
-    /// Names that already have a meaning in rules, and so cannot name a ladder.
-    package static let reservedNames = Set(Feature.names + ["true", "false"])
+    /// Adds the window of the scores to `scope` if there is room for it, and returns the scorer.
+    private static func makeScorer(_ scope: inout RuleScope) -> Scorer {
+        let days = scope.scores.window
+        if !scope.windows.contains(days) && scope.windows.count < Limits.windows { scope.windows.append(days) }
+        return Scorer(
+            scope.scores, scope.fit, window: scope.windows.firstIndex(of: days),
+            currencyExponent: scope.currencyExponent)
+    }
+
+    /// Returns the names of the statistics that the rules need and that `fit` lacks.
+    package func statistics(missingFrom fit: Fit) -> [String] {
+        statistics.map(\.name).filter { fit.statistics[$0] == nil }
+    }
+
+    /// Names that cannot name a ladder. The list never grows, because that would break existing configurations. A
+    /// ladder with the name of any other feature hides that feature from the rules after it.
+    package static let reservedNames: Set<String> = [
+        "orders", "spend", "average_order", "orders_total", "spend_total", "recency", "idle", "since_order",
+        "typical_gap", "activity", "activity_trend", "true", "false",
+    ]
 
     /// Returns the problem of every invalid rule, in the order of the definitions.
     package static func problems(
-        ladders: [LadderSource], warnings: [WarningSource], currencyExponent: Int, halfLives: [Int64]
+        ladders: [LadderSource], warnings: [WarningSource], currencyExponent: Int, halfLives: [Int64],
+        scores: ScoreSettings? = nil
     ) -> [RulesetProblem] {
         var scope = RuleScope(halfLives: halfLives, currencyExponent: currencyExponent)
+        scope.scores = scores ?? ScoreSettings()
         return compile(ladders, warnings, &scope).problems
     }
 
@@ -141,18 +170,29 @@ package final class Ruleset: Sendable {
         _ ladderSources: [LadderSource], _ warningSources: [WarningSource], _ scope: inout RuleScope
     ) -> (ladders: [Ladder], warnings: [Warning], problems: [RulesetProblem]) {
         var problems: [RulesetProblem] = []
+        var fittedLadders: Set<Int> = []
         var ladders: [Ladder] = []
+        let scoresReadFit = !scope.scores.quintiles.joined().isEmpty
+        func readsFit(_ rule: CompiledRule) -> Bool {
+            rule.reads.model || !rule.reads.statistics.isEmpty || rule.reads.scores && scoresReadFit
+                || !rule.reads.ladders.isDisjoint(with: fittedLadders)
+        }
         for (index, source) in ladderSources.enumerated() {
             scope.laterLadders = ladderSources[index...].map(\.name)
-            var compiled: [CompiledRule] = []
+            var (compiled, loosened): ([CompiledRule], [CompiledRule]) = ([], [])
             for (rung, rule) in source.rungs.enumerated() {
                 guard let text = rule.rule else { continue }
-                do throws(RuleProblem) { compiled.append(try CompiledRule(text, scope: &scope)) } catch {
-                    problems.append(.rung(ladder: index, rung: rung, error))
-                }
+                do throws(RuleProblem) {
+                    let strict = try CompiledRule(text, scope: &scope)
+                    loosened.append(
+                        source.margin == LadderSource.noMargin
+                            ? strict : try CompiledRule(text, margin: source.margin, scope: &scope))
+                    compiled.append(strict)
+                } catch { problems.append(.rung(ladder: index, rung: rung, error)) }
             }
+            if compiled.contains(where: readsFit) { fittedLadders.insert(index) }
             let texts = source.rungs.map { scope.index(ofText: $0.name) }
-            ladders.append(Ladder(source: source, compiled: compiled, texts: texts))
+            ladders.append(Ladder(source: source, compiled: compiled, loosened: loosened, texts: texts))
             scope.ladders.append((source.name, source.rungs.map(\.name)))
         }
         scope.laterLadders = []
@@ -161,7 +201,9 @@ package final class Ruleset: Sendable {
             do throws(RuleProblem) {
                 let compiled = try CompiledRule(source.rule, scope: &scope)
                 warnings.append(
-                    Warning(source: source, compiled: compiled, key: Digest(of: Array(source.name.utf8)).low))
+                    Warning(
+                        source: source, compiled: compiled, key: Digest(of: Array(source.name.utf8)).low,
+                        readsFit: readsFit(compiled)))
             } catch { problems.append(.warning(index, error)) }
         }
         return (ladders, warnings, problems)
@@ -179,6 +221,10 @@ package final class Ruleset: Sendable {
                 throw .shape(
                     "the ladder '\(ladder.name)' needs at least one rung; every rung but the last must have a rule ('when'), and the last must not"
                 )
+            }
+            if !ladder.hasValidRanks {
+                throw .shape(
+                    "the ranks of the ladder '\(ladder.name)' must be 1 to \(ladder.rungs.count), each used once")
             }
             if Set(ladder.rungs.map(\.name)).count != ladder.rungs.count {
                 throw .shape("the ladder '\(ladder.name)' has two rungs with the same name")

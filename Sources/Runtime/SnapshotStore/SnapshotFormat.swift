@@ -9,9 +9,9 @@ struct Corruption: Error {
 }
 
 enum SnapshotFormat {
-    static let version: UInt32 = 4
-    /// The oldest format version that can be read. Version 3 only extends the state header and adds entry kinds, and
-    /// version 4 only extends the contents of entries.
+    static let version: UInt32 = 5
+    /// The oldest format version that can be read. Each later version only adds optional fields, entry kinds and
+    /// sections.
     static let oldestVersion: UInt32 = 2
     /// The size of the prelude: magic number, format version and their checksum. Its layout never changes, so that an
     /// older rfmd can recognise a newer format.

@@ -193,7 +193,7 @@ private struct ShardAudit {
         self.versions = versions
         let rules = try version.ruleset()
         engine = Engine(
-            rules: rules, limits: version.limits, hashKey: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
+            rules: rules, limits: version.limits, hashKey: genesis.genesis.hashKey, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(source: source, rules: rules, version: genesis.version)
@@ -337,6 +337,7 @@ private struct ShardAudit {
             switch effect.kind {
             case .rungChanged: topic = outputs.topic(ofLadder: name)
             case .warningRaised, .warningResolved: topic = outputs.warnings
+            case .downgradePending, .downgradeWithdrawn: topic = outputs.downgrades
             }
             audit.events[TopicPartition(topic: topic, partition: record.shard), default: []]
                 .append(.init(key: [UInt8](effect.customer), value: text.array))

@@ -57,11 +57,8 @@ package struct Configuration {
         let validator = ConfigurationValidator(problems: problems)
         let zone = validator.zone(settings.time.zone)
         let money = validator.money(settings.money)
-        let preset: (ladders: [LadderSource], warnings: [WarningSource]) =
-            settings.preset?.value == "none" ? ([], []) : (Presets.fourTierLadders, Presets.fourTierWarnings)
-        let merged = Presets.merge(
-            ladders: settings.ladders.map(Configuration.source), warnings: settings.warnings.map(Configuration.source),
-            into: preset)
+        let (ladders, warnings) = (settings.ladders.map(LadderSource.init), settings.warnings.map(WarningSource.init))
+        let scores = settings.scores.map { ScoreSettings($0, exponent: money.exponent, problems) }
         validator.topics(settings)
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
             problems.add(
@@ -91,18 +88,19 @@ package struct Configuration {
             if let registry = settings.schemaRegistry { environment.checkRegistry(registry) }
             environment.folder(settings.snapshots.folder)
         }
-        validator.names(settings, merged.ladders.count, merged.warnings.count)
-        validator.rules(merged.ladders, merged.warnings, money, settings)
+        validator.names(settings)
+        validator.rules(ladders, warnings, scores, money, settings)
         let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }
-        let version = Version(
-            engineNumber: Engine.revision, ladders: merged.ladders, warnings: merged.warnings,
+        var version = Version(
+            engineNumber: Engine.revision, ladders: ladders, warnings: warnings,
             halfLives: settings.halfLives,
             zone: zone, clockMode: settings.time.usesEventClock ? .event : .wall, maxFuture: settings.time.maxFuture,
             limits: StateLimits(
                 customers: settings.limits.customersPerShard ?? Limits.customersPerShard,
                 bytes: settings.limits.bytesPerShard), money: money,
             mappings: Configuration.mappings(settings, sources))
+        version.scores = scores
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
@@ -111,6 +109,14 @@ package struct Configuration {
         (self.settings, self.version, self.emitFrom) = (settings, version, emitFrom)
         self.sources = sources
         instance = settings.instance?.value ?? Configuration.hostName()
+    }
+
+    /// Makes `fit` part of the rules version.
+    package mutating func use(_ fit: Fit) {
+        version.fit = fit
+        do throws(RulesetProblem) { rules = try version.ruleset() } catch {
+            preconditionFailure("rules that compile without a fit do not compile with one: \(error)")
+        }
     }
 
     /// Compiles the cockpit's configured queries against the rules, as for any other customer query. Returns true if
@@ -198,18 +204,6 @@ package struct Configuration {
         guard gethostname(&name, name.count - 1) == 0, name[0] != 0 else { return "rfmd" }
         return KafkaNames.instance(
             ofHost: String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self))
-    }
-
-    private static func source(_ ladder: LadderSettings) -> LadderSource {
-        LadderSource(
-            name: ladder.name.value,
-            rungs: ladder.rungs.map { .init(name: $0.name, labels: $0.labels, rule: $0.when?.value) })
-    }
-
-    private static func source(_ warning: WarningSettings) -> WarningSource {
-        WarningSource(
-            name: warning.name.value, severity: .init(rawValue: warning.severity) ?? .medium, rule: warning.when.value,
-            cooldown: warning.cooldown ?? WarningSource.defaultCooldown)
     }
 
     static func mapping(_ input: InputSettings) -> Mapping {
@@ -355,9 +349,7 @@ private struct ConfigurationValidator {
     }
 
     func topics(_ settings: Settings) {
-        let ladders =
-            (settings.preset?.value == "none" ? [] : Presets.fourTierLadders.map(\.name))
-            + settings.ladders.map(\.name.value)
+        let ladders = settings.ladders.map(\.name.value)
         // Without an intake, these keys are free to be used as ladder names. They are harmless if no such ladder
         // exists.
         let intakeKeys = ["events", "intake"]
@@ -393,7 +385,8 @@ private struct ConfigurationValidator {
     }
 
     /// Reports duplicate names, and too many ladders, warnings or rungs.
-    func names(_ settings: Settings, _ ladderCount: Int, _ warningCount: Int) {
+    func names(_ settings: Settings) {
+        let (ladderCount, warningCount) = (settings.ladders.count, settings.warnings.count)
         func reportDuplicates(_ names: [Located<String>], _ what: String) {
             for (index, name) in names.enumerated() where names[..<index].contains(where: { $0.value == name.value }) {
                 add(name.location, name.key, "there is already a \(what) '\(name.value)'")
@@ -418,31 +411,25 @@ private struct ConfigurationValidator {
         }
     }
 
-    func rules(_ ladders: [LadderSource], _ warnings: [WarningSource], _ money: MoneyRules, _ settings: Settings) {
+    func rules(
+        _ ladders: [LadderSource], _ warnings: [WarningSource], _ scores: ScoreSettings?, _ money: MoneyRules,
+        _ settings: Settings
+    ) {
         let found = Ruleset.problems(
-            ladders: ladders, warnings: warnings, currencyExponent: money.exponent, halfLives: settings.halfLives)
+            ladders: ladders, warnings: warnings, currencyExponent: money.exponent, halfLives: settings.halfLives,
+            scores: scores)
         for problem in found {
             switch problem {
             case .shape: preconditionFailure("Ruleset.problems does not check the shape of ladders")
             case .rung(let ladder, let rung, let problem):
-                let source = ladders[ladder]
-                // Duplicate ladder names have already been reported. The compiled rules are those of the last
-                // duplicate.
-                let when = settings.ladders.last { $0.name.value == source.name }?.rungs[rung].when
-                add(
-                    when, source.rungs[rung].rule ?? "", problem,
-                    fallback: "ladders.\(source.name).\(source.rungs[rung].name)")
-            case .warning(let index, let problem):
-                let source = warnings[index]
-                let when = settings.warnings.last { $0.name.value == source.name }?.when
-                add(when, source.rule, problem, fallback: "warnings.\(source.name)")
+                if let when = settings.ladders[ladder].rungs[rung].when { add(when, problem) }
+            case .warning(let index, let problem): add(settings.warnings[index].when, problem)
             }
         }
     }
 
-    private func add(_ when: Located<String>?, _ rule: String, _ problem: RuleProblem, fallback: String) {
-        let location = when?.location(atByte: problem.offset, of: rule) ?? FileLocation(line: 1, column: 1)
-        add(location, when?.key ?? fallback, problem.message)
+    private func add(_ when: Located<String>, _ problem: RuleProblem) {
+        add(when.location(atByte: problem.offset, of: when.value), when.key, problem.message)
     }
 
     func emitFrom(_ settings: Settings) -> Int64? {

@@ -102,7 +102,7 @@ extension DaemonMetrics {
                 guard change.name == WorkerStatus.tierLadder else { break }
                 changes.add(count, to: change.from.isEmpty ? DaemonMetrics.none : change.from, change.to)
             case .warningRaised: warnings.add(count, to: change.to)
-            case .warningResolved: break
+            case .warningResolved, .downgradePending, .downgradeWithdrawn: break
             }
         }
         var errors = Series("sink", "reason")

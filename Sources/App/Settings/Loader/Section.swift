@@ -216,6 +216,18 @@ struct Section {
         text(key).flatMap { duration($0, key: fullKey(key), in: range) }
     }
 
+    /// Reads a duration of whole days and returns their number.
+    mutating func days(_ key: String, in range: ClosedRange<Int>) -> Int? {
+        guard let text = text(key) else { return nil }
+        let day = CivilTime.millisecondsPerDay
+        guard let value = Duration.parse(text.value), value % day == 0, range.contains(Int(value / day)) else {
+            problems.add(
+                text.location, fullKey(key), "expected whole days from \(range.lowerBound)d to \(range.upperBound)d")
+            return nil
+        }
+        return Int(value / day)
+    }
+
     func duration(_ text: Located<String>, key: String, in range: ClosedRange<Int64>) -> Int64? {
         guard let value = Duration.parse(text.value) else {
             problems.add(text.location, key, "expected a duration such as 90s, 10m, 36h or 7d, found '\(text.value)'")

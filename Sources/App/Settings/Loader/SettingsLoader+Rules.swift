@@ -163,6 +163,7 @@ extension SettingsLoader {
                 for language in label.names { labels[language] = label.text(language)?.value }
             }
             let when = rung.nonEmpty("when")
+            let (rank, isLost) = (rung.integer("rank", in: 1...items.count), rung.flag("lost"))
             guard let rungName = rung.required("name", at: item.location) else { continue }
             rung.finish()
             checkName(rungName, problems)
@@ -178,12 +179,40 @@ extension SettingsLoader {
             if rungs.contains(where: { $0.name == rungName.value }) {
                 problems.add(rungName.location, rungName.key, "the ladder already has a rung '\(rungName.value)'")
             }
-            rungs.append(.init(name: rungName.value, labels: labels, when: when, location: item.location))
+            rungs.append(
+                .init(
+                    name: rungName.value, labels: labels, when: when, location: item.location, rank: rank,
+                    isLost: isLost))
         }
-        section.finish(planned: ["min_dwell", "downgrade_grace"])
+        if problems.list.count == problemsBefore { checkRanks(rungs, path, problems) }
+        let (grace, margin) = (section.duration("grace", in: 0...86_400_000 * 400), margin(&section))
+        section.finish()
         guard let name else { return nil }
         checkName(name, problems)
-        return LadderSettings(name: name, rungs: rungs)
+        return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin)
+    }
+
+    private static func checkRanks(_ rungs: [LadderSettings.Rung], _ path: String, _ problems: Problems) {
+        guard rungs.contains(where: { $0.rank != nil }) else { return }
+        for (index, rung) in rungs.enumerated() {
+            let key = "\(path).rungs[\(index)].rank"
+            if rung.rank == nil {
+                problems.add(rung.location, key, "is required, because other rungs of the ladder have a rank")
+            } else if let other = rungs[..<index].first(where: { $0.rank == rung.rank }) {
+                problems.add(rung.location, key, "'\(other.name)' already has this rank")
+            }
+        }
+    }
+
+    /// Reads a ladder's margin and returns it in thousandths.
+    private static func margin(_ ladder: inout Section) -> Int64? {
+        guard let text = ladder.text("margin") else { return nil }
+        guard let margin = try? Decimal(text.value).minorUnits(exponent: 3), (1_000...10_000).contains(margin) else {
+            ladder.problems.add(
+                text.location, text.key, "expected a factor from 1 to 10 with at most three decimals, such as 1.25")
+            return nil
+        }
+        return margin
     }
 
     private enum Severity: String, CaseIterable { case low, medium, high }

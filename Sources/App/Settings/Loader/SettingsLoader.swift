@@ -88,11 +88,9 @@ package enum SettingsLoader {
         settings.inputs = inputs(&root)
         settings.time = time(&root)
         settings.money = money(&root)
-        settings.preset = preset(&root)
-        settings.ladders = root.items("ladders").enumerated().compactMap { ladder($1, "ladders[\($0)]", root.problems) }
-        settings.warnings = root.items("warnings").enumerated().compactMap {
-            warning($1, "warnings[\($0)]", root.problems)
-        }
+        readRules(&root, into: &settings)
+        settings.scores = scores(&root)
+        settings.fit = fit(&root)
         settings.halfLives = halfLives(&root) ?? settings.halfLives
         settings.outputs = outputs(&root)
         settings.snapshots = snapshots(&root)
@@ -100,7 +98,7 @@ package enum SettingsLoader {
         settings.workers = root.integer("workers", in: 1...64) ?? 1
         settings.partitions = root.integer("partitions", in: 1...1_000)
         settings.emitFrom = emitFrom(&root)
-        root.finish(planned: ["tags", "alerts", "scores", "cut_points", "models", "webhooks", "tests"])
+        root.finish(planned: ["tags", "alerts", "webhooks", "tests"])
         return settings
     }
 
@@ -185,18 +183,6 @@ package enum SettingsLoader {
         }
         section.finish()
         return money
-    }
-
-    private static func preset(_ root: inout Section) -> Located<String>? {
-        guard let preset = root.nonEmpty("preset") else { return nil }
-        if ["four-tier", "none"].contains(preset.value) { return preset }
-        let planned = ["cn8", "shopify11", "metal"].contains(preset.value)
-        root.problems.add(
-            preset.location, "preset",
-            planned
-                ? "this version does not support '\(preset.value)' yet: use four-tier or none"
-                : "'\(preset.value)' is not one of four-tier, none")
-        return nil
     }
 
     private static func halfLives(_ root: inout Section) -> [Int64]? {

@@ -43,15 +43,11 @@ package final class EventEncoder: Sendable {
     }
 
     /// Returns the index of the effect's ladder or warning, which is less than `subjectCount`. Ladders come first, then
-    /// warnings. The last index is shared by all warnings that this rules version has removed, whose open episodes it
-    /// still resolves.
+    /// warnings, then `removedWarnings`, and last the ladders again for their pending downgrades.
     package func subject(of effect: Effect) -> Int {
         switch effect.kind {
-        case .rungChanged:
-            for index in templates.ladders.indices where effect.name.equals(templates.ladders[index].name) {
-                return index
-            }
-            preconditionFailure("the effect's ladder is not in this rules version")
+        case .rungChanged: return ladderIndex(of: effect)
+        case .downgradePending, .downgradeWithdrawn: return removedWarnings + 1 + ladderIndex(of: effect)
         case .warningRaised:
             guard let index = warningIndex(of: effect) else {
                 preconditionFailure("the raised warning is not in this rules version")
@@ -60,6 +56,15 @@ package final class EventEncoder: Sendable {
         case .warningResolved:
             return templates.ladders.count + (warningIndex(of: effect) ?? templates.warnings.count)
         }
+    }
+
+    /// The subject that all warnings share which this rules version has removed. It still resolves their open episodes.
+    private var removedWarnings: Int { templates.ladders.count + templates.warnings.count }
+
+    @inline(__always)
+    func ladderIndex(of effect: Effect) -> Int {
+        for index in templates.ladders.indices where effect.name.equals(templates.ladders[index].name) { return index }
+        preconditionFailure("the effect's ladder is not in this rules version")
     }
 
     /// Returns the index of the effect's warning, or nil if this rules version has no warning of that name.
@@ -71,7 +76,7 @@ package final class EventEncoder: Sendable {
         return nil
     }
 
-    package var subjectCount: Int { templates.ladders.count + templates.warnings.count + 1 }
+    package var subjectCount: Int { removedWarnings + 1 + templates.ladders.count }
 
     /// Returns the CloudEvents `type` attribute, which is `rfm.NAME.changed.v1` for a ladder.
     package func type(of effect: Effect) -> String {
@@ -79,6 +84,8 @@ package final class EventEncoder: Sendable {
         case .rungChanged: templates.ladders[subject(of: effect)].type
         case .warningRaised: WarningTemplate.raisedType
         case .warningResolved: WarningTemplate.resolvedType
+        case .downgradePending: DowngradeTemplate.pendingType
+        case .downgradeWithdrawn: DowngradeTemplate.withdrawnType
         }
     }
 
@@ -107,7 +114,7 @@ package final class EventEncoder: Sendable {
 
     @inline(__always)
     private func write(_ effect: Effect, _ subject: Int, to out: ByteBuffer, _ body: (EventJSONWriter, Int) -> Void) {
-        if subject < subjectCount - 1 {
+        if subject != removedWarnings {
             return templates.fixed.bytes.withUnsafeBytes {
                 body(EventJSONWriter(encoder: self, fixed: JSONFragmentBytes($0), out: out), subject)
             }

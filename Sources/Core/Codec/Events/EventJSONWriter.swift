@@ -44,6 +44,8 @@ struct EventJSONWriter {
         case .rungChanged: encoder.templates.ladders[subject].head
         case .warningRaised: encoder.templates.warnings[subject - encoder.templates.ladders.count].raisedHead
         case .warningResolved: encoder.templates.warnings[subject - encoder.templates.ladders.count].resolvedHead
+        case .downgradePending: encoder.templates.downgrade.pendingHead
+        case .downgradeWithdrawn: encoder.templates.downgrade.withdrawnHead
         }
     }
 
@@ -61,6 +63,13 @@ struct EventJSONWriter {
             append(encoder.templates.warnings[subject - encoder.templates.ladders.count].severity)
             out.appendJSON(effect.to)
             appendEpisode(effect)
+            out.append(contentsOf: ",\"raised_at\":")
+            out.appendTimestamp(effect.raisedAt)
+        case .downgradePending, .downgradeWithdrawn: appendDowngrade(effect)
+        }
+        if let scores = effect.scores {
+            out.append(contentsOf: ",\"scores\":")
+            out.appendScoresJSON(exponent: encoder.exponent) { scores[$0] }
         }
         appendValues(effect)
         appendCause(effect, decidedAt)
@@ -70,9 +79,39 @@ struct EventJSONWriter {
                 effect, encoder.templates.rungs[encoder.templates.ladders[subject].firstRung + Int(effect.rung)])
         case .warningRaised, .warningResolved:
             append(encoder.templates.warnings[subject - encoder.templates.ladders.count].rule)
+        case .downgradePending, .downgradeWithdrawn:
+            out.append(contentsOf: "}")
+            if effect.kind == .downgradePending { appendPrevention(effect) }
+            append(encoder.templates.downgrade.end)
         }
         appendDecisionTime(effect, decidedAt)
         out.append(contentsOf: "}")
+    }
+
+    private func appendDowngrade(_ effect: Effect) {
+        out.append(contentsOf: ",\"ladder\":")
+        out.appendJSON(effect.name)
+        out.append(contentsOf: ",\"from\":")
+        if let from = effect.from { out.appendJSON(from) } else { out.append(contentsOf: "null") }
+        out.append(contentsOf: ",\"to\":")
+        out.appendJSON(effect.to)
+        appendEpisode(effect)
+        out.append(contentsOf: ",\"effective_at\":")
+        out.appendTimestamp(effect.raisedAt)
+    }
+
+    /// Appends what would prevent a pending downgrade: a rung's rule that must hold again, or must stop holding.
+    private func appendPrevention(_ effect: Effect) {
+        let ladder = encoder.templates.ladders[encoder.ladderIndex(of: effect)]
+        let (rung, rule) = ladder.rules[Int(effect.rung)]
+        out.append(contentsOf: ",\"prevention\":{\"rung\":")
+        rung.withUnsafeBytes(out.appendJSON)
+        out.append(contentsOf: ",\"expression\":")
+        append(rule)
+        out.append(contentsOf: rung.elementsEqual(effect.to) ? ",\"must_hold\":false" : ",\"must_hold\":true")
+        out.append(contentsOf: ",\"conditions\":[")
+        append(encoder.templates.rungs[ladder.firstRung + Int(effect.rung)].own, effect.distance.next)
+        out.append(contentsOf: "]}")
     }
 
     /// Appends the rule of the rung that the customer left. After a downgrade, this is the rule that no longer holds.
@@ -90,7 +129,7 @@ struct EventJSONWriter {
         if let range { out.appendCopy(range) } else { out.appendTimestamp(effect.decidedAt) }
     }
 
-    /// Appends the episode id, which is a digest of the customer, the warning and the time at which it was raised.
+    /// Appends the episode id, which is a digest of the customer, the warning or ladder, and `Effect.raisedAt`.
     private func appendEpisode(_ effect: Effect) {
         // Use the end of the buffer as scratch space for the digest's input, and then overwrite it.
         let start = out.count
@@ -101,8 +140,7 @@ struct EventJSONWriter {
         out.truncate(to: start)
         out.append(contentsOf: ",\"episode\":\"")
         episode.append(to: out)
-        out.append(contentsOf: "\",\"raised_at\":")
-        out.appendTimestamp(effect.raisedAt)
+        out.append(contentsOf: "\"")
     }
 
     private func appendValues(_ effect: Effect) {
@@ -158,20 +196,11 @@ struct EventJSONWriter {
     private func append(_ value: Int64?, _ unit: ValueType) {
         guard let value else { return out.append(contentsOf: "null") }
         switch unit {
-        case .number: appendMillionths(value)
+        case .number: out.appendMillionths(value)
         case .money: out.appendMoney(value, exponent: encoder.exponent)
         case .duration: out.appendDecimal(value)
         case .text: append(encoder.templates.comparedStrings[Int(value)])
         case .boolean: preconditionFailure("a comparison cannot have conditions as its sides")
         }
-    }
-
-    /// Appends a value in millionths as a JSON number without trailing zeros, such as `3` or `-0.5`.
-    @inline(__always)
-    private func appendMillionths(_ value: Int64) {
-        var (rest, digits) = (value, 6)
-        if rest % 1_000_000 == 0 { return out.appendDecimal(rest / 1_000_000) }
-        while rest % 10 == 0 { (rest, digits) = (rest / 10, digits - 1) }
-        out.appendDecimal(rest, places: digits)
     }
 }

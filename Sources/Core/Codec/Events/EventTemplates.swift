@@ -16,6 +16,17 @@ struct LadderTemplate {
     var rules: [(rung: [UInt8], rule: JSONFragments.Piece)]
 }
 
+/// The constant parts of the events about pending downgrades, which all ladders share.
+struct DowngradeTemplate {
+    var pendingHead = JSONFragments.Piece.none
+    var withdrawnHead = JSONFragments.Piece.none
+    /// The JSON that comes directly before the decision time.
+    var end = JSONFragments.Piece.none
+
+    static let pendingType = "rfm.downgrade.pending.v1"
+    static let withdrawnType = "rfm.downgrade.withdrawn.v1"
+}
+
 /// The JSON that follows the cause in the event for a change to one rung. The pieces for a neighbouring rung are empty
 /// if there is no such rung or its rule has no comparisons.
 struct RungTemplate {
@@ -28,6 +39,8 @@ struct RungTemplate {
     var previous = 0..<0
     /// The JSON between the last condition and the decision time.
     var end = JSONFragments.Piece.none
+    /// The conditions of the rung's own rule, which a pending downgrade lists.
+    var own = 0..<0
 }
 
 /// The JSON that surrounds the values of one comparison.
@@ -61,6 +74,7 @@ struct EventTemplates {
     private(set) var rungs: [RungTemplate] = []
     private(set) var conditions: [ConditionTemplate] = []
     private(set) var warnings: [WarningTemplate] = []
+    private(set) var downgrade = DowngradeTemplate()
     /// The strings that rules compare, as JSON, by their index in `Ruleset.texts`.
     private(set) var comparedStrings: [JSONFragments.Piece] = []
     /// The index and the JSON key of each window, shortest window first. Each key includes the comma before it.
@@ -80,6 +94,9 @@ struct EventTemplates {
         windows = WindowKeys(rules).keys.map { number, key in
             (number, fixed.add(String(decoding: key, as: UTF8.self)))
         }
+        downgrade = DowngradeTemplate(
+            pendingHead: fixed.add(head(DowngradeTemplate.pendingType)),
+            withdrawnHead: fixed.add(head(DowngradeTemplate.withdrawnType)), end: fixed.add(beforeDecisionTime))
         for ladder in rules.ladders { add(ladder) }
         for warning in rules.warnings { addWarning(warning.source.name, warning.source.rule) }
     }
@@ -122,11 +139,11 @@ struct EventTemplates {
         // no rule.
         let ranges = sources.indices.map { add(ladder.rule(of: $0)) }
         for (index, rung) in sources.enumerated() {
-            var text = RungTemplate()
+            var text = RungTemplate(own: ranges[index])
             var pending =
                 EventTemplates.rule(["ladder": name, "rung": rung.name], rung.rule) + ",\"distance\":{\"next\":"
-            // A customer moves up when the rule of the rung above starts to hold, and down when their own rung's rule
-            // stops holding.
+            // `next` and `previous` follow the order of evaluation. A customer moves to the next rung when its rule
+            // starts to hold, and to the previous one when their own rung's rule stops holding.
             if index > 0, let above = sources[index - 1].rule {
                 text.rule = fixed.add(pending + EventTemplates.distanceHead(sources[index - 1].name, above))
                 text.next = ranges[index - 1]
@@ -142,9 +159,20 @@ struct EventTemplates {
             } else {
                 pending += "null"
             }
-            text.end = fixed.add(pending + "}" + beforeDecisionTime)
+            text.end = fixed.add(pending + "}" + EventTemplates.meaning(of: index, ladder.source) + beforeDecisionTime)
             rungs.append(text)
         }
+    }
+
+    /// Returns the fields that give a rung's rank, whether it means lost, and the rungs that rank next to it.
+    private static func meaning(of rung: Int, _ ladder: LadderSource) -> String {
+        let ranking = ladder.ranking
+        let place = ranking.firstIndex(of: rung) ?? 0
+        func name(at place: Int) -> String {
+            ranking.indices.contains(place) ? JSONFragments.json(ladder.rungs[ranking[place]].name) : "null"
+        }
+        return ",\"rank\":\(place + 1),\"lost\":\(ladder.isLost(rung)),"
+            + "\"neighbours\":{\"up\":\(name(at: place - 1)),\"down\":\(name(at: place + 1))}"
     }
 
     private static func distanceHead(_ rung: String, _ expression: String) -> String {

@@ -16,8 +16,8 @@ package struct StateLine {
         buffer.append(contentsOf: "}\n")
     }
 
-    /// Appends the object without its closing brace, so that the caller can add fields. Every key is always written,
-    /// with null for an absent value.
+    /// Appends the object without its closing brace, so that the caller can add fields. The rules decide which keys are
+    /// written, and an absent value is null.
     package func appendUnclosed(_ customer: CustomerView, to buffer: ByteBuffer) {
         buffer.append(contentsOf: "{\"customer_id\":")
         buffer.appendJSON(customer.id)
@@ -47,5 +47,18 @@ package struct StateLine {
             buffer.appendJSON(warning)
         }
         buffer.append(contentsOf: "]")
+        if !customer.scores.isEmpty {
+            buffer.append(contentsOf: ",\"scores\":")
+            buffer.appendScoresJSON(exponent: rules.currencyExponent) { customer.scores[Int($0.rawValue)] }
+        }
+        guard rules.ladders.contains(where: { $0.source.grace > 0 }) else { return }
+        buffer.append(contentsOf: ",\"pending_downgrades\":{")
+        for (index, pending) in customer.pendingDowngrades.enumerated() {
+            if index > 0 { buffer.append(contentsOf: ",") }
+            buffer.appendJSON(pending.ladder)
+            buffer.append(contentsOf: ":")
+            buffer.appendTimestamp(pending.at)
+        }
+        buffer.append(contentsOf: "}")
     }
 }

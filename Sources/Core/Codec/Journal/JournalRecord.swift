@@ -3,7 +3,7 @@ import Model
 
 /// The starting point of a shard's state. Every journal record repeats it.
 package struct Genesis: Sendable, Equatable {
-    /// A random id. It is part of every event id, and is the key for the hashes in the state.
+    /// A random id. It is part of every event id.
     package var id: Digest
     /// The consumer group that owns the journal.
     package var group: String
@@ -19,6 +19,14 @@ package struct Genesis: Sendable, Equatable {
     /// After `--rebuild`, timers that are due at or before this time do not emit their events again. It is in ms, or
     /// .min if there is no such limit.
     package var rebuiltUpTo: Int64 = .min
+    /// True if order and event ids are hashed with `fixedHashKey`, so that different shards can compare them. Every new
+    /// genesis does that. A genesis in journal format 2 takes its key from its id.
+    package var hasFixedHashKey = true
+
+    /// `rfmd replay` has always used this key, so its state files match.
+    package static let fixedHashKey: UInt64 = 0
+
+    package var hashKey: UInt64 { hasFixedHashKey ? Genesis.fixedHashKey : id.low }
 
     package init(id: Digest, group: String, createdAt: Int64, emitFrom: Int64, startOffsets: [String: Int64]) {
         self.id = id
@@ -83,8 +91,9 @@ package struct JournalRecord: Sendable, Equatable {
         self.effects = effects
     }
 
-    // docs/development/formats/journal.md describes format 2.
-    private static let format: UInt8 = 2
+    /// Formats 2 and 3 have the same layout, and differ only in the hash key (docs/development/formats/journal.md). A
+    /// journal stays in the format of its genesis.
+    private var format: UInt8 { genesis.hasFixedHashKey ? 3 : 2 }
 
     /// Computes `chain` from the previous record's chain, which is zero for a genesis, and returns the encoded record.
     package mutating func seal(after previous: Digest) -> [UInt8] {
@@ -97,7 +106,7 @@ package struct JournalRecord: Sendable, Equatable {
     }
 
     private func appendBody(to buffer: ByteBuffer) {
-        buffer.append(JournalRecord.format)
+        buffer.append(format)
         buffer.append(genesis.id)
         buffer.appendLengthPrefixed(genesis.group)
         buffer.append(genesis.createdAt)
@@ -130,10 +139,12 @@ package struct JournalRecord: Sendable, Equatable {
     package init?(_ bytes: UnsafeRawBufferPointer) {
         do {
             var reader = ByteReader(bytes)
-            guard try reader.read(UInt8.self) == JournalRecord.format else { return nil }
+            let format: UInt8 = try reader.read()
+            guard format == 2 || format == 3 else { return nil }
             var genesis = Genesis(
                 id: try reader.readDigest(), group: try reader.readString(), createdAt: try reader.read(),
                 emitFrom: try reader.read(), startOffsets: try reader.readOffsets())
+            genesis.hasFixedHashKey = format == 3
             genesis.rebuiltOffsets = try reader.readOffsets()
             genesis.rebuiltUpTo = try reader.read()
             let shard: Int32 = try reader.read()

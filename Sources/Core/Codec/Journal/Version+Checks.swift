@@ -17,7 +17,8 @@ extension Version {
             zone.offsets.allSatisfy({ $0.magnitude < UInt64(day) }),
             zone.transitions.allSatisfy({ $0 >= Limits.earliestTime && $0 <= Limits.latestTime + maxDuration }),
             warnings.allSatisfy({ (0...maxDuration).contains($0.cooldown) }),
-            (0...Version.maxCurrencyDigits).contains(money.exponent)
+            ladders.allSatisfy({ LadderSource.graces.contains($0.grace) && LadderSource.margins.contains($0.margin) }),
+            scores?.isValid != false, (0...Version.maxCurrencyDigits).contains(money.exponent)
         else { return false }
         for rate in money.rates.values {
             guard rate.rate.coefficient > 0,

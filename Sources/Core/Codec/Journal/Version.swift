@@ -23,6 +23,10 @@ package struct Version: Sendable, Equatable {
     package var money: MoneyRules
     /// One mapping for each input topic, ordered by topic name.
     package var mappings: [Mapping]
+    /// The `scores` section of the configuration, or nil if there is none.
+    package var scores: ScoreSettings?
+    /// The fit that is in force, or nil if there is none or the rules need none.
+    package var fit: Fit?
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -45,7 +49,15 @@ package struct Version: Sendable, Equatable {
 
     package func ruleset() throws(RulesetProblem) -> Ruleset {
         try Ruleset(
-            ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives)
+            ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
+            scores: scores, fit: fit)
+    }
+
+    /// Returns this version with another fit.
+    package func with(_ fit: Fit?) -> Version {
+        var version = self
+        version.fit = fit
+        return version
     }
 
     /// The digest of `encoded`, which identifies the version.
@@ -55,15 +67,15 @@ package struct Version: Sendable, Equatable {
 
     // MARK: Encoding (docs/development/formats/version.md)
 
-    /// True if the configuration overrides the default state limits, which requires format 2. A version with the
-    /// default limits stays in format 1, so that its digest does not change.
-    private var hasConfiguredLimits: Bool { limits != StateLimits() }
+    /// The lowest format that can hold this version, so that a new format changes no existing digest. Format 2 adds the
+    /// state limits, and format 3 the tagged sections.
+    private var format: UInt8 { hasSections ? 3 : limits != StateLimits() ? 2 : 1 }
 
     package var encoded: [UInt8] {
         let buffer = ByteBuffer(capacity: 4_096)
-        buffer.append(UInt8(hasConfiguredLimits ? 2 : 1))
+        buffer.append(format)
         buffer.append(engineNumber)
-        if hasConfiguredLimits { for limit in [limits.customers, limits.bytes ?? 0] { buffer.append(Int64(limit)) } }
+        if format >= 2 { for limit in [limits.customers, limits.bytes ?? 0] { buffer.append(Int64(limit)) } }
         for limit in programLimits { buffer.append(limit) }
         buffer.append(UInt32(ladders.count))
         for ladder in ladders {
@@ -95,6 +107,7 @@ package struct Version: Sendable, Equatable {
         }
         buffer.append(UInt32(mappings.count))
         for mapping in mappings { mapping.append(to: buffer) }
+        appendSections(to: buffer)
         return buffer.array
     }
 
@@ -112,10 +125,10 @@ package struct Version: Sendable, Equatable {
         do {
             var reader = ByteReader(bytes)
             let format: UInt8 = try reader.read()
-            guard format == 1 || format == 2 else { return nil }
+            guard (1...3).contains(format) else { return nil }
             let engineNumber: UInt32 = try reader.read()
             var limits = StateLimits()
-            if format == 2 {
+            if format >= 2 {
                 let (customers, bytes) = (Int(try reader.read(Int64.self)), Int(try reader.read(Int64.self)))
                 guard customers >= 0, bytes >= 0 else { return nil }
                 limits = StateLimits(customers: customers, bytes: bytes == 0 ? nil : bytes)
@@ -163,12 +176,12 @@ package struct Version: Sendable, Equatable {
             }
             var mappings: [Mapping] = []
             for _ in 0..<(try reader.read(UInt32.self)) { mappings.append(try Mapping(&reader)) }
-            guard reader.remaining == 0 else { return nil }
             self.init(
                 engineNumber: engineNumber, ladders: ladders, warnings: warnings, halfLives: halfLives,
                 zone: ZoneTable(name: zoneName, transitions: transitions, offsets: offsets), clockMode: clockMode,
                 maxFuture: maxFuture, limits: limits, money: money, mappings: mappings)
             self.programLimits = programLimits
+            try readSections(&reader)
             // Accept only the canonical encoding. Any other would give the same version a different digest.
             guard encoded.elementsEqual(bytes), isValid else { return nil }
         } catch { return nil }
@@ -181,7 +194,7 @@ extension ByteBuffer {
         for text in texts { appendLengthPrefixed(text) }
     }
 
-    fileprivate func appendIntegers(_ values: [Int64]) {
+    func appendIntegers(_ values: [Int64]) {
         append(UInt32(values.count))
         for value in values { append(value) }
     }
@@ -194,7 +207,7 @@ extension ByteReader {
         return texts
     }
 
-    fileprivate mutating func readIntegers() throws(Damaged) -> [Int64] {
+    mutating func readIntegers() throws(Damaged) -> [Int64] {
         var values: [Int64] = []
         for _ in 0..<(try read(UInt32.self)) { values.append(try read()) }
         return values

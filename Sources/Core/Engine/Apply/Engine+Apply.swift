@@ -124,7 +124,7 @@ extension Engine {
     /// never cause a refusal, and neither does an order's foreign-currency entry.
     private func requiredEntryCount(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int {
         var count = 0
-        forEachRetainedEntry(row, windowsHorizon(at: now)) { if $0.kind != .warning && $0.kind != .paid { count += 1 } }
+        forEachRetainedEntry(row, windowsHorizon(at: now)) { if !$0.isDecision && $0.kind != .paid { count += 1 } }
         return count
     }
 
@@ -139,7 +139,7 @@ extension Engine {
                     switch entry.kind {
                     case .order, .pendingRefund, .click: !horizon.isExpired(entry)
                     case .seen, .paid, .orderState: keepsAllOrders || orders.contains(entry.orderTag)
-                    case .warning: true
+                    case .warning, .downgrade: true
                     }
                 if isRetained { body(entry) }
             }
@@ -313,7 +313,7 @@ extension Engine {
             recordDeductions(matched, key, row)
         }
         if horizon.isExpired(order) {
-            if !order.isFullyRefunded { rollUp(ordinal, row, time: order.time, net: order.net) }
+            if !order.isFullyRefunded { rollUpOnArrival(order, ordinal, row) }
             return false
         }
         append(order, row)

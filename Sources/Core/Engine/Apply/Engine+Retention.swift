@@ -17,7 +17,7 @@ extension Engine {
             switch entry.kind {
             case .order, .pendingRefund: entry.retentionStart < cutoff && entry.day <= lastDayBeforeWindow
             case .click: now - entry.time >= entry.value
-            case .seen, .paid, .orderState, .warning: false
+            case .seen, .paid, .orderState, .warning, .downgrade: false
             }
         }
 
@@ -51,9 +51,21 @@ extension Engine {
         return Horizon(now: now, cutoff: .max, lastDayBeforeWindow: lastDayBeforeWindow)
     }
 
+    /// Rolls up an order that has expired by the time it arrives. Of the days of earlier rolled-up orders only the first
+    /// and the last are known, so an order from any other day counts as a new purchase day.
+    func rollUpOnArrival(_ order: Entry, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
+        let earlier = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
+        rollUp(ordinal, row, time: order.time, net: order.net)
+        let zone = rules.constants.zone
+        if let earlier, order.day == zone.day(of: earlier.first) || order.day == zone.day(of: earlier.last) { return }
+        dayScratch.removeAll()
+        dayScratch.insert(order.day)
+        countRolledUpDays(ordinal, row)
+    }
+
     /// Adds an order to the customer's rolled-up orders, which keep only a count, a net sum, and the first and last
-    /// time.
-    func rollUp(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, time: Int64, net: Int64) {
+    /// time. The caller counts its day.
+    private func rollUp(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, time: Int64, net: Int64) {
         let rolledUp = table.rolledUpOrders(ordinal)
         if !row.pointee.contents.contains(.rolledUp) {
             row.pointee.contents.insert(.rolledUp)
@@ -63,6 +75,7 @@ extension Engine {
         rolledUp.pointee.last = max(rolledUp.pointee.last, time)
         rolledUp.pointee.count += 1
         rolledUp.pointee.net += net
+        latestRolledUpAt = max(latestRolledUpAt, time)
     }
 
     /// Removes the entries that have expired under `horizon`, and the entries attached to them.
@@ -72,7 +85,7 @@ extension Engine {
         if let summary, summary.earliest >= horizon.cutoff { return }
         let hasSummary = summary != nil
         var index = 0
-        var didRemovePrimary = false
+        var (didRemovePrimary, didRollUp) = (false, false)
         var earliest = Int64.max
         var entries = store.first(of: row)
         while index < Int(row.pointee.entryCount) {
@@ -85,6 +98,9 @@ extension Engine {
             }
             if horizon.isExpired(entry) {
                 if entry.kind == .order && !entry.isFullyRefunded {
+                    if !didRollUp { dayScratch.removeAll() }
+                    didRollUp = true
+                    dayScratch.insert(entry.day)
                     rollUp(ordinal, row, time: entry.time, net: entry.net)
                 }
                 if entry.isPrimary { didRemovePrimary = true }
@@ -96,6 +112,7 @@ extension Engine {
                 index += 1
             }
         }
+        if didRollUp { countRolledUpDays(ordinal, row) }
         if didRemovePrimary && row.pointee.contents.contains(.seen) { pruneOrphans(row) }
         if row.pointee.entryCount > 0 { store.summary(of: row)?.earliest = earliest }
     }

@@ -15,6 +15,9 @@ extension Engine {
         let decision = Decision(
             ordinal: ordinal, decidedAt: now, cause: cause, mute: mute, event: event,
             recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
+        // The decision for the rules that refer to a ladder. When a grace period ends, their changes follow from the
+        // downgrade, and so share its cause and its muting.
+        var dependent = decision
         var due = Int64.max
         var dependsOnClicks = false
         // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
@@ -22,15 +25,22 @@ extension Engine {
         let (table, constants) = (rules.decisions, rules.constants)
         for ladder in 0..<table.ladders.count {
             let code = table.ladders[ladder]
-            let (rung, until, ladderDependsOnClicks) = code.decide(features, constants)
-            due = min(due, until)
-            if ladderDependsOnClicks { dependsOnClicks = true }
+            var placement = code.decide(features, constants)
+            var decision = code.readsLadders ? dependent : decision
+            if code.delaysDowngrades {
+                let delayed = delayDowngrade(&placement, on: ladder, row, features, decision)
+                if (delayed.cause, delayed.mute) != (decision.cause, decision.mute) { dependent = delayed }
+                decision = delayed
+            }
+            let rung = placement.rung
+            due = min(due, placement.until)
+            if placement.dependsOnClicks { dependsOnClicks = true }
             rungStringIDs[ladder] = code.stringID(ofRung: rung)
             let before = row.pointee.rung(ladder)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
                 headcount.move(on: ladder, from: before, to: UInt8(rung))
-                if mute == .none {
+                if decision.mute == .none {
                     emit(
                         decision, .rungChanged, name: names.ladders[ladder], from: rungName(ladder, before),
                         to: names.rung(rung, of: ladder), rung: rung, raisedAt: 0)
@@ -39,8 +49,10 @@ extension Engine {
             }
         }
         for warning in 0..<table.warnings.count {
-            let outlook = table.warnings[warning].rule.outlook(features, constants)
-            due = min(due, decideWarning(warning, table.warnings[warning], row, outlook, decision))
+            let code = table.warnings[warning]
+            let outlook = code.rule.outlook(features, constants)
+            due = min(
+                due, decideWarning(warning, code, row, outlook, features, code.readsLadders ? dependent : decision))
             if outlook.dependsOnClicks { dependsOnClicks = true }
         }
         headcount.moveDeadline(from: row.pointee.due, to: due)
@@ -57,49 +69,11 @@ extension Engine {
         var recency: Int32
     }
 
-    private func rungName(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
+    func rungName(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
         if rung == CustomerRow.noRung { return nil }
         // A rung that the new rules version no longer has is reported under its old name.
         if Int(rung) >= Engine.firstRemovedRung { return removedRungName(ladder, rung) }
         return names.rung(Int(rung), of: ladder)
-    }
-
-    /// Raises or resolves one warning. Returns the time at which it must next be evaluated.
-    private func decideWarning(
-        _ index: Int, _ warning: WarningCode, _ row: UnsafeMutablePointer<CustomerRow>, _ outlook: Outlook,
-        _ decision: Decision
-    ) -> Int64 {
-        let (holds, next) = (outlook.holds, outlook.until)
-        let entry = find(.warning, warning.key, row)
-        var cooldownEnd = entry.map { $0.pointee.time + warning.cooldown } ?? .min
-        if let entry, entry.pointee.flags.contains(.open) {
-            if holds { return next }
-            let raiseMuted = entry.pointee.flags.contains(.muted)
-            entry.pointee.flags.remove(.open)
-            if raiseMuted {
-                // The raise was never emitted, so it starts no cooldown.
-                remove(entry - store.first(of: row), row)
-                cooldownEnd = .min
-            } else if decision.mute == .none {
-                emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
-            }
-        } else if holds {
-            if decision.decidedAt < cooldownEnd { return cooldownEnd }
-            let flags: Entry.Flags = decision.mute == .backfill ? [.open, .muted] : .open
-            let raise = Entry(.warning, key: warning.key, time: decision.decidedAt, value: 0, flags: flags)
-            if let entry { entry.pointee = raise } else { append(raise, row) }
-            if decision.mute == .none { emitWarning(index, .warningRaised, decision, raisedAt: decision.decidedAt) }
-            return next
-        }
-        // The condition is false. The warning can be raised when it becomes true again, but not before the cooldown
-        // ends.
-        return next == .max ? .max : max(next, cooldownEnd)
-    }
-
-    private func emitWarning(_ index: Int, _ kind: EffectKind, _ decision: Decision, raisedAt: Int64) {
-        emit(
-            decision, kind, name: names.warnings[index], from: nil, to: names.severities[index], rung: 0,
-            raisedAt: raisedAt)
     }
 
     func emit(
@@ -107,6 +81,7 @@ extension Engine {
         to: UnsafeRawBufferPointer, rung: Int, raisedAt: Int64
     ) {
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
+        let start = effects.count
         withUnsafeTemporaryAllocation(of: (orders: Int64, spend: Int64).self, capacity: Limits.windows) { windows in
             let count = rules.constants.windows.count
             for window in 0..<count { windows[window] = (windowValues[window].orders, windowValues[window].spend) }
@@ -115,6 +90,11 @@ extension Engine {
                     kind, cause: decision.cause, rung: UInt8(rung), decidedAt: decision.decidedAt, raisedAt: raisedAt,
                     recency: decision.recency, windows: UnsafeBufferPointer(rebasing: windows[..<count]),
                     name: name, from: from ?? empty, to: to, customer: id, event: decision.event ?? empty)
+            }
+        }
+        if let scorer {
+            effects.appendScores(toEffectAt: start) {
+                scorer.pointee.value($0, recency: Int64(decision.recency), windowValues)
             }
         }
         effectCount += 1
@@ -132,6 +112,10 @@ extension Engine {
             windowValues[window] = WindowValues(lastDayBeforeWindow: today.day - Int64(windows[window]))
         }
         addLifetimeFeatures(&features, orderSums(row, today.day), ordinal, row)
+        if let scorer {
+            loadScorer(scorer, features, ordinal, row)
+            features.scorer = scorer
+        }
         return features
     }
 
@@ -143,7 +127,7 @@ extension Engine {
         (features.ordersTotal, features.spendTotal) = (orders.count, orders.spend)
         if orders.count > 0 {
             (features.firstOrder, features.lastOrder) = (orders.first, orders.last)
-            features.lastOrderDay = orders.lastDay
+            features.lastOrderDay = Int64(orders.lastDay)
         }
         if row.pointee.contents.contains(.rolledUp) { add(table.rolledUpOrders(ordinal).pointee, to: &features) }
         features.lastEvent = row.pointee.lastEvent

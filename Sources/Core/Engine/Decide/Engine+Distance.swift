@@ -11,7 +11,7 @@ extension Engine {
         appendConditions(of: ladder.rule(of: rung), features, constants)
     }
 
-    private func appendConditions(of rule: RuleCode?, _ features: Features, _ constants: RuleConstants) {
+    func appendConditions(of rule: RuleCode?, _ features: Features, _ constants: RuleConstants) {
         guard let rule else { return effects.appendConditionCount(0) }
         effects.appendConditionCount(rule.conditions.count)
         for condition in rule.conditions { effects.append(condition.measure(rule, features, constants)) }

@@ -9,7 +9,7 @@ extension Engine {
 
     /// The reason why a rules version cannot replace the current one.
     package enum VersionRefusal: Error, Equatable, Sendable {
-        /// The named rules have windows longer than the `kept` days of orders that the state is guaranteed to hold.
+        /// The named rules have windows longer than the `kept` days for which orders are retained.
         case longerWindow(kept: Int, rules: [String])
         case otherHalfLives
     }
@@ -21,9 +21,9 @@ extension Engine {
 
     /// Checks that `new` can replace `rules` in an engine that has customers.
     package static func check(_ new: Ruleset, after rules: Ruleset) throws(VersionRefusal) {
-        if new.longestWindow > rules.longestWindow {
+        if new.longestWindow > rules.retentionDays {
             throw .longerWindow(
-                kept: rules.longestWindow, rules: new.ruleNames(withWindowsLongerThan: rules.longestWindow))
+                kept: rules.retentionDays, rules: new.ruleNames(withWindowsLongerThan: rules.retentionDays))
         }
         let (old, changed) = (rules.constants, new.constants)
         if old.halfLife0 != changed.halfLife0 || old.halfLife1 != changed.halfLife1 { throw .otherHalfLives }
@@ -37,11 +37,22 @@ extension Engine {
         let old = (rules, names)
         rules = new
         names = RuleNames(new)
+        scorer?.deallocate()
+        scorer = new.allocateScorer()
         versionNumber += 1
         resetDayCache()
         headcount.resetRungs()
         guard let clock, table.count > 0 else { return }
         sweep = Sweep(cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1)
+    }
+
+    /// The time until which the longest window may lack orders, or nil if it is complete. A limit on the state can roll
+    /// orders up early, and a later rules version may have a window that would include them.
+    package var windowsIncompleteUntil: Int64? {
+        guard let clock, latestRolledUpAt != .min else { return nil }
+        let zone = rules.constants.zone
+        let completeFrom = zone.day(of: latestRolledUpAt) + Int64(rules.longestWindow)
+        return zone.day(of: clock) < completeFrom ? zone.nextChange(reaching: completeFrom, after: clock) : nil
     }
 
     func continueSweep(_ budget: inout Int) {
@@ -73,11 +84,14 @@ extension Engine {
         let savedBlock = store.open(row)
         defer { store.close(row, savedBlock) }
         let entries = store.entries(of: row)
-        for index in entries.indices where ![.warning, .paid, .orderState].contains(entries[index].kind) {
+        for index in entries.indices where ![.warning, .downgrade, .paid, .orderState].contains(entries[index].kind) {
             entries[index].setTime(entries[index].time, zone: rules.constants.zone)
         }
         let mute = mute(ofDeadline: sweep.clock)
         resolveRemovedWarnings(ordinal, row, sweep, mute)
+        dropObsoleteDowngrades(row)
+        isApplyingFirstFit = rules.hasFirstFit(after: sweep.oldRules)
+        defer { isApplyingFirstFit = false }
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)
     }
 

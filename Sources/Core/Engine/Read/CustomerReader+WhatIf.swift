@@ -7,6 +7,8 @@ extension CustomerReader {
     package struct Change {
         /// For each ladder, the string ids of the customer's rung before and after. -1 means no rung, or a rung that
         /// the query's rules do not have.
+        ///
+        /// A downgrade counts even if it would wait for a grace period.
         package var rungs: [(before: Int32, after: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
@@ -26,7 +28,14 @@ extension CustomerReader {
         var change = Change(rungs: [], warnings: 0)
         for (index, ladder) in rules.ladders.enumerated() {
             let before = features.rungStringIDs[index]
-            let after = ladder.code.stringID(ofRung: ladder.code.decide(features, constants).rung)
+            let code = ladder.code
+            var placement = code.decide(features, constants)
+            if code.delaysDowngrades,
+                let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == before })
+            {
+                code.applyMargin(to: &placement, current: current, features, constants)
+            }
+            let after = code.stringID(ofRung: placement.rung)
             // Later ladders may refer to this rung.
             features.rungStringIDs[index] = after
             change.rungs.append((before, after))
@@ -49,7 +58,10 @@ extension CustomerReader {
             // A warning that backfill raised emits no resolution and starts no cooldown.
             let emittedAt = raises[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
-            if isOpen != holds && (isOpen ? emittedAt != nil : isCooldownOver) { change.warnings += 1 }
+            let isSilent =
+                warning.readsFit
+                && (rules.hasFirstFit(after: engine.rules) || raises[index]?.wasRaised(inSilenceOf: features) == true)
+            if isOpen != holds && (isOpen ? emittedAt != nil : isCooldownOver && !isSilent) { change.warnings += 1 }
         }
         return change
     }

@@ -18,6 +18,10 @@ package final class CustomerReader {
     private let windows: UnsafeMutablePointer<WindowValues>
     private let emptyWindows: UnsafeMutablePointer<WindowValues>
     private let rungStringIDs: UnsafeMutablePointer<Int32>
+    private let scorer: UnsafeMutablePointer<Scorer>?
+    private var purchaseDays = DaySet()
+    /// The most recent day that is outside the longest window of the query and its rules.
+    private var lastDayBeforeWindows: Int64 = 0
     private let rungs: RungStringIDs
     /// The mapping for customers who have not been re-evaluated under the current rules version yet.
     private let previousRungs: RungStringIDs?
@@ -39,6 +43,7 @@ package final class CustomerReader {
         emptyWindows.initialize(repeating: WindowValues(lastDayBeforeWindow: 0), count: windowCount)
         rungStringIDs = .allocate(capacity: Limits.ladders)
         rungStringIDs.initialize(repeating: -1, count: Limits.ladders)
+        scorer = query.rules.allocateScorer()
         rungs = RungStringIDs(query.rules, of: engine.rules)
         previousRungs = engine.sweep.map { RungStringIDs(query.rules, of: $0.oldRules) }
         setTime(at: timestamp)
@@ -48,6 +53,7 @@ package final class CustomerReader {
     func setTime(at timestamp: Int64) {
         self.timestamp = timestamp
         day = constants.zone.day(of: timestamp)
+        lastDayBeforeWindows = day - Int64(constants.windows.max() ?? 0)
         for (window, days) in constants.windows.enumerated() {
             emptyWindows[window].lastDayBeforeWindow = day - Int64(days)
         }
@@ -57,6 +63,7 @@ package final class CustomerReader {
         windows.deallocate()
         emptyWindows.deallocate()
         rungStringIDs.deallocate()
+        scorer?.deallocate()
     }
 
     package var customerCount: Int { engine.table.count }
@@ -100,9 +107,54 @@ package final class CustomerReader {
         if recomputesDays && features.ordersTotal > 0 {
             features.lastOrderDay = constants.zone.day(of: features.lastOrder)
         }
+        if let scorer {
+            let (days, span) = purchases(of: ordinal, features)
+            scorer.pointee.load(purchaseDays: days, span: span, spend: features.spendTotal)
+            features.scorer = scorer
+        }
         let rungMapping = hasOldVersion ? previousRungs ?? rungs : rungs
         for ladder in 0..<rungMapping.count { rungStringIDs[ladder] = rungMapping.stringID(ladder, row) }
         return features
+    }
+
+    /// Returns the customer's purchase days, and the days from their first order to their last. `features` must be
+    /// theirs.
+    package func purchases(of ordinal: Int, _ features: Features) -> (days: Int64, span: Int64) {
+        let row = engine.table.row(ordinal)
+        let recomputesDays = hasDifferentZone || row.pointee.version != UInt8(truncatingIfNeeded: engine.versionNumber)
+        purchaseDays.removeAll()
+        engine.store.forEach(of: row) { entry in
+            guard entry.kind == .order, !entry.isFullyRefunded else { return }
+            purchaseDays.insert(recomputesDays ? constants.zone.day(of: entry.time) : entry.day)
+        }
+        return engine.purchases(features, retainedDays: purchaseDays.count(), ordinal, row, constants.zone)
+    }
+
+    /// The totals of a customer's orders that are no longer kept individually. Times are in ms, and the amount is in
+    /// minor units after refunds.
+    package typealias RolledUp = (orders: Int64, days: Int64, netAmount: Int64, first: Int64, last: Int64)
+
+    package func rolledUp(of ordinal: Int) -> RolledUp? {
+        guard engine.table.row(ordinal).pointee.contents.contains(.rolledUp) else { return nil }
+        let totals = engine.table.rolledUpOrders(ordinal).pointee
+        return (Int64(totals.count), Int64(totals.days), totals.net, totals.first, totals.last)
+    }
+
+    /// Returns true if the longest window lacks some of the customer's orders, because a limit rolled them up early.
+    package func hasIncompleteWindow(_ ordinal: Int) -> Bool {
+        rolledUp(of: ordinal).map { constants.zone.day(of: $0.last) > lastDayBeforeWindows } ?? false
+    }
+
+    /// Returns the time in ms at which the customer's pending downgrade on a ladder takes effect, or nil if there is
+    /// none.
+    package func pendingDowngrade(of ordinal: Int, on ladder: Int) -> Int64? {
+        let code = query.rules.ladders[ladder].code
+        if code.grace == 0 { return nil }
+        var endsAt: Int64?
+        engine.store.forEach(of: engine.table.row(ordinal)) { entry in
+            if entry.kind == .downgrade && entry.key == code.key { endsAt = entry.time }
+        }
+        return endsAt
     }
 
     /// Returns the first time before `end` at which the customer would move to another rung without any new event, and
@@ -111,20 +163,27 @@ package final class CustomerReader {
         let now = timestamp
         defer { setTime(at: now) }
         let code = query.rules.ladders[ladder].code
-        var (rung, until, _) = code.decide(features(ordinal), constants)
-        while until < end {
+        let first = features(ordinal)
+        let stored = (0..<code.rungCount).first { code.stringID(ofRung: $0) == first.rungStringIDs[ladder] }
+        let current = (code.delaysDowngrades ? stored : nil) ?? code.decide(first, constants).rung
+        var graceEnd = pendingDowngrade(of: ordinal, on: ladder)
+        while timestamp < end {
+            let features = features(ordinal)
+            var next = code.decide(features, constants)
+            code.applyMargin(to: &next, current: current, features, constants)
+            graceEnd = code.isDowngrade(from: current, to: next.rung) ? graceEnd ?? timestamp + code.grace : nil
+            if next.rung != current && timestamp >= graceEnd ?? .min { return (timestamp, next.rung) }
+            let until = min(next.until, graceEnd ?? .max)
+            if until >= end { break }
             setTime(at: until)
-            let next = code.decide(features(ordinal), constants)
-            if next.rung != rung { return (until, next.rung) }
-            (rung, until) = (next.rung, next.until)
         }
         return nil
     }
 
     /// Returns the customer's retained orders, oldest first. Times are in ms, and amounts are in minor units after
     /// refunds.
-    package func orders(of ordinal: Int) -> [(at: Int64, left: Int64, isRefunded: Bool)] {
-        var orders: [(at: Int64, left: Int64, isRefunded: Bool)] = []
+    package func orders(of ordinal: Int) -> [(at: Int64, netAmount: Int64, isRefunded: Bool)] {
+        var orders: [(at: Int64, netAmount: Int64, isRefunded: Bool)] = []
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             if entry.kind == .order { orders.append((entry.time, entry.net, entry.isFullyRefunded)) }
         }
@@ -208,14 +267,19 @@ package final class CustomerReader {
         }
         let open = rules.warnings.indices.filter { features.openWarnings & 1 << UInt32($0) != 0 }
         return withID(ordinal) { id in
-            body(
+            var view =
                 CustomerView(
                     id: id, rungs: rungs, recency: features.ordersTotal == 0 ? nil : features.recency,
                     ordersTotal: features.ordersTotal, spendTotal: features.spendTotal,
                     windows: rules.windows.indices.map { (windows[$0].orders, windows[$0].spend) },
                     firstSeen: row.pointee.firstSeen, lastEvent: row.pointee.lastEvent,
                     lastOrder: features.ordersTotal == 0 ? nil : features.lastOrder,
-                    warnings: open.map { rules.warnings[$0].source.name }))
+                    warnings: open.map { rules.warnings[$0].source.name })
+            if scorer != nil { view.scores = Score.allCases.map(features.score) }
+            view.pendingDowngrades = rules.ladders.indices.compactMap { ladder in
+                pendingDowngrade(of: ordinal, on: ladder).map { (rules.ladders[ladder].source.name, $0) }
+            }
+            return body(view)
         }
     }
 }

@@ -27,12 +27,19 @@ struct CustomerImage: BitwiseCopyable {
         static let activity = Parts(rawValue: 1 << 2)
         /// The entries are stored as `PackedEntry`.
         static let packed = Parts(rawValue: 1 << 3)
+        /// The entries are followed by a length (4 bytes) and tagged sections.
+        static let sections = Parts(rawValue: 1 << 4)
 
-        static let all: Parts = [.ignoresClicks, .rolledUp, .activity, .packed]
+        static let all: Parts = [.ignoresClicks, .rolledUp, .activity, .packed, .sections]
+    }
+
+    enum Section: UInt16 {
+        /// `RolledUpOrders.days`, if it differs from `estimatedDays`.
+        case rolledUpDays = 1
     }
 
     /// Creates the image of a row. `epoch` is the epoch of the entries if they are packed.
-    init(_ ordinal: Int, _ row: CustomerRow, epoch: UInt8?) {
+    init(_ ordinal: Int, _ row: CustomerRow, epoch: UInt8?, hasSections: Bool) {
         self.ordinal = UInt32(ordinal)
         rungs = row.rungs
         due = row.due
@@ -45,6 +52,7 @@ struct CustomerImage: BitwiseCopyable {
         if row.contents.contains(.rolledUp) { parts.insert(.rolledUp) }
         if row.contents.contains(.activity) { parts.insert(.activity) }
         if epoch != nil { parts.insert(.packed) }
+        if hasSections { parts.insert(.sections) }
         self.parts = parts
         self.epoch = epoch ?? 0
     }
@@ -59,38 +67,61 @@ struct CustomerImage: BitwiseCopyable {
         row.pointee.ignoresClicks = parts.contains(.ignoresClicks)
     }
 
-    @inline(__always) var rolledUpBytes: Int { parts.contains(.rolledUp) ? MemoryLayout<RolledUpOrders>.size : 0 }
+    @inline(__always) var rolledUpBytes: Int { parts.contains(.rolledUp) ? RolledUpOrders.storedBytes : 0 }
     @inline(__always) var activityBytes: Int { parts.contains(.activity) ? MemoryLayout<Activity>.size : 0 }
     @inline(__always) var entryBytes: Int {
         Int(entryCount)
             * (parts.contains(.packed) ? MemoryLayout<PackedEntry>.stride : MemoryLayout<Entry>.stride)
     }
 
-    /// The size of the whole encoded customer, including the variable parts.
-    @inline(__always) var totalBytes: Int {
+    /// The size of the encoded customer without the sections.
+    @inline(__always) var bytesBeforeSections: Int {
         CustomerImage.bytes + Int(idLength) + rolledUpBytes + activityBytes + entryBytes
     }
 }
 
-/// One encoded customer in a snapshot: the image, the id, the rolled-up orders and the activity if present, and the
-/// entries.
+/// One encoded customer in a snapshot: the image, the id, the rolled-up orders and the activity if present, the
+/// entries, and any sections.
 struct EncodedCustomer {
     let image: CustomerImage
-    /// The whole encoded customer, `image.totalBytes` long.
+    /// The whole encoded customer.
     let bytes: UnsafeRawBufferPointer
+    /// The number of rolled-up purchase days, if a section states it.
+    fileprivate var rolledUpDays: UInt32?
 
     private var rolledUpOffset: Int { CustomerImage.bytes + Int(image.idLength) }
     private var entriesOffset: Int { rolledUpOffset + image.rolledUpBytes + image.activityBytes }
 
     var ordinal: Int { Int(image.ordinal) }
     var id: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[CustomerImage.bytes..<rolledUpOffset]) }
-    var entries: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[entriesOffset...]) }
+    var entries: UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: bytes[entriesOffset..<image.bytesBeforeSections])
+    }
     /// The epoch of the entries, or nil if they are unpacked.
     var epoch: UInt8? { image.parts.contains(.packed) ? image.epoch : nil }
 
     var rolledUp: RolledUpOrders? {
-        image.parts.contains(.rolledUp)
-            ? bytes.loadUnaligned(fromByteOffset: rolledUpOffset, as: RolledUpOrders.self) : nil
+        if !image.parts.contains(.rolledUp) { return nil }
+        var rolledUp = RolledUpOrders(net: 0, first: 0, last: 0, count: 0)
+        withUnsafeMutableBytes(of: &rolledUp) {
+            $0.copyBytes(from: bytes[rolledUpOffset...].prefix(image.rolledUpBytes))
+        }
+        rolledUp.days = rolledUpDays ?? rolledUp.estimatedDays
+        return rolledUp
+    }
+
+    /// Reads the sections. Returns false unless an engine would have written exactly these.
+    fileprivate mutating func readSections() -> Bool {
+        let estimate = rolledUp?.estimatedDays
+        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[(image.bytesBeforeSections + 4)...]))
+        do {
+            try reader.readSections { (section: CustomerImage.Section, reader) throws(ByteReader.Damaged) in
+                switch section {
+                case .rolledUpDays: rolledUpDays = try reader.read(UInt32.self)
+                }
+            }
+        } catch { return false }
+        return estimate != nil && rolledUpDays != nil && rolledUpDays != estimate
     }
 
     var activity: Activity? {
@@ -110,13 +141,22 @@ struct CustomerScan {
         if remaining.isEmpty { return nil }
         guard remaining.count >= CustomerImage.bytes else { throw CustomerScan.truncated }
         let image = remaining.loadUnaligned(as: CustomerImage.self)
-        guard image.idLength > 0, image.entryCount <= 2 * Limits.entriesPerCustomer + Limits.warnings else {
+        guard image.idLength > 0, image.entryCount <= 2 * Limits.entriesPerCustomer + Limits.warnings + Limits.ladders
+        else {
             throw Engine.DamagedState(reason: "customer \(image.ordinal) is out of range")
         }
-        let length = image.totalBytes
+        var length = image.bytesBeforeSections
+        if image.parts.contains(.sections) {
+            guard remaining.count >= length + 4 else { throw CustomerScan.truncated }
+            length += 4 + Int(remaining.loadUnaligned(fromByteOffset: length, as: UInt32.self))
+        }
         guard remaining.count >= length else { throw CustomerScan.truncated }
         defer { remaining = UnsafeRawBufferPointer(rebasing: remaining[length...]) }
-        return EncodedCustomer(image: image, bytes: UnsafeRawBufferPointer(rebasing: remaining[..<length]))
+        var customer = EncodedCustomer(image: image, bytes: UnsafeRawBufferPointer(rebasing: remaining[..<length]))
+        if image.parts.contains(.sections) && !customer.readSections() {
+            throw Engine.DamagedState(reason: "customer \(image.ordinal) has an invalid section")
+        }
+        return customer
     }
 
     private static var truncated: Engine.DamagedState { Engine.DamagedState(reason: "a customer is cut off") }

@@ -134,19 +134,31 @@ extension Engine {
     /// written.
     func encode(_ ordinal: Int, as encodedOrdinal: Int? = nil, into buffer: ByteBuffer) {
         let row = table.row(ordinal)
+        let rolledUp = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
+        let rolledUpDays = rolledUp?.days == rolledUp?.estimatedDays ? nil : rolledUp?.days
         store.withStoredEntries(of: row) { entries, epoch in
-            withUnsafeBytes(of: CustomerImage(encodedOrdinal ?? ordinal, row.pointee, epoch: epoch)) {
+            withUnsafeBytes(
+                of: CustomerImage(
+                    encodedOrdinal ?? ordinal, row.pointee, epoch: epoch, hasSections: rolledUpDays != nil)
+            ) {
                 buffer.append(contentsOf: $0)
             }
             table.withID(ordinal) { buffer.append(contentsOf: $0) }
-            if row.pointee.contents.contains(.rolledUp) {
-                withUnsafeBytes(of: table.rolledUpOrders(ordinal).pointee) { buffer.append(contentsOf: $0) }
+            if let rolledUp {
+                withUnsafeBytes(of: rolledUp) {
+                    buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[..<RolledUpOrders.storedBytes]))
+                }
             }
             if row.pointee.contents.contains(.activity) {
                 withUnsafeBytes(of: table.activity(ordinal).pointee) { buffer.append(contentsOf: $0) }
             }
             buffer.append(contentsOf: entries)
         }
+        guard let rolledUpDays else { return }
+        let lengthOffset = buffer.count
+        buffer.append(UInt32(0))
+        buffer.appendSection(CustomerImage.Section.rolledUpDays) { buffer.append(rolledUpDays) }
+        buffer.replace(at: lengthOffset, with: UInt32(buffer.count - lengthOffset - 4))
     }
 
     /// Returns a digest of the whole state. Equal states have equal digests, regardless of how they were reached.
@@ -185,6 +197,7 @@ extension Engine {
             // The header ends here in format versions before 3.
             var areRatesValid = true
             if reader.remaining > 0 { areRatesValid = try readCursorAndRates(&reader) }
+            // Tagged sections follow from format 5 on. None is defined for the header, so nothing may be left.
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different
             // digests.
             guard reader.remaining == 0, areRatesValid, count <= UInt64(Limits.customersPerShard), hasClock <= 1,
@@ -258,7 +271,10 @@ extension Engine {
         restoring.unindexed.append(PlacedCustomer(hash: table.hash(customer.id), ordinal: UInt32(ordinal)))
         let row = table.row(ordinal)
         customer.image.restore(row)
-        if let rolledUp = customer.rolledUp { table.rolledUpOrders(ordinal).pointee = rolledUp }
+        if let rolledUp = customer.rolledUp {
+            table.rolledUpOrders(ordinal).pointee = rolledUp
+            latestRolledUpAt = max(latestRolledUpAt, rolledUp.last)
+        }
         if let activity = customer.activity { table.startActivity(ordinal, activity) }
         row.pointee.contents = contents
         store.place(customer.entries, epoch: customer.epoch, row)

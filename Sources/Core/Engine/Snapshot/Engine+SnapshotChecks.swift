@@ -27,7 +27,7 @@ extension Engine {
         if let rolledUp = customer.rolledUp {
             guard Engine.isValidTime(rolledUp.first), Engine.isValidTime(rolledUp.last),
                 rolledUp.first <= rolledUp.last, rolledUp.net >= 0,
-                rolledUp.count > 0,
+                rolledUp.count > 0, rolledUp.days <= rolledUp.count,
                 rolledUp.count <= Limits.rolledUpOrders + UInt32(Limits.entriesPerCustomer)
             else { return nil }
             contents.insert(.rolledUp)
@@ -86,7 +86,7 @@ extension Engine {
     ) -> (contents: CustomerRow.Contents, sum: UInt64)? {
         var contents: CustomerRow.Contents = []
         var sum: UInt64 = 0
-        var (warnings, others, paidEntries) = (0, 0, 0)
+        var (warnings, downgrades, others, paidEntries) = (0, 0, 0, 0)
         for offset in stride(from: 0, to: bytes.count, by: MemoryLayout<Entry>.stride) {
             let entry = bytes.loadUnaligned(fromByteOffset: offset, as: Entry.self)
             guard entry.isValid else { return nil }
@@ -114,6 +114,9 @@ extension Engine {
                 if !PackedTimestamp.canRepresent(entry.time) { return nil }
             case .warning:
                 warnings += 1
+                if !PackedTimestamp.canRepresent(entry.time) || !Entry.silences.contains(entry.value) { return nil }
+            case .downgrade:
+                downgrades += 1
                 if !PackedTimestamp.canRepresent(entry.time) || entry.value != 0 { return nil }
             case .orderState:
                 others += 1
@@ -128,6 +131,7 @@ extension Engine {
             }
         }
         let limit = Limits.entriesPerCustomer
-        return warnings <= Limits.warnings && others <= limit && paidEntries <= limit ? (contents, sum) : nil
+        guard warnings <= Limits.warnings, downgrades <= Limits.ladders else { return nil }
+        return others <= limit && paidEntries <= limit ? (contents, sum) : nil
     }
 }

@@ -122,6 +122,11 @@ struct RolledUpOrders: BitwiseCopyable {
     var first: Int64
     var last: Int64
     var count: UInt32
+    /// The number of days on which they were placed, except for days that still have a retained order.
+    var days: UInt32 = 0
+
+    /// The size of the fields before `days`, which is how a snapshot stores them.
+    static let storedBytes = 28
 }
 
 /// A timestamp in six bytes. It counts ms from the year 1691 and reaches the year 10611.

@@ -16,7 +16,8 @@ struct Entry: BitwiseCopyable {
         /// A click, kept for deduplication. `key` is the event key, `value` is the `click_dedup` setting in ms when the
         /// click was applied, and `time` is the clock then.
         case click
-        /// A warning. `key` is the warning's key, and `time` is when it was last raised.
+        /// A warning. `key` is the warning's key, and `time` is when it was last raised. If its rule depends on the fit,
+        /// `value` identifies the silence in which it was raised.
         case warning
         /// The amount of an order that was paid in a foreign currency. `key` is the order key, `value` is lines minus
         /// refunds in minor units of that currency, and `time` holds an index into `Engine.paidRates`.
@@ -24,6 +25,8 @@ struct Entry: BitwiseCopyable {
         /// An order update (see Engine+OrderState.swift). `key` is the order key, `time` is the time of the update, and
         /// `value` is its `returned` amount, if any, in minor units of the order's currency.
         case orderState
+        /// A downgrade in its grace period. `key` is the ladder's key, and `time` is when the period ends.
+        case downgrade
 
         /// The flag for this kind in `CustomerRow.contents`.
         @inline(__always) var content: CustomerRow.Contents {
@@ -52,8 +55,10 @@ struct Entry: BitwiseCopyable {
         static let hasReturned = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
-        /// Set on an open warning whose raise was not emitted. Its resolution must not be emitted either.
+        /// Set on a warning or a downgrade whose beginning was not emitted. Its end must not be emitted either.
         static let muted = Flags(rawValue: 2 << firstWarningFlag)
+        /// Set on a downgrade that a new rules version started.
+        static let causedByVersion = Flags(rawValue: 1 << firstWarningFlag)
     }
 
     // The bit positions in `timeAndFlags`.
@@ -99,6 +104,7 @@ struct Entry: BitwiseCopyable {
             case .orderState: [.latest, .hasReturned]
             case .click, .paid: []
             case .warning: Entry.warningFlags
+            case .downgrade: [.causedByVersion, .muted]
             }
         return (kind == .order ? flags.intersection(Entry.orderFlags) : flags).isSubset(of: allowed)
     }
@@ -180,6 +186,9 @@ struct Entry: BitwiseCopyable {
 
     /// True for an entry that expires by its own date: an order or a pending refund.
     @inline(__always) var isPrimary: Bool { kind == .order || kind == .pendingRefund }
+
+    /// True for an entry that records a decision. There are few of them, and no limit refuses them.
+    var isDecision: Bool { kind == .warning || kind == .downgrade }
 
     /// True for an entry that expires together with its order.
     var isAttachedToOrder: Bool { kind == .seen || kind == .paid || kind == .orderState }

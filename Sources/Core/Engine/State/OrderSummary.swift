@@ -10,7 +10,9 @@ struct OrderSums: BitwiseCopyable {
     var first: Int64 = .max
     var last: Int64 = .min
     /// The local day of `last`.
-    var lastDay: Int64 = 0
+    var lastDay: Int32 = 0
+    /// The number of days with an order, or -1 if they have not been counted. Only a summary maintains it.
+    fileprivate var purchaseDays: Int32 = -1
 
     /// Adds an order. Returns false if it does not count because it is fully refunded.
     @inline(__always)
@@ -18,7 +20,7 @@ struct OrderSums: BitwiseCopyable {
         if net == 0 && order.flags.contains(.refunded) { return false }
         let time = order.time
         first = min(first, time)
-        if time >= last { (last, lastDay) = (time, order.day) }
+        if time >= last { (last, lastDay) = (time, Int32(truncatingIfNeeded: order.day)) }
         count += 1
         spend += net
         return true
@@ -125,6 +127,12 @@ struct OrderSummary {
         nonmutating set { header.pointee.earliest = newValue }
     }
 
+    /// The cached number of days with an order, or nil if it is unknown. It is valid only together with the sums.
+    var purchaseDays: Int64? {
+        get { header.pointee.sums.purchaseDays < 0 ? nil : Int64(header.pointee.sums.purchaseDays) }
+        nonmutating set { header.pointee.sums.purchaseDays = Int32(newValue ?? -1) }
+    }
+
     /// Invalidates the sums. Call it when an order changes or is removed.
     @inline(__always)
     func invalidateSums() { header.pointee.day = OrderSummary.unknown }
@@ -133,8 +141,8 @@ struct OrderSummary {
     func add(_ entry: Entry, at index: Int, windows lengths: UnsafeMutableBufferPointer<Int>) {
         setTag(index, key: entry.key)
         switch entry.kind {
-        // These do not affect `earliest`: warnings do not expire, and the others expire with their order.
-        case .warning, .seen, .paid, .orderState: return
+        // These do not affect `earliest`: warnings and downgrades do not expire, and the others expire with their order.
+        case .warning, .downgrade, .seen, .paid, .orderState: return
         case .click: earliest = .min
         case .pendingRefund: earliest = min(earliest, entry.retentionStart)
         case .order:
@@ -145,8 +153,11 @@ struct OrderSummary {
 
     private func addOrder(_ order: Entry, _ lengths: UnsafeMutableBufferPointer<Int>) {
         let net = order.net
+        let latestDay = header.pointee.sums.count == 0 ? .min : Int64(header.pointee.sums.lastDay)
         guard header.pointee.sums.add(order, net: net) else { return }
         let (day, today) = (order.day, Int64(header.pointee.day))
+        // Whether an earlier day is new is not known without a scan.
+        if let days = purchaseDays, day != latestDay { purchaseDays = day > latestDay ? days + 1 : nil }
         for window in lengths.indices where day > today - Int64(lengths[window]) {
             windows[window].orders += 1
             windows[window].spend += net

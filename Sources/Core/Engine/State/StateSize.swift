@@ -128,7 +128,7 @@ extension Engine {
                 if entry.flags.contains(.hasReturned) { existing.hasReturned = true }
             case .paid where entry.key == order: existing.paidEntries = 1
             case .click: if input.kind == .click && entry.key == event { existing.hasEvent = true }
-            case .paid, .orderState, .warning: break
+            case .paid, .orderState, .warning, .downgrade: break
             }
         }
         existing.isLikelyRolledUp =

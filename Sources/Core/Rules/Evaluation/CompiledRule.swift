@@ -1,4 +1,5 @@
 // A compiled rule. Its nodes are stored in one block of memory and are evaluated without allocating.
+import Model
 
 /// Owns the memory that holds the nodes of one rule.
 package final class CompiledRule: @unchecked Sendable {
@@ -8,11 +9,18 @@ package final class CompiledRule: @unchecked Sendable {
     /// The source text of each comparison in `conditions`.
     package let conditionTexts: [String]
 
-    /// Parses and type-checks `text`, and adds the windows and strings that it uses to `scope`.
-    package init(_ text: String, as expected: ExpressionKind = .condition, scope: inout RuleScope) throws(RuleProblem) {
+    let reads: RuleReads
+
+    /// Parses and type-checks `text`, and adds the windows and strings that it uses to `scope`. A `margin` loosens all
+    /// thresholds of the rule (see `LadderSource.margin`).
+    package init(
+        _ text: String, as expected: ExpressionKind = .condition, margin: Int64 = LadderSource.noMargin,
+        scope: inout RuleScope
+    ) throws(RuleProblem) {
         var parser = try Parser(text, scope: scope)
+        parser.margin = margin
         try parser.parse(expected)
-        scope = parser.scope
+        (scope, reads) = (parser.scope, parser.reads)
         nodes = .allocate(capacity: parser.nodes.count)
         _ = nodes.initialize(from: parser.nodes)
         let conditions = UnsafeMutableBufferPointer<Condition>.allocate(capacity: parser.comparisons.count)
@@ -34,7 +42,8 @@ package final class CompiledRule: @unchecked Sendable {
             node.cost = node.dependsOnClicks ? 2 : isSlow ? 1 : operands.map(\.cost).max() ?? 0
         }
         guard node.kind == .compareExact, operands[0].kind == .feature, operands[1].kind == .constant else { return }
-        guard operands[0].feature.descriptor.isInteger, operands[1].constant.denominator == 1 else { return }
+        guard operands[0].feature.descriptor.isInteger, !operands[0].changesDaily, operands[1].constant.denominator == 1
+        else { return }
         guard let threshold = Int64(exactly: operands[1].constant.numerator) else { return }
         (node.isIntegerComparison, node.threshold, node.feature, node.index) = (
             true, threshold, operands[0].feature, operands[0].index
@@ -107,14 +116,16 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
         if node.pointee.kind == .compareInexact {
             return inexactHolds(node, features, constants, at: features.time)
         }
-        return node.pointee.wideLimbs > 0 ? wideHolds(node, features) : exactHolds(node, features)
+        guard let order = order(node, features) else { return false }
+        return node.pointee.comparison.holds(order)
     }
 
-    private func exactHolds(_ node: UnsafePointer<Node>, _ features: Features) -> Bool {
+    /// Returns the sign of the left side minus the right side of an exact comparison, or nil if a side is absent.
+    func order(_ node: UnsafePointer<Node>, _ features: Features) -> Int? {
+        if node.pointee.wideLimbs > 0 { return wideOrder(node, features) }
         let left = exact(Int(node.pointee.left), features)
         let right = exact(Int(node.pointee.right), features)
-        if left.isAbsent || right.isAbsent { return false }
-        return node.pointee.comparison.holds(Exact.compare(left, right))
+        return left.isAbsent || right.isAbsent ? nil : Exact.compare(left, right)
     }
 
     /// Returns the feature's value for the most common kind of comparison, an integer feature against a constant.
@@ -157,7 +168,14 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
         case .recency: features.ordersTotal == 0 ? nil : features.recency
         case .idle: max(0, features.time - features.lastEvent)
         case .sinceOrder: features.ordersTotal == 0 ? nil : max(0, features.time - features.lastOrder)
-        case .averageOrder, .typicalGap, .activity, .activityTrend: preconditionFailure("the feature is not an integer")
+        case .expectedSpend: features.score(.expectedSpend)
+        case .rScore: features.score(.recency)
+        case .fScore: features.score(.frequency)
+        case .mScore: features.score(.monetary)
+        case .valueScore: features.score(.value)
+        case .today: CalendarDate(day: features.day, isYearly: index == 1).digits
+        case .averageOrder, .typicalGap, .activity, .activityTrend, .churnRisk, .baseRisk, .pAlive, .expectedOrders:
+            preconditionFailure("the feature is not an integer")
         }
     }
 
@@ -174,7 +192,12 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
                 numerator: Int128(features.lastOrder - features.firstOrder),
                 denominator: Int128(features.ordersTotal - 1))
         case .activity, .activityTrend: preconditionFailure("the feature has no exact value")
-        case .orders, .spend, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder:
+        case .churnRisk: return Exact(millionths: features.score(.churnRisk))
+        case .baseRisk: return Exact(millionths: features.score(.baseRisk))
+        case .pAlive: return Exact(millionths: features.score(.pAlive))
+        case .expectedOrders: return Exact(millionths: features.score(.expectedOrders))
+        case .orders, .spend, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .expectedSpend, .rScore, .fScore,
+            .mScore, .valueScore, .today:
             guard let value = integerValue(node.pointee.feature, Int(node.pointee.index), features) else {
                 return .absent
             }
@@ -246,7 +269,9 @@ package struct RuleCode: BitwiseCopyable, @unchecked Sendable {
             let age = Double(time - features.activityAt)
             return RuleCode.trendAtLatestClick(features, constants)
                 * Exponential.exp2(-age * RuleCode.trendRate(constants))
-        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
+        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap,
+            .churnRisk, .baseRisk, .pAlive, .expectedOrders, .expectedSpend, .rScore, .fScore, .mScore, .valueScore,
+            .today:
             preconditionFailure("the feature does not decay")
         }
     }

@@ -27,7 +27,7 @@ package struct Condition: BitwiseCopyable, Sendable {
     }
 
     /// Returns true if the expression reads no feature or ladder, and so has the same value for every customer.
-    private static func isConstant(_ nodeIndex: Int32, _ nodes: [Node]) -> Bool {
+    static func isConstant(_ nodeIndex: Int32, _ nodes: [Node]) -> Bool {
         let node = nodes[Int(nodeIndex)]
         if node.kind == .feature || node.kind == .ladder { return false }
         return [node.left, node.right].allSatisfy { $0 < 0 || isConstant($0, nodes) }

@@ -1,5 +1,6 @@
 // Ladders and warnings as raw memory, so that the engine can evaluate them for every decision without reference
 // counting.
+import Model
 
 /// A ladder in raw memory. It is valid for the lifetime of the `Ladder` that owns it.
 package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
@@ -9,7 +10,28 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     /// For each rung, the index of its name in `Ruleset.texts`.
     private let stringIDs: UnsafeMutablePointer<Int32>
 
-    init(_ rules: [RuleCode], _ stringIDs: [Int32]) {
+    /// True if the ladder has a grace period or a margin.
+    package let delaysDowngrades: Bool
+    /// The grace period in ms.
+    package let grace: Int64
+    /// A hash of the name. It identifies the ladder's pending downgrade in the state.
+    package let key: UInt64
+    /// True if a rule of the ladder refers to an earlier ladder.
+    package let readsLadders: Bool
+    /// For each rung, its rank, and the rule that keeps a customer on it. That is its own rule, loosened by the margin.
+    private let ranks: UnsafeMutablePointer<Int>
+    private let keepingRules: UnsafeMutablePointer<RuleCode>
+
+    init(_ source: LadderSource, _ compiled: [CompiledRule], keeping: [CompiledRule], _ stringIDs: [Int32]) {
+        let rules = compiled.map(\.code)
+        delaysDowngrades = source.grace > 0 || source.margin != LadderSource.noMargin
+        grace = source.grace
+        key = Digest(of: Array(source.name.utf8)).low
+        readsLadders = compiled.contains { !$0.reads.ladders.isEmpty }
+        ranks = .allocate(capacity: source.rungs.count)
+        for (rank, rung) in source.ranking.enumerated() { ranks[rung] = rank }
+        keepingRules = .allocate(capacity: keeping.count)
+        keepingRules.initialize(from: keeping.map(\.code), count: keeping.count)
         ruleCount = rules.count
         self.rules = .allocate(capacity: rules.count)
         self.rules.initialize(from: rules, count: rules.count)
@@ -20,15 +42,17 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     func deallocate() {
         rules.deallocate()
         stringIDs.deallocate()
+        ranks.deallocate()
+        keepingRules.deallocate()
     }
 
     package var rungCount: Int { ruleCount + 1 }
 
+    package typealias Placement = (rung: Int, until: Int64, dependsOnClicks: Bool)
+
     /// Returns the first rung whose rule holds, the earliest time at which that can change without a new event, and
     /// whether a click could change it sooner.
-    package func decide(_ features: Features, _ constants: RuleConstants) -> (
-        rung: Int, until: Int64, dependsOnClicks: Bool
-    ) {
+    package func decide(_ features: Features, _ constants: RuleConstants) -> Placement {
         var until = Int64.max
         var dependsOnClicks = false
         for rung in 0..<ruleCount {
@@ -40,7 +64,31 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         return (ruleCount, until, dependsOnClicks)
     }
 
-    /// Returns the rule that a customer on `rung` must meet to move up by one rung, or nil for the top rung.
+    /// Returns true if a move between these rungs lowers the customer's rank. `current` need not be a valid rung.
+    package func isDowngrade(from current: Int, to rung: Int) -> Bool {
+        current < rungCount && ranks[rung] > ranks[current]
+    }
+
+    /// Keeps a customer on `current` instead of a downgrade, as long as that rung's loosened rule holds. A rung that is
+    /// evaluated before `current` still wins.
+    package func applyMargin(
+        to placement: inout Placement, current: Int, _ features: Features, _ constants: RuleConstants
+    ) {
+        guard placement.rung > current, isDowngrade(from: current, to: placement.rung) else { return }
+        let outlook = keepingRules[current].outlook(features, constants)
+        placement = (
+            outlook.holds ? current : placement.rung, min(placement.until, outlook.until),
+            placement.dependsOnClicks || outlook.dependsOnClicks
+        )
+    }
+
+    /// Returns the rule that would prevent a downgrade, and its rung. Either the rule of `target` must stop holding,
+    /// because it is evaluated first, or the rule that keeps a customer on `current` must hold again.
+    package func rule(preventingMoveFrom current: Int, to target: Int) -> (rung: Int, rule: RuleCode) {
+        target < current ? (target, rules[target]) : (current, keepingRules[current])
+    }
+
+    /// Returns the rule that is evaluated directly before that of `rung`, or nil for the first rung.
     package func rule(above rung: Int) -> RuleCode? { rung == 0 ? nil : rules[rung - 1] }
 
     /// Returns the rule of `rung` itself, or nil for the last rung, which has none.
@@ -56,6 +104,10 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     package let key: UInt64
     /// The cooldown in ms, counted from the time the warning was raised.
     package let cooldown: Int64
+    /// True if the rule depends on the fit, directly or through a ladder. Such a warning is raised at most once between
+    /// two orders, and without an event when the first fit raises it.
+    package let readsFit: Bool
+    package let readsLadders: Bool
 }
 
 /// All ladders and warnings, in the order in which they are evaluated.
@@ -68,7 +120,11 @@ package struct DecisionTable: @unchecked Sendable {
         _ = self.ladders.initialize(from: ladders.map(\.code))
         self.warnings = .allocate(capacity: warnings.count)
         _ = self.warnings.initialize(
-            from: warnings.map { WarningCode(rule: $0.compiled.code, key: $0.key, cooldown: $0.source.cooldown) })
+            from: warnings.map {
+                WarningCode(
+                    rule: $0.compiled.code, key: $0.key, cooldown: $0.source.cooldown, readsFit: $0.readsFit,
+                    readsLadders: !$0.compiled.reads.ladders.isEmpty)
+            })
     }
 
     func deallocate() {

@@ -33,6 +33,8 @@ package struct Features {
     package var windows: UnsafeMutablePointer<WindowValues>
     /// For each ladder decided so far, the index of the rung's name in `Ruleset.texts`.
     package var rungStringIDs: UnsafeMutablePointer<Int32>
+    /// The scorer, loaded with this customer. It is nil if the ruleset has none, and all scores are then absent.
+    package var scorer: UnsafeMutablePointer<Scorer>?
 
     package init(
         time: Int64, day: Int64, dayEndsAt: Int64, dayGoesBack: Bool, windows: UnsafeMutablePointer<WindowValues>,
@@ -47,6 +49,10 @@ package struct Features {
     }
 
     @inline(__always) package var recency: Int64 { max(0, day - lastOrderDay) }
+
+    /// Returns one of the customer's predictions or scores in its unit, or nil if it is absent.
+    @inline(never)
+    package func score(_ score: Score) -> Int64? { scorer?.pointee.value(score, recency: recency, windows) }
 }
 
 package struct WindowValues {

@@ -163,6 +163,9 @@ extension RuleCode {
         _ comparison: UnsafePointer<Node>, _ features: Features, _ constants: RuleConstants
     ) -> Int64 {
         if comparison.pointee.kind == .compareInexact { return decayCrossing(comparison, features, constants) }
+        if pointer(Int(comparison.pointee.timeVaryingNode)).pointee.changesDaily {
+            return dailyCrossing(comparison, features, constants)
+        }
         if comparison.pointee.wideLimbs > 0 { return wideCrossing(comparison, features, constants) }
         // Solve the comparison for its time-varying feature by undoing each operation, from the outermost inwards.
         // WideEvaluation.swift does the same with wide numbers, and `canSolveInInt128` in Checker.swift counts the bits
@@ -217,12 +220,11 @@ extension RuleCode {
         case .recency:
             if features.ordersTotal == 0 { return .max }
             let days = RuleCode.nextStep(after: features.recency, reaches: reaches, passes: passes, operation)
-            var next = Int64.max
-            if days < horizon / 86_400_000 {
-                next =
-                    constants.zone.nextChange(reaching: features.lastOrderDay + days, after: features.time) ?? .max
-            }
-            return features.dayGoesBack ? min(next, features.dayEndsAt) : next
+            return RuleCode.start(
+                ofDay: days < horizon / 86_400_000 ? features.lastOrderDay + days : nil, features, constants)
+        case .today:
+            return RuleCode.start(
+                ofDay: CalendarDate(digits: reaches).nextChange(after: features.day), features, constants)
         case .idle:
             let elapsed = max(0, features.time - features.lastEvent)
             let step = RuleCode.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
@@ -232,7 +234,8 @@ extension RuleCode {
             let elapsed = max(0, features.time - features.lastOrder)
             let step = RuleCode.nextStep(after: elapsed, reaches: reaches, passes: passes, operation)
             return step < horizon ? features.lastOrder + step : .max
-        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .typicalGap, .activity, .activityTrend:
+        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .typicalGap, .activity, .activityTrend,
+            .churnRisk, .baseRisk, .pAlive, .expectedOrders, .expectedSpend, .rScore, .fScore, .mScore, .valueScore:
             preconditionFailure("the feature does not grow with time")
         }
     }
@@ -275,7 +278,9 @@ extension RuleCode {
             return DecayCurve(
                 start: features.activityAt, value: RuleCode.trendAtLatestClick(features, constants),
                 halvingsPerMillisecond: RuleCode.trendRate(constants))
-        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap:
+        case .orders, .spend, .averageOrder, .ordersTotal, .spendTotal, .recency, .idle, .sinceOrder, .typicalGap,
+            .churnRisk, .baseRisk, .pAlive, .expectedOrders, .expectedSpend, .rScore, .fScore, .mScore, .valueScore,
+            .today:
             preconditionFailure("the feature does not decay")
         }
     }

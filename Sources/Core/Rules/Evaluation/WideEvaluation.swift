@@ -3,15 +3,14 @@
 // The checker marks such comparisons by setting `Node.wideLimbs`. No other comparison uses wide numbers.
 
 extension RuleCode {
-    /// Evaluates a wide comparison at `features.time`. It is never inlined, because every other comparison would then
+    /// The equivalent of `order` for a wide comparison. It is never inlined, because every other comparison would then
     /// reserve its large stack buffer too.
     @inline(never)
-    func wideHolds(_ comparison: UnsafePointer<Node>, _ features: Features) -> Bool {
+    func wideOrder(_ comparison: UnsafePointer<Node>, _ features: Features) -> Int? {
         withArena(comparison) { arena in
             let left = wideExact(Int(comparison.pointee.left), features, &arena)
             let right = wideExact(Int(comparison.pointee.right), features, &arena)
-            if left.isAbsent || right.isAbsent { return false }
-            return comparison.pointee.comparison.holds(WideExact.compare(left, right, &arena))
+            return left.isAbsent || right.isAbsent ? nil : WideExact.compare(left, right, &arena)
         }
     }
 

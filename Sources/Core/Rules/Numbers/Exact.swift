@@ -20,6 +20,11 @@ package struct Exact: Sendable {
     @inline(__always)
     package init(_ value: Int64) { self.init(numerator: Int128(value), denominator: 1) }
 
+    /// nil stands for an absent value.
+    init(millionths: Int64?) {
+        self = millionths.map { Exact(numerator: Int128($0), denominator: 1_000_000) } ?? .absent
+    }
+
     @inline(__always)
     package var isAbsent: Bool { denominator == 0 }
 

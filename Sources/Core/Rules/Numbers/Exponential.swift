@@ -2,7 +2,7 @@
 // with every C library.
 
 package enum Exponential {
-    private static let ln2 = 0.693_147_180_559_945_309_4
+    static let ln2 = 0.693_147_180_559_945_309_4
     /// 2^(j/32) for j = 0...31, each rounded to the nearest Double.
     private static let roots: [Double] = [
         0x1.0000000000000p+0, 0x1.059b0d3158574p+0, 0x1.0b5586cf9890fp+0, 0x1.11301d0125b51p+0,

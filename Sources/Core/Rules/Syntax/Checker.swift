@@ -14,6 +14,14 @@ extension Parser {
         return append(node)
     }
 
+    mutating func constant(_ value: Exact, _ type: ValueType, offset: Int) -> Int32 {
+        var node = Node(.constant, type, offset: offset)
+        node.constant = value
+        node.numeratorBits = 128 - value.numerator.magnitude.leadingZeroBitCount
+        node.denominatorBits = value.isAbsent ? 0 : 128 - (value.denominator - 1).leadingZeroBitCount
+        return append(node)
+    }
+
     mutating func literal(_ digits: String, offset: Int) throws(RuleProblem) -> Int32 {
         let maxDigits = Limits.literalDigits
         guard let decimal = try? Decimal(digits), decimal.scale <= maxDigits, decimal.scale >= -maxDigits else {
@@ -52,10 +60,19 @@ extension Parser {
         case .window: node.index = try windowIndex(window ?? 0, offset: offset)
         case .halfLife: node.index = try halfLifeIndex(window ?? 0, name: descriptor.name, offset: offset)
         }
+        switch descriptor.source {
+        case .events: break
+        case .model: reads.model = true
+        case .scores:
+            reads.scores = true
+            node.index = try windowIndex(Int64(scope.scores.window) * CivilTime.millisecondsPerDay, offset: offset)
+            node.windows = 1 << UInt32(node.index)
+        }
+        node.changesDaily = descriptor.timeBehaviour == .daily
         switch descriptor.timeBehaviour {
         case .constant: break
         case .windowed: node.windows = 1 << UInt32(node.index)
-        case .growing, .decaying:
+        case .growing, .decaying, .daily, .calendar:
             // A query is evaluated once and needs no timer. `nodes.count` is the index that this node is about to get.
             if scope.query == nil { node.timeVaryingNode = Int32(nodes.count) }
         }
@@ -304,6 +321,27 @@ extension Parser {
             node.wideLimbs = wideLimbs(for: node)
         }
         return append(node)
+    }
+
+    /// Returns the sides of a comparison with its threshold moved by the factor `margin`, in thousandths, so that the
+    /// whole rule holds for more customers. The threshold is the right side, unless only the left one is constant.
+    mutating func loosen(_ comparison: Comparison, _ left: Int32, _ right: Int32, by margin: Int64) throws(RuleProblem)
+        -> (left: Int32, right: Int32)
+    {
+        if comparison == .equal || comparison == .notEqual { return (left, right) }
+        unifyMoneyTypes(left, right)
+        let isOnLeft = Condition.isConstant(left, nodes) && !Condition.isConstant(right, nodes)
+        let threshold = nodes[Int(isOnLeft ? left : right)]
+        let isUpperBound = comparison.impliesLeftIsNotGreater(if: !isNegated) != isOnLeft
+        let isNegative = threshold.kind == .constant && threshold.constant.numerator < 0
+        let (wide, narrow) = (Int128(margin), Int128(LadderSource.noMargin))
+        let factor =
+            isUpperBound != isNegative
+            ? Exact(numerator: wide, denominator: narrow) : Exact(numerator: narrow, denominator: wide)
+        let offset = Int(threshold.offset)
+        let moved = try arithmetic(
+            .multiply, isOnLeft ? left : right, constant(factor, .number, offset: offset), offset: offset)
+        return isOnLeft ? (moved, right) : (left, moved)
     }
 
     private mutating func compareText(

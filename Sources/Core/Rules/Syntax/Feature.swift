@@ -1,4 +1,5 @@
 // The features that a rule can read, and one descriptor for each of them.
+import Model
 
 /// A value that rfmd computes for each customer and that rules refer to by name (docs/rules.md).
 ///
@@ -10,6 +11,9 @@ package enum Feature: UInt8, Sendable, CaseIterable {
     case ordersTotal, spendTotal
     case recency, idle, sinceOrder, typicalGap
     case activity, activityTrend
+    case churnRisk, baseRisk, pAlive, expectedOrders, expectedSpend
+    case rScore, fScore, mScore, valueScore
+    case today
 
     /// The static facts about this feature.
     ///
@@ -63,6 +67,19 @@ package enum Feature: UInt8, Sendable, CaseIterable {
             FeatureDescriptor(
                 name: "activity_trend", argument: .absent, unit: .ratio, type: .number, representation: .double,
                 timeBehaviour: .decaying, clickEffect: .raisesIfInOrder)
+        case .churnRisk: FeatureDescriptor(.churnRisk, unit: .ratio, timeBehaviour: .daily, source: .model)
+        case .baseRisk: FeatureDescriptor(.baseRisk, unit: .ratio, timeBehaviour: .constant, source: .model)
+        case .pAlive: FeatureDescriptor(.pAlive, unit: .ratio, timeBehaviour: .daily, source: .model)
+        case .expectedOrders: FeatureDescriptor(.expectedOrders, unit: .orders, timeBehaviour: .daily, source: .model)
+        case .expectedSpend: FeatureDescriptor(.expectedSpend, unit: .money, timeBehaviour: .daily, source: .model)
+        case .rScore: FeatureDescriptor(.recency, unit: .points, timeBehaviour: .daily, source: .scores)
+        case .fScore: FeatureDescriptor(.frequency, unit: .points, timeBehaviour: .windowed, source: .scores)
+        case .mScore: FeatureDescriptor(.monetary, unit: .points, timeBehaviour: .windowed, source: .scores)
+        case .valueScore: FeatureDescriptor(.value, unit: .points, timeBehaviour: .daily, source: .scores)
+        case .today:
+            FeatureDescriptor(
+                name: "today", argument: .absent, unit: .date, type: .number, representation: .integer(bits: 27),
+                timeBehaviour: .calendar, clickEffect: .unaffected)
         }
     }
 
@@ -84,6 +101,10 @@ package enum FeatureUnit: String, Sendable, CaseIterable {
     case clicks
     /// A ratio, where 1 means 100 %.
     case ratio
+    /// A score.
+    case points
+    /// A date as the integer YYYYMMDD, or MMDD for every year.
+    case date
 }
 
 /// Everything that the parser, the checker and the cockpit need to know about one feature.
@@ -117,6 +138,19 @@ package struct FeatureDescriptor: Sendable {
         case growing
         /// The value falls exponentially.
         case decaying
+        /// The value changes as `recency` grows, always in the same direction.
+        case daily
+        /// The value is the date.
+        case calendar
+    }
+
+    /// What the value is computed from, besides the customer's events.
+    package enum Source: Sendable {
+        case events
+        /// The fit's churn model. The value is absent without one.
+        case model
+        /// The cut points of the scores, and the orders in their window.
+        case scores
     }
 
     /// How a click changes the value. This determines which clicks can be counted without evaluating the rules.
@@ -154,6 +188,7 @@ package struct FeatureDescriptor: Sendable {
     package let representation: Representation
     package let timeBehaviour: TimeBehaviour
     package let clickEffect: ClickEffect
+    package private(set) var source = Source.events
 
     /// True if the name must be followed by a duration in parentheses, which is a window or a half-life.
     package var takesWindow: Bool {
@@ -169,5 +204,20 @@ package struct FeatureDescriptor: Sendable {
         case .integer: true
         case .fraction, .double: false
         }
+    }
+}
+
+extension FeatureDescriptor {
+    /// Describes a feature that `Scorer` computes.
+    fileprivate init(_ score: Score, unit: FeatureUnit, timeBehaviour: TimeBehaviour, source: Source) {
+        let representation: Representation =
+            switch score.unit {
+            case .millionths: .fraction(numeratorBits: 36, denominatorBits: 20)
+            case .minorUnits: .integer(bits: 63)
+            case .whole: .integer(bits: 9)
+            }
+        self.init(
+            name: score.name, argument: .absent, unit: unit, type: unit == .money ? .money : .number,
+            representation: representation, timeBehaviour: timeBehaviour, clickEffect: .unaffected, source: source)
     }
 }

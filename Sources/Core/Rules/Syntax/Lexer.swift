@@ -65,6 +65,15 @@ struct Lexer {
         throw RuleProblem(offset: start, message: "unexpected character '\(character)'")
     }
 
+    func text(_ range: Range<Int>) -> String { String(decoding: bytes[range], as: UTF8.self) }
+
+    /// Goes back to `start` and takes the digits and hyphens there. As tokens, a date would be a subtraction.
+    mutating func takeDate(from start: Int) -> String {
+        position = start
+        while position < bytes.count, isDigit(bytes[position]) || bytes[position] == 0x2D { position += 1 }
+        return text(start..<position)
+    }
+
     /// Skips whitespace, including the non-breaking spaces that appear in rules copied from a web page.
     private mutating func skipWhitespace() {
         while position < bytes.count {

@@ -87,14 +87,16 @@ package struct Node: Sendable {
     var feature: Feature = .orders
     /// A copy from the descriptor of `feature`, so that evaluation never builds a descriptor.
     var clickEffect: FeatureDescriptor.ClickEffect = .unaffected
+    /// True for a feature whose `TimeBehaviour` is `.daily`. It is a copy from the descriptor too.
+    var changesDaily = false
     /// The index of the feature's window or half-life, of the ladder, or of the warning in `warned`. For a string
-    /// constant it is the index in `RuleScope.texts`.
+    /// constant it is the index in `RuleScope.texts`. For `today` it is 1 if the year is left out.
     var index: Int32 = 0
     var constant = Exact.absent
     /// True if the expression contains a decaying feature, and so is computed as a Double.
     var isInexact = false
-    /// The node index of the expression's growing or decaying feature, or -1 if it has none. It can have at most one.
-    /// Windowed features do not count.
+    /// The node index of the expression's feature that changes with time, or -1 if it has none. It can have at most
+    /// one. Windowed features do not count.
     var timeVaryingNode: Int32 = -1
     /// Bit n is set if the expression reads window n.
     var windows: UInt32 = 0

@@ -15,6 +15,9 @@ package struct RuleScope {
     package var laterLadders: [String]
     /// The string constants and rung names, each stored once. Nodes refer to them by index.
     package var texts: [String]
+    package var scores = ScoreSettings()
+    /// The fit that supplies the horizon and the population statistics. Without one they are absent.
+    package var fit: Fit?
     /// Set when a query is compiled, and nil for a rule in the configuration.
     var query: QueryScope?
 
@@ -44,6 +47,17 @@ struct QueryScope {
     var warnings: [String]
     /// The number of days for which orders are kept.
     var retentionDays: Int
+    /// The names of the statistics that the fit has or will have.
+    var statistics: [String]
+}
+
+/// What a rule reads besides the customer's own events.
+struct RuleReads {
+    var model = false
+    var scores = false
+    var statistics: [Statistic] = []
+    /// The indexes of the ladders that the rule refers to.
+    var ladders: Set<Int> = []
 }
 
 /// The kind of expression that the caller expects.
@@ -54,13 +68,19 @@ package enum ExpressionKind: Sendable {
 }
 
 struct Parser {
-    private var lexer: Lexer
-    private var token: Token
+    var lexer: Lexer
+    private(set) var token: Token
     private var depth = 0
     /// The byte offset at which the previous token ends.
-    private var previousTokenEnd = 0
+    private(set) var previousTokenEnd = 0
     /// The node and the byte range of every comparison, in source order.
-    private(set) var comparisons: [(node: Int32, bytes: Range<Int>)] = []
+    var comparisons: [(node: Int32, bytes: Range<Int>)] = []
+    var reads = RuleReads()
+    var isInStatistic = false
+    /// The factor by which thresholds are loosened, in thousandths.
+    var margin = LadderSource.noMargin
+    /// True inside an odd number of `!`, where a stricter comparison makes the whole rule looser.
+    private(set) var isNegated = false
     var scope: RuleScope
     var nodes: [Node] = []
 
@@ -104,12 +124,12 @@ struct Parser {
         }
     }
 
-    private mutating func advance() throws(RuleProblem) {
+    mutating func advance() throws(RuleProblem) {
         previousTokenEnd = lexer.position
         token = try lexer.next()
     }
 
-    private mutating func consume(_ symbol: String) throws(RuleProblem) -> Bool {
+    mutating func consume(_ symbol: String) throws(RuleProblem) -> Bool {
         guard token.kind == .symbol(symbol) else { return false }
         try advance()
         return true
@@ -142,12 +162,18 @@ struct Parser {
 
     private mutating func parseComparison() throws(RuleProblem) -> Int32 {
         let start = token.offset
-        let left = try parseSum()
-        guard case .symbol(let symbol) = token.kind, let comparison = Parser.operators[symbol] else { return left }
-        let offset = token.offset
-        try advance()
-        let right = try parseSum()
-        let result = try compare(comparison, left, right, symbol: symbol, offset: offset)
+        let result: Int32
+        if token.kind == .name("today") && !scope.ladders.contains(where: { $0.name == "today" }) {
+            result = try parseDateComparison()
+        } else {
+            var left = try parseSum()
+            guard case .symbol(let symbol) = token.kind, let comparison = Parser.operators[symbol] else { return left }
+            let offset = token.offset
+            try advance()
+            var right = try parseSum()
+            if margin != LadderSource.noMargin { (left, right) = try loosen(comparison, left, right, by: margin) }
+            result = try compare(comparison, left, right, symbol: symbol, offset: offset)
+        }
         if case .symbol(let next) = token.kind, Parser.operators[next] != nil {
             throw RuleProblem(offset: token.offset, message: "comparisons cannot be chained: join them with '&&'")
         }
@@ -155,11 +181,11 @@ struct Parser {
         return result
     }
 
-    private static let operators: [String: Comparison] = [
+    static let operators: [String: Comparison] = [
         "<": .less, "<=": .lessOrEqual, ">": .greater, ">=": .greaterOrEqual, "==": .equal, "!=": .notEqual,
     ]
 
-    private mutating func parseSum() throws(RuleProblem) -> Int32 {
+    mutating func parseSum() throws(RuleProblem) -> Int32 {
         var left = try parseProduct()
         while case .symbol(let symbol) = token.kind, symbol == "+" || symbol == "-" {
             let offset = token.offset
@@ -187,7 +213,11 @@ struct Parser {
                 offset: token.offset, message: "the rule is nested more than \(Limits.expressionDepth) levels deep")
         }
         let offset = token.offset
-        if try consume("!") { return try invert(try parseUnary(), offset: offset) }
+        if try consume("!") {
+            isNegated.toggle()
+            defer { isNegated.toggle() }
+            return try invert(try parseUnary(), offset: offset)
+        }
         if try consume("-") { return try negate(try parseUnary(), offset: offset) }
         return try parsePrimary()
     }
@@ -222,7 +252,7 @@ struct Parser {
         }
     }
 
-    private mutating func expectClosing(of opening: Int) throws(RuleProblem) {
+    mutating func expectClosing(of opening: Int) throws(RuleProblem) {
         if try !consume(")") {
             throw RuleProblem(offset: token.offset, message: "expected ')', found \(token.description)")
         }
@@ -235,6 +265,7 @@ struct Parser {
         if let ladder = scope.ladders.firstIndex(where: { $0.name == name }) {
             var node = Node(.ladder, .text, offset: offset)
             node.index = Int32(ladder)
+            reads.ladders.insert(ladder)
             return append(node)
         }
         if scope.laterLadders.contains(name) {
@@ -244,12 +275,16 @@ struct Parser {
                     "the ladder '\(name)' cannot be used here: a rule may only use ladders that come before its own")
         }
         if let query = scope.query, name == "warned" { return try parseWarned(query.warnings, offset: offset) }
+        if let value = try parseShopValue(name, offset: offset) { return value }
         guard let known = Feature.allCases.first(where: { $0.descriptor.name == name }) else {
-            let names = Feature.names + scope.ladders.map(\.name) + (scope.query == nil ? [] : ["warned"])
+            let names =
+                Feature.names + Parser.shopValueNames + scope.ladders.map(\.name)
+                + (scope.query == nil ? [] : ["warned"])
             let hint = Parser.suggestion(for: name, among: names) ?? "if you meant a string, put it in quotes."
             throw RuleProblem(
                 offset: offset, message: "unknown feature '\(name)'; \(hint) Known names: \(Parser.list(names))")
         }
+        if known == .today { throw Parser.misplacedToday(offset: offset) }
         let takesWindow = known.descriptor.takesWindow
         var window: Int64?
         if token.kind == .symbol("(") {

@@ -141,6 +141,7 @@ final class BatchWriter: TransactionWriter {
         switch effect.kind {
         case .rungChanged: topics.topic(ofLadder: String(decoding: effect.name, as: UTF8.self))
         case .warningRaised, .warningResolved: topics.warnings
+        case .downgradePending, .downgradeWithdrawn: topics.downgrades
         }
     }
 

@@ -3,6 +3,8 @@
 package struct OutputTopics: Sendable {
     package var ladders: [String: String]
     package var warnings: String
+    /// The topic of pending and withdrawn downgrades. It is used only if a ladder has a grace period.
+    package var downgrades = "rfm.pending-downgrades"
     package var deadLetters: String
     package var journal: String
     package var versions: String

@@ -123,7 +123,8 @@ struct RecoveryContext {
     {
         let genesis = record.genesis
         let engine = Engine(
-            rules: version.rules, limits: version.version.limits, hashKey: genesis.id.low, emitFrom: genesis.emitFrom,
+            rules: version.rules, limits: version.version.limits, hashKey: genesis.hashKey, indexSeed: genesis.id.low,
+            emitFrom: genesis.emitFrom,
             rebuiltUpTo: genesis.rebuiltUpTo)
         return Shard(
             index: record.shard, genesis: genesis, applier: RecordApplier(engine: engine, version: version.version),

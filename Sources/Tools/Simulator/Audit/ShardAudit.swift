@@ -20,7 +20,7 @@ struct ShardAudit {
         self.versions = versions
         let (version, rules) = try ShardAudit.resolveVersion(genesis.version, versions)
         engine = Engine(
-            rules: rules, limits: version.limits, hashKey: genesis.genesis.id.low, emitFrom: genesis.genesis.emitFrom,
+            rules: rules, limits: version.limits, hashKey: genesis.genesis.hashKey, emitFrom: genesis.genesis.emitFrom,
             rebuiltUpTo: genesis.genesis.rebuiltUpTo)
         applier = RecordApplier(engine: engine, version: version)
         encoder = EventEncoder(source: World.source, rules: rules, version: genesis.version)
@@ -231,6 +231,7 @@ struct ShardAudit {
                 switch effect.kind {
                 case .rungChanged: topic = World.outputs.topic(ofLadder: name)
                 case .warningRaised, .warningResolved: topic = World.outputs.warnings
+                case .downgradePending, .downgradeWithdrawn: topic = World.outputs.downgrades
                 }
                 body(topic, [UInt8](effect.customer), text.array)
             }
@@ -273,7 +274,7 @@ struct ShardAudit {
             return .failure(.damaged(file: "", reason: "its rules version is unknown"))
         }
         let engine = Engine(
-            rules: rules, limits: version.limits, hashKey: record.genesis.id.low, emitFrom: record.genesis.emitFrom,
+            rules: rules, limits: version.limits, hashKey: record.genesis.hashKey, emitFrom: record.genesis.emitFrom,
             rebuiltUpTo: record.genesis.rebuiltUpTo)
         var hasHeader = false
         do throws(SnapshotFailure) {

@@ -99,7 +99,7 @@ struct ReplayCommand {
 
     private init(_ configuration: Configuration, _ plan: ReplayPlan) {
         self.configuration = configuration
-        engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: 0)
+        engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: Genesis.fixedHashKey)
         var version = configuration.version
         version.clockMode = .event
         let owners = InMemoryOrderOwners()

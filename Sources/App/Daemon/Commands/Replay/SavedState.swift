@@ -66,7 +66,7 @@ enum SavedState {
                             file: path, reason: "it was written by a different version of rfmd: run 'rfmd replay' again"
                         )
                     }
-                    restored = (Engine(rules: rules, limits: version.limits, hashKey: 0), version)
+                    restored = (Engine(rules: rules, limits: version.limits, hashKey: Genesis.fixedHashKey), version)
                 },
                 { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                     guard let engine = restored?.engine else {

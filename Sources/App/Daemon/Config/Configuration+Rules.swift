@@ -1,0 +1,54 @@
+// Converts the configured ladders, warnings and scores into the types that the engine compiles.
+import Codec
+import Model
+import Rules
+import Settings
+
+extension LadderSource {
+    init(_ ladder: LadderSettings) {
+        self.init(
+            name: ladder.name.value,
+            rungs: ladder.rungs.map {
+                .init(name: $0.name, labels: $0.labels, rule: $0.when?.value, rank: $0.rank, isLost: $0.isLost)
+            }, grace: ladder.grace ?? 0, margin: ladder.margin ?? LadderSource.noMargin)
+    }
+}
+
+extension WarningSource {
+    init(_ warning: WarningSettings) {
+        self.init(
+            name: warning.name.value, severity: .init(rawValue: warning.severity) ?? .medium, rule: warning.when.value,
+            cooldown: warning.cooldown ?? WarningSource.defaultCooldown)
+    }
+}
+
+extension ScoreSettings {
+    /// `exponent` is the number of decimal places of the base currency.
+    init(_ scores: ScoringSettings, exponent: Int, _ problems: Problems) {
+        func dimension(_ written: ScoringSettings.Dimension, places: Int, below limit: Int64, _ example: String)
+            -> Dimension
+        {
+            var dimension = Dimension(weight: Int64(written.weight))
+            guard let first = written.cuts.first else { return dimension }
+            let cuts = written.cuts.compactMap { try? Decimal($0.value).minorUnits(exponent: places) }
+            if written.cuts.count == 4 && cuts.count == 4 && cuts == cuts.sorted() && cuts[0] >= 0 && cuts[3] < limit {
+                dimension.cuts = cuts
+            } else {
+                problems.add(first.location, first.key, "expected four \(example)")
+            }
+            return dimension
+        }
+        self.init()
+        window = scores.window ?? window
+        recency = dimension(
+            scores.recency, places: 0, below: ChurnModel.maxRecency,
+            "ascending numbers of days below \(ChurnModel.maxRecency), such as [14, 30, 90, 180]")
+        frequency = dimension(
+            scores.frequency, places: 0, below: .max, "ascending numbers of orders, such as [1, 2, 4, 8]")
+        monetary = dimension(
+            scores.monetary, places: exponent, below: .max, "ascending amounts, such as [50, 100, 250, 1000]")
+        if dimensions.allSatisfy({ $0.weight == 0 }) {
+            problems.add(scores.location, "scores", "at least one weight must be above 0")
+        }
+    }
+}

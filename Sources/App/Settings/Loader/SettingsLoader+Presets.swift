@@ -1,0 +1,59 @@
+// Reads the `preset` key, and merges the configuration's ladders and warnings into those of its presets.
+import Model
+
+extension SettingsLoader {
+    /// Reads `preset`, `ladders` and `warnings` into `settings`.
+    static func readRules(_ root: inout Section, into settings: inout Settings) {
+        let names = presetNames(&root)
+        settings.preset = names.first
+        for name in names.isEmpty ? [PresetFiles.standard] : names.map(\.value) where name != "none" {
+            guard let bytes = PresetFiles.file(name) else { preconditionFailure("the preset '\(name)' has no file") }
+            let source = SourceText(String(decoding: bytes, as: UTF8.self))
+            let file = root.problems.addFile("preset \(name)", source)
+            guard let node = try? YAMLReader.read(bytes, source)?.inFile(file) else {
+                preconditionFailure("the preset '\(name)' is not valid YAML")
+            }
+            var preset = Section(node, path: "", problems: root.problems)
+            mergeRules(&preset, into: &settings)
+            preset.finish()
+        }
+        mergeRules(&root, into: &settings)
+    }
+
+    /// Returns the known presets that `preset` names. It is one name, or a list of them.
+    private static func presetNames(_ root: inout Section) -> [Located<String>] {
+        let names: [Located<String>]
+        if case .sequence? = root.node("preset")?.content {
+            names = root.items("preset").compactMap { root.text(of: $0, key: "preset") }
+        } else {
+            names = root.nonEmpty("preset").map { [$0] } ?? []
+        }
+        let known = PresetFiles.names + ["none"]
+        return names.filter { name in
+            if known.contains(name.value) { return true }
+            root.problems.add(
+                name.location, "preset",
+                "'\(name.value)' is not one of \(known.joined(separator: ", "))\(Spelling.hint(name.value, among: known))"
+            )
+            return false
+        }
+    }
+
+    /// Adds the ladders and warnings of one file. Each replaces the one of the same name from an earlier file.
+    private static func mergeRules(_ file: inout Section, into settings: inout Settings) {
+        func merge<Item>(_ item: Item?, into items: inout [Item], name: (Item) -> Located<String>) {
+            guard let item else { return }
+            let new = name(item)
+            let replaced = items.firstIndex {
+                name($0).value == new.value && name($0).location.file != new.location.file
+            }
+            if let replaced { items[replaced] = item } else { items.append(item) }
+        }
+        for (index, node) in file.items("ladders").enumerated() {
+            merge(ladder(node, "ladders[\(index)]", file.problems), into: &settings.ladders, name: \.name)
+        }
+        for (index, node) in file.items("warnings").enumerated() {
+            merge(warning(node, "warnings[\(index)]", file.problems), into: &settings.warnings, name: \.name)
+        }
+    }
+}

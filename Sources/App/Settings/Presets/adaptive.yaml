@@ -1,0 +1,53 @@
+# Four tiers and staged churn warnings that are fitted to the shop's own customers.
+# Until there is a fit, the fitted values are absent and the parts with !fitted apply.
+ladders:
+  - name: tier
+    grace: 30d
+    margin: 1.25
+    rungs:
+      # Silent for long by the shop's standard and by their own, so that a yearly buyer is not lost between orders.
+      - name: lost
+        label: { en: Lost, zh: 流失 }
+        rank: 4
+        lost: true
+        when: >-
+          recency >= 90 && (!fitted || recency >= 3 * horizon) && (orders_total == 1 || since_order >= 1.5 * typical_gap)
+          || orders_total == 0 && idle >= 90d
+      - name: high_value
+        label: { en: High value, zh: 高价值 }
+        rank: 1
+        when: spend(365d) > percentile(spend(365d), 80) || !fitted && orders(365d) >= 5
+      - name: potential
+        label: { en: Potential, zh: 潜力 }
+        rank: 2
+        when: recency < 30 || recency < horizon || orders_total == 0 && idle < 30d
+      - name: ordinary
+        label: { en: Ordinary, zh: 普通 }
+        rank: 3
+  - name: lifecycle
+    rungs:
+      - { name: prospect, label: { en: Prospect, zh: 潜客 }, rank: 4, when: orders_total == 0 }
+      - { name: churned, label: { en: Churned, zh: 流失 }, rank: 5, lost: true, when: tier == "lost" }
+      - { name: new, label: { en: New, zh: 新客 }, rank: 2, when: orders_total == 1 && recency < 30 }
+      - name: active
+        label: { en: Active, zh: 活跃 }
+        rank: 1
+        when: tier == "potential" || recency < 30 || recency < horizon
+      - { name: dormant, label: { en: Dormant, zh: 沉睡 }, rank: 3 }
+# The chance of another order has fallen by a third since the last one, then by a half, then by three quarters.
+warnings:
+  - name: slipping
+    severity: low
+    when: >-
+      orders_total >= 2 && churn_risk >= (1 + 2 * base_risk) / 3
+      || !fitted && typical_gap >= 1d && since_order > 14d && since_order > 2 * typical_gap
+  - name: overdue
+    severity: medium
+    when: >-
+      orders_total >= 2 && churn_risk >= (1 + base_risk) / 2
+      || !fitted && typical_gap >= 1d && since_order > 30d && since_order > 3 * typical_gap
+  - name: leaving
+    severity: high
+    when: >-
+      orders_total >= 2 && churn_risk >= (3 + base_risk) / 4
+      || !fitted && typical_gap >= 1d && since_order > 60d && since_order > 5 * typical_gap

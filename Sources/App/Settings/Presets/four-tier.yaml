@@ -1,0 +1,29 @@
+# Four tiers with fixed thresholds, a lifecycle and two warnings. This is the default.
+ladders:
+  - name: tier
+    rungs:
+      - name: high_value
+        label: { en: High value, zh: 高价值 }
+        when: orders(90d) >= 5 && average_order(90d) >= 100
+      - name: potential
+        label: { en: Potential, zh: 潜力 }
+        when: recency < 30 || (orders_total == 0 && idle < 30d)
+      - name: lost
+        label: { en: Lost, zh: 流失 }
+        when: recency >= 90 || (orders_total == 0 && idle >= 90d)
+      - name: ordinary
+        label: { en: Ordinary, zh: 普通 }
+  - name: lifecycle
+    rungs:
+      - { name: prospect, label: { en: Prospect, zh: 潜客 }, when: orders_total == 0 }
+      - { name: new, label: { en: New, zh: 新客 }, when: orders_total == 1 && recency < 30 }
+      - { name: active, label: { en: Active, zh: 活跃 }, when: recency < 90 }
+      - { name: dormant, label: { en: Dormant, zh: 沉睡 }, when: recency < 180 }
+      - { name: churned, label: { en: Churned, zh: 流失 } }
+warnings:
+  - name: slipping
+    severity: low
+    when: activity_trend < 0.5 && recency >= 14 && orders_total >= 2
+  - name: overdue
+    severity: medium
+    when: orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap

@@ -1,0 +1,30 @@
+// Writes a customer's predictions and scores, as events, state lines and the API show them.
+import Model
+
+extension ByteBuffer {
+    /// Appends a JSON object with every `Score`, and null for those that are absent. `exponent` is the number of decimal
+    /// places of the base currency.
+    package func appendScoresJSON(exponent: Int, _ value: (Score) -> Int64?) {
+        for score in Score.allCases {
+            append(contentsOf: score.rawValue == 0 ? "{\"" : ",\"")
+            append(text: score.name)
+            append(contentsOf: "\":")
+            switch (value(score), score.unit) {
+            case (nil, _): append(contentsOf: "null")
+            case (let value?, .millionths): appendMillionths(value)
+            case (let value?, .minorUnits): appendMoney(value, exponent: exponent)
+            case (let value?, .whole): appendDecimal(value)
+            }
+        }
+        append(contentsOf: "}")
+    }
+
+    /// Appends a value in millionths as a JSON number without trailing zeros, such as `3` or `-0.5`.
+    @inline(__always)
+    func appendMillionths(_ value: Int64) {
+        var (rest, digits) = (value, 6)
+        if rest % 1_000_000 == 0 { return appendDecimal(rest / 1_000_000) }
+        while rest % 10 == 0 { (rest, digits) = (rest / 10, digits - 1) }
+        appendDecimal(rest, places: digits)
+    }
+}

@@ -1,0 +1,50 @@
+// The binary encoding of a fit (docs/development/formats/version.md).
+import Model
+import Rules
+
+extension Fit {
+    package var encoded: [UInt8] {
+        let buffer = ByteBuffer(capacity: 1_024)
+        for number in [asOf, customers, historyDays] { buffer.append(number) }
+        buffer.appendLengthPrefixed(currency)
+        buffer.append(model?.horizon ?? 0)
+        if let model {
+            let weights = (0..<4).map { model.weights[$0] }
+            for number in [model.r, model.alpha, model.a, model.b, model.meanSpend, model.intercept] + weights {
+                buffer.append(number.bitPattern)
+            }
+        }
+        for (name, value) in statistics.sorted(by: { $0.key < $1.key }) {
+            buffer.appendLengthPrefixed(name)
+            buffer.append(Int8(truncatingIfNeeded: value?.scale ?? -1))
+            buffer.append(value?.coefficient ?? 0)
+        }
+        return buffer.array
+    }
+
+    /// The first 12 hexadecimal digits of the digest of `encoded`. Users refer to a fit by them.
+    package var id: String { Digest(of: encoded).short }
+
+    /// Decodes the output of `encoded`. Returns nil unless the bytes are the canonical encoding of a valid fit.
+    package init?(encoded bytes: UnsafeRawBufferPointer) {
+        do {
+            var reader = ByteReader(bytes)
+            self.init(
+                asOf: try reader.read(), customers: try reader.read(), historyDays: try reader.read(),
+                currency: try reader.readString(), model: nil, statistics: [:])
+            let horizon: Int64 = try reader.read()
+            if horizon != 0 {
+                let numbers = try (0..<10).map { _ in Double(bitPattern: try reader.read()) }
+                model = ChurnModel(
+                    horizon: horizon, r: numbers[0], alpha: numbers[1], a: numbers[2], b: numbers[3],
+                    meanSpend: numbers[4], intercept: numbers[5], weights: SIMD4(numbers[6...]))
+            }
+            while reader.remaining > 0 {
+                let name = try reader.readString()
+                let (scale, coefficient) = (Int(try reader.read(Int8.self)), try reader.read(Int64.self))
+                statistics.updateValue(scale < 0 ? nil : Decimal(coefficient: coefficient, scale: scale), forKey: name)
+            }
+            guard isValid, encoded.elementsEqual(bytes) else { return nil }
+        } catch { return nil }
+    }
+}

@@ -1,0 +1,76 @@
+// The tagged sections at the end of a rules version in format 3. A section is written only if it is needed, so that a
+// configuration that uses none of them keeps its digest.
+import Model
+import Rules
+
+extension Version {
+    private enum Section: UInt16 {
+        /// The grace period and the margin of every ladder, and the declarations of its rungs.
+        case ladders = 1
+        case scores
+        case fit
+    }
+
+    var hasSections: Bool { hasLadderSection || scores != nil || fit != nil }
+
+    private var hasLadderSection: Bool {
+        ladders.contains { ladder in
+            ladder.grace != 0 || ladder.margin != LadderSource.noMargin
+                || ladder.rungs.contains { $0.rank != nil || $0.isLost != nil }
+        }
+    }
+
+    func appendSections(to buffer: ByteBuffer) {
+        if hasLadderSection {
+            buffer.appendSection(Section.ladders) {
+                for ladder in ladders {
+                    buffer.append(ladder.grace)
+                    buffer.append(ladder.margin)
+                    for rung in ladder.rungs {
+                        buffer.append(UInt8(clamping: rung.rank ?? 0))
+                        buffer.append(UInt8(rung.isLost.map { $0 ? 2 : 1 } ?? 0))
+                    }
+                }
+            }
+        }
+        if let scores {
+            buffer.appendSection(Section.scores) {
+                buffer.append(Int64(scores.window))
+                for dimension in scores.dimensions {
+                    buffer.append(dimension.weight)
+                    buffer.appendIntegers(dimension.cuts ?? [])
+                }
+            }
+        }
+        if let fit { buffer.appendSection(Section.fit) { buffer.append(contentsOf: fit.encoded) } }
+    }
+
+    mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.Damaged) {
+        try reader.readSections { (section: Section, reader) throws(ByteReader.Damaged) in
+            switch section {
+            case .ladders:
+                for ladder in ladders.indices {
+                    (ladders[ladder].grace, ladders[ladder].margin) = (try reader.read(), try reader.read())
+                    for rung in ladders[ladder].rungs.indices {
+                        let (rank, lost) = (try reader.read(UInt8.self), try reader.read(UInt8.self))
+                        ladders[ladder].rungs[rung].rank = rank == 0 ? nil : Int(rank)
+                        ladders[ladder].rungs[rung].isLost = lost == 0 ? nil : lost == 2
+                    }
+                }
+            case .scores:
+                func dimension() throws(ByteReader.Damaged) -> ScoreSettings.Dimension {
+                    let (weight, cuts) = (try reader.read(Int64.self), try reader.readIntegers())
+                    return .init(cuts: cuts.isEmpty ? nil : cuts, weight: weight)
+                }
+                var settings = ScoreSettings()
+                settings.window = Int(try reader.read(Int64.self))
+                (settings.recency, settings.frequency) = (try dimension(), try dimension())
+                settings.monetary = try dimension()
+                scores = settings
+            case .fit:
+                fit = Fit(encoded: try reader.readBytes(reader.remaining))
+                if fit == nil { throw ByteReader.Damaged(offset: 0) }
+            }
+        }
+    }
+}

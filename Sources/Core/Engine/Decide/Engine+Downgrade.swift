@@ -1,0 +1,69 @@
+// Delays downgrades on a ladder that has a margin or a grace period.
+import Model
+import Rules
+
+extension Engine {
+    /// Changes `placement` to the customer's current rung if their downgrade must wait. Starts, withdraws or ends the
+    /// grace period as needed.
+    ///
+    /// Returns the decision to report a rung change with. At the end of a grace period, that is the cause and the muting
+    /// with which the period began. Otherwise a new fit or a backfill would flood subscribers a month later.
+    @inline(never)
+    func delayDowngrade(
+        _ placement: inout LadderCode.Placement, on ladder: Int, _ row: UnsafeMutablePointer<CustomerRow>,
+        _ features: Features, _ decision: Decision
+    ) -> Decision {
+        let (code, constants) = (rules.decisions.ladders[ladder], rules.constants)
+        let current = Int(row.pointee.rung(ladder))
+        code.applyMargin(to: &placement, current: current, features, constants)
+        if code.grace == 0 { return decision }
+        let entry = find(.downgrade, code.key, row)
+        let pending = entry?.pointee
+        let isDowngrade = code.isDowngrade(from: current, to: placement.rung)
+        let endsAt = pending?.time ?? decision.decidedAt + code.grace
+        func announce(_ kind: EffectKind, rung: Int) {
+            emit(
+                decision, kind, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),
+                to: names.rung(placement.rung, of: ladder), rung: rung, raisedAt: endsAt)
+        }
+
+        if isDowngrade && decision.decidedAt < endsAt {
+            if pending == nil {
+                var flags: Entry.Flags = decision.cause == .version ? .causedByVersion : []
+                if decision.mute == .backfill { flags.insert(.muted) }
+                append(Entry(.downgrade, key: code.key, time: endsAt, value: 0, flags: flags), row)
+                if decision.mute == .none {
+                    let prevention = code.rule(preventingMoveFrom: current, to: placement.rung)
+                    announce(.downgradePending, rung: prevention.rung)
+                    appendConditions(of: prevention.rule, features, constants)
+                    appendConditions(of: nil, features, constants)
+                }
+            }
+            (placement.rung, placement.until) = (current, min(placement.until, endsAt))
+            return decision
+        }
+
+        guard let entry, let pending else { return decision }
+        remove(entry - store.first(of: row), row)
+        guard isDowngrade else {
+            if decision.mute == .none && !pending.flags.contains(.muted) {
+                announce(.downgradeWithdrawn, rung: placement.rung)
+            }
+            return decision
+        }
+        var original = decision
+        if pending.flags.contains(.causedByVersion) { original.cause = .version }
+        if pending.flags.contains(.muted) { original.mute = .backfill }
+        return original
+    }
+
+    /// Drops the pending downgrades of ladders that the current rules version lacks or that have no grace period in it.
+    /// They are not withdrawn with an event, because the version may have no topic for one.
+    func dropObsoleteDowngrades(_ row: UnsafeMutablePointer<CustomerRow>) {
+        for index in (0..<Int(row.pointee.entryCount)).reversed() {
+            let entry = store.first(of: row)[index]
+            guard entry.kind == .downgrade else { continue }
+            if !rules.decisions.ladders.contains(where: { $0.key == entry.key && $0.grace > 0 }) { remove(index, row) }
+        }
+    }
+}

@@ -1,0 +1,76 @@
+// Raises and resolves warnings.
+import Model
+import Rules
+
+extension Engine {
+    /// Raises or resolves one warning. Returns the time at which it must next be evaluated.
+    @inline(__always)
+    func decideWarning(
+        _ index: Int, _ warning: WarningCode, _ row: UnsafeMutablePointer<CustomerRow>, _ outlook: Outlook,
+        _ features: Features, _ decision: Decision
+    ) -> Int64 {
+        let (holds, next) = (outlook.holds, outlook.until)
+        let entry = find(.warning, warning.key, row)
+        var cooldownEnd = entry?.pointee.cooldownEnd(warning) ?? .min
+        if let entry, entry.pointee.flags.contains(.open) {
+            if holds { return next }
+            entry.pointee.flags.remove(.open)
+            if entry.pointee.flags.contains(.muted) {
+                // The raise was never emitted, so it starts no cooldown. It still counts as the raise of this silence.
+                if !warning.readsFit { remove(entry - store.first(of: row), row) }
+                cooldownEnd = .min
+            } else if decision.mute == .none {
+                emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
+            }
+        } else if holds {
+            if warning.readsFit && entry?.pointee.wasRaised(inSilenceOf: features) == true { return next }
+            if decision.decidedAt < cooldownEnd { return cooldownEnd }
+            let isMuted = decision.mute == .backfill || warning.readsFit && isApplyingFirstFit
+            let raise = Entry(
+                .warning, key: warning.key, time: decision.decidedAt,
+                value: warning.readsFit ? Entry.silence(of: features) : 0, flags: isMuted ? [.open, .muted] : .open)
+            if let entry { entry.pointee = raise } else { append(raise, row) }
+            if decision.mute == .none && !isMuted {
+                emitWarning(index, .warningRaised, decision, raisedAt: decision.decidedAt)
+            }
+            return next
+        }
+        // The condition is false. The warning can be raised when it becomes true again, but not before the cooldown
+        // ends.
+        return next == .max ? .max : max(next, cooldownEnd)
+    }
+
+    private func emitWarning(_ index: Int, _ kind: EffectKind, _ decision: Decision, raisedAt: Int64) {
+        emit(
+            decision, kind, name: names.warnings[index], from: nil, to: names.severities[index], rung: 0,
+            raisedAt: raisedAt)
+    }
+}
+
+extension Entry {
+    /// Returns the time at which the cooldown of this raise ends, or .min if it has none.
+    @inline(__always)
+    func cooldownEnd(_ warning: WarningCode) -> Int64 { flags == .muted ? .min : time + warning.cooldown }
+
+    /// Returns a positive number that identifies the customer's silence by the day of their last order. It is small
+    /// enough for a packed entry.
+    static func silence(of features: Features) -> Int64 {
+        features.ordersTotal == 0 ? 1 : features.lastOrderDay + 1 << 20
+    }
+
+    static let silences: ClosedRange<Int64> = 0...1 << 21
+
+    /// Returns true if the customer has not ordered on a later day since this warning was raised. A raise from before
+    /// the rule depended on the fit does not record its silence, so its time is compared instead.
+    func wasRaised(inSilenceOf features: Features) -> Bool {
+        if value != 0 { return Entry.silence(of: features) <= value }
+        return features.ordersTotal == 0 || features.lastOrder <= time
+    }
+}
+
+extension Ruleset {
+    /// Returns true if these rules are the first to have a fit, or the first to have a churn model.
+    func hasFirstFit(after previous: Ruleset) -> Bool {
+        fit != nil && previous.fit == nil || fit?.model != nil && previous.fit?.model == nil
+    }
+}

@@ -1,0 +1,101 @@
+// Counts the days on which a customer ordered, which is what the churn model learns from.
+import Model
+import Rules
+
+/// A set of days that is filled in any order. Its memory is reused from one customer to the next.
+struct DaySet {
+    private var days: [Int64] = []
+    private var isSorted = true
+
+    mutating func removeAll() {
+        days.removeAll(keepingCapacity: true)
+        isSorted = true
+    }
+
+    /// Orders are mostly stored in the order of their days, so that sorting is rarely needed.
+    @inline(__always)
+    mutating func insert(_ day: Int64) {
+        if let last = days.last, day <= last {
+            if day == last { return }
+            isSorted = false
+        }
+        days.append(day)
+    }
+
+    mutating func count() -> Int64 {
+        if isSorted { return Int64(days.count) }
+        days.sort()
+        return days.indices.reduce(0) { $1 == 0 || days[$1] != days[$1 - 1] ? $0 + 1 : $0 }
+    }
+}
+
+extension RolledUpOrders {
+    /// The purchase days that are assumed for a snapshot that does not state them: one for each order, but no more than
+    /// fit between the first and the last.
+    var estimatedDays: UInt32 {
+        let day = CivilTime.millisecondsPerDay
+        return UInt32(clamping: min(Int64(count), (last &- first &+ day / 2) / day &+ 1))
+    }
+}
+
+extension Engine {
+    /// Returns the number of days with a retained order that counts. The entries must be open.
+    func retainedPurchaseDays(_ row: UnsafeMutablePointer<CustomerRow>) -> Int64 {
+        if row.pointee.entryCount == 0 { return 0 }
+        dayScratch.removeAll()
+        insertRetainedDays(row)
+        return dayScratch.count()
+    }
+
+    /// Adds the days of the retained orders that count to `dayScratch`.
+    func insertRetainedDays(_ row: UnsafeMutablePointer<CustomerRow>) {
+        for entry in store.entries(of: row) where entry.kind == .order && !entry.isFullyRefunded {
+            dayScratch.insert(entry.day)
+        }
+    }
+
+    /// Adds the days in `dayScratch`, whose orders have just been rolled up, to the customer's rolled-up days. A day
+    /// that still has a retained order is left out. It is counted when the last of its orders is rolled up.
+    func countRolledUpDays(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
+        insertRetainedDays(row)
+        let all = dayScratch.count()
+        table.rolledUpOrders(ordinal).pointee.days += UInt32(all - retainedPurchaseDays(row))
+    }
+
+    /// Returns a customer's purchase days and the days from their first order to their last. `features` must hold
+    /// their lifetime totals.
+    func purchases(
+        _ features: Features, retainedDays: Int64, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>,
+        _ zone: ZoneCalendar
+    ) -> (days: Int64, span: Int64) {
+        if features.ordersTotal == 0 { return (0, 0) }
+        let span = max(0, features.lastOrderDay - zone.day(of: features.firstOrder))
+        let rolledUp = row.pointee.contents.contains(.rolledUp) ? Int64(table.rolledUpOrders(ordinal).pointee.days) : 0
+        // The rolled-up days may be an estimate, so the sum is kept within what is possible.
+        return (min(max(retainedDays + rolledUp, min(span, 1) + 1), span + 1), span)
+    }
+
+    /// Selects the customer in the engine's scorer. Their entries must be open.
+    @inline(never)
+    func loadScorer(
+        _ scorer: UnsafeMutablePointer<Scorer>, _ features: Features, _ ordinal: Int,
+        _ row: UnsafeMutablePointer<CustomerRow>
+    ) {
+        let summary = row.pointee.entryCount == 0 ? nil : store.summary(of: row)
+        let retainedDays = summary?.purchaseDays ?? retainedPurchaseDays(row)
+        summary?.purchaseDays = retainedDays
+        let (days, span) = purchases(features, retainedDays: retainedDays, ordinal, row, rules.constants.zone)
+        scorer.pointee.load(purchaseDays: days, span: span, spend: features.spendTotal)
+    }
+}
+
+extension Ruleset {
+    /// Returns a copy of the scorer that the caller must deallocate, or nil if there is no scorer.
+    func allocateScorer() -> UnsafeMutablePointer<Scorer>? {
+        scorer.map {
+            let copy = UnsafeMutablePointer<Scorer>.allocate(capacity: 1)
+            copy.initialize(to: $0)
+            return copy
+        }
+    }
+}

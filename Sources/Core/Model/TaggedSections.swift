@@ -1,0 +1,34 @@
+// Tagged sections let a stored format grow without a new layout. Rules versions and snapshots end with them.
+
+/// A list of optional sections. Each is a tag (2 bytes), a length (4 bytes) and its contents, in ascending tag order.
+///
+/// A section holds data that decisions depend on, so a reader must refuse a tag that it does not know. Skipping it
+/// would silently lose that data.
+extension ByteBuffer {
+    /// Appends one section, whose contents `body` appends to this buffer.
+    package func appendSection(_ tag: some RawRepresentable<UInt16>, _ body: () -> Void) {
+        append(tag.rawValue)
+        let lengthOffset = count
+        append(UInt32(0))
+        body()
+        replace(at: lengthOffset, with: UInt32(count - lengthOffset - 4))
+    }
+}
+
+extension ByteReader {
+    /// Reads sections up to the end of the bytes. `body` must read all of each section's contents.
+    package mutating func readSections<Tag: RawRepresentable<UInt16>>(
+        _ body: (Tag, inout ByteReader) throws(Damaged) -> Void
+    ) throws(Damaged) {
+        var previous: UInt16 = 0
+        while remaining > 0 {
+            let damaged = Damaged(offset: offset)
+            let number: UInt16 = try read()
+            guard number > previous, let tag = Tag(rawValue: number) else { throw damaged }
+            var contents = ByteReader(try readLengthPrefixed())
+            try body(tag, &contents)
+            guard contents.remaining == 0 else { throw damaged }
+            previous = number
+        }
+    }
+}

@@ -1,0 +1,42 @@
+// The dates that rules compare `today` with.
+import Model
+
+/// A date as the integer YYYYMMDD, or as MMDD if it recurs every year. Such integers are ordered like their dates.
+struct CalendarDate {
+    let digits: Int64
+
+    var isYearly: Bool { digits < 10_000 }
+
+    init(digits: Int64) { self.digits = digits }
+
+    /// Creates the date of a day since 1970.
+    init(day: Int64, isYearly: Bool) {
+        let date = CivilTime.date(ofDay: day)
+        digits = (isYearly ? 0 : date.year * 10_000) + date.month * 100 + date.day
+    }
+
+    /// Parses 2026-11-15 or 11-15.
+    init?(_ text: String) {
+        let parts = text.split(separator: "-", omittingEmptySubsequences: false)
+        let numbers = parts.compactMap { UInt16($0) }.map(Int64.init)
+        guard numbers.count == parts.count,
+            numbers.count == 2 || numbers.count == 3 && (1_900...9_999).contains(numbers[0])
+        else { return nil }
+        let (month, day) = (numbers[numbers.count - 2], numbers[numbers.count - 1])
+        let leapYear: Int64 = 2_000
+        guard (1...12).contains(month), day >= 1,
+            day <= CivilTime.daysInMonth(year: numbers.count == 3 ? numbers[0] : leapYear, month: month)
+        else { return nil }
+        digits = numbers.reduce(0) { $0 * 100 + $1 }
+    }
+
+    /// Returns the next day after `today` on which a comparison with this date can change, or nil if there is none.
+    /// That is the date itself, the day after it, or for a yearly date the next New Year's Day.
+    func nextChange(after today: Int64) -> Int64? {
+        let year = isYearly ? CivilTime.date(ofDay: today).year : digits / 10_000
+        // In a year without 29 February, that date counts as 1 March.
+        let day = CivilTime.day(year: year, month: digits / 100 % 100, day: 1) + digits % 100 - 1
+        if today <= day { return max(day, today + 1) }
+        return isYearly ? CivilTime.day(year: year + 1, month: 1, day: 1) : nil
+    }
+}

@@ -1,0 +1,56 @@
+// The definition of a ladder before it is compiled, and what its rungs mean.
+
+/// The rungs are in the order of evaluation, which need not be the order of their rank. The last rung has no rule.
+package struct LadderSource: Sendable, Equatable {
+    package struct Rung: Sendable, Equatable {
+        package var name: String
+        /// The display label, by language code.
+        package var labels: [String: String]
+        package var rule: String?
+        /// The declared rank, where 1 is the best. Either all rungs of a ladder declare one or none does.
+        package var rank: Int?
+        /// Whether the rung declares that its customers are lost.
+        package var isLost: Bool?
+
+        package init(
+            name: String, labels: [String: String] = [:], rule: String?, rank: Int? = nil, isLost: Bool? = nil
+        ) {
+            (self.name, self.labels, self.rule) = (name, labels, rule)
+            (self.rank, self.isLost) = (rank, isLost)
+        }
+    }
+
+    package var name: String
+    package var rungs: [Rung]
+    /// How long a downgrade waits before it takes effect, in ms.
+    package var grace: Int64
+    /// The factor by which the thresholds of a customer's own rung are loosened before a downgrade, in thousandths.
+    package var margin: Int64
+
+    package static let noMargin: Int64 = 1_000
+    package static let margins: ClosedRange<Int64> = noMargin...10_000
+    package static let graces: ClosedRange<Int64> = 0...400 * 86_400_000
+
+    package init(name: String, rungs: [Rung], grace: Int64 = 0, margin: Int64 = noMargin) {
+        (self.name, self.rungs, self.grace, self.margin) = (name, rungs, grace, margin)
+    }
+
+    /// Returns true if the customers on this rung are lost. If no rung of the ladder says either way, the names `lost`
+    /// and `churned` mean that, as they did before a rung could declare it.
+    package func isLost(_ rung: Int) -> Bool {
+        if rungs.contains(where: { $0.isLost != nil }) { return rungs[rung].isLost == true }
+        return rungs[rung].name == "lost" || rungs[rung].name == "churned"
+    }
+
+    /// The indexes of the rungs from best to worst. Without declared ranks, this is the order of evaluation with the
+    /// lost rungs last.
+    package var ranking: [Int] {
+        let keys = rungs.indices.map { (rungs[$0].rank ?? (isLost($0) ? 1 : 0), $0) }
+        return rungs.indices.sorted { keys[$0] < keys[$1] }
+    }
+
+    /// True if the declared ranks are 1, 2, 3 and so on in any order, or if there are none.
+    package var hasValidRanks: Bool {
+        rungs.allSatisfy { $0.rank == nil } || rungs.map { $0.rank ?? 0 }.sorted().elementsEqual(1...rungs.count)
+    }
+}

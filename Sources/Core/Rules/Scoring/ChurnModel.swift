@@ -1,0 +1,130 @@
+// The churn model: MBG/NBD with a logistic layer on top (docs/risk.md). It uses no libm, so that every machine computes
+// the same bits.
+
+/// A customer's purchases, as the model sees them. Time is in calendar days.
+package struct PurchaseHistory: BitwiseCopyable, Sendable, Equatable {
+    /// The number of days with an order.
+    package var days: Int64
+    /// The days from the first order to the last.
+    package var span: Int64
+    /// The net spend in major units.
+    package var spend: Double
+
+    package init(days: Int64, span: Int64, spend: Double) { (self.days, self.span, self.spend) = (days, span, spend) }
+}
+
+package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {
+    /// The number of days within which the model predicts an order.
+    package var horizon: Int64
+    /// The MBG/NBD parameters, in days. Purchase rates follow Gamma(r, alpha), and the chance of dropping out after a
+    /// purchase follows Beta(a, b).
+    package var r: Double
+    package var alpha: Double
+    package var a: Double
+    package var b: Double
+    /// The shop's mean spend per purchase day, in major units.
+    package var meanSpend: Double
+    /// The constant term of the logistic layer, and the weights of its `inputs`.
+    package var intercept: Double
+    package var weights: SIMD4<Double>
+
+    /// With the default weights, the risk is exactly MBG/NBD's probability of no order within the horizon.
+    package init(
+        horizon: Int64, r: Double, alpha: Double, a: Double, b: Double, meanSpend: Double, intercept: Double = 0,
+        weights: SIMD4<Double> = [1, 0, 0, 0]
+    ) {
+        (self.horizon, self.r, self.alpha, self.a, self.b) = (horizon, r, alpha, a, b)
+        (self.meanSpend, self.intercept, self.weights) = (meanSpend, intercept, weights)
+    }
+
+    package static let horizons: ClosedRange<Int64> = 1...365
+    package static let parameterRange = 1e-6...1e12
+    package static let weightRange = -100.0...100.0
+    /// Predictions stop changing after this many days of silence, which bounds the search for a timer.
+    package static let maxRecency: Int64 = 4_095
+
+    /// True if all values are in range. The first two weights must not be negative, because timers rely on a risk that
+    /// never falls during silence.
+    package var isValid: Bool {
+        ChurnModel.horizons.contains(horizon)
+            && [r, alpha, a, b, meanSpend].allSatisfy(ChurnModel.parameterRange.contains)
+            && [intercept, weights[0], weights[1], weights[2], weights[3]].allSatisfy(ChurnModel.weightRange.contains)
+            && weights[0] >= 0 && weights[1] >= 0
+    }
+
+    /// Returns the probability that the customer has not dropped out.
+    package func alive(_ history: PurchaseHistory, recency: Int64) -> Double {
+        if recency == 0 { return 1 / (1 + dropoutOdds(history)) }
+        let silence = power((alpha + Double(history.span)) / (alpha + age(history, recency)), shape(history))
+        return silence / (silence + dropoutOdds(history))
+    }
+
+    /// Returns the inputs of the logistic layer: MBG/NBD's log odds of no order, the silence relative to the customer's
+    /// rhythm, the number of purchase days, and the size of their purchases relative to the shop's.
+    package func inputs(_ history: PurchaseHistory, recency: Int64) -> SIMD4<Double> {
+        let days = Double(history.days)
+        let ordersAgain = alive(history, recency: recency) * (1 - noOrderIfAlive(history, recency))
+        let noOrder = min(max(1 - ordersAgain, 0.0001), 0.9999)
+        let silence = Double(min(recency, ChurnModel.maxRecency)) * days / Double(history.span + horizon)
+        return [
+            log(noOrder / (1 - noOrder)), log(1 + silence), log(days), log(0.1 + history.spend / (days * meanSpend)),
+        ]
+    }
+
+    /// Returns the probability of no order within the horizon.
+    package func risk(_ history: PurchaseHistory, recency: Int64) -> Double {
+        let terms = weights * inputs(history, recency: recency)
+        let logOdds = intercept + terms[0] + terms[1] + terms[2] + terms[3]
+        let odds = Exponential.exp2(-logOdds.magnitude / Exponential.ln2)
+        return (logOdds < 0 ? odds : 1) / (1 + odds)
+    }
+
+    /// Returns the expected number of purchase days within the horizon.
+    ///
+    /// A customer who never drops out would make a negative binomial number of purchases. The kth of them happens only
+    /// if the customer stays after each of the k - 1 before it.
+    package func expectedOrders(_ history: PurchaseHistory, recency: Int64) -> Double {
+        let repeats = Double(history.days - 1)
+        let success = Double(horizon) / (alpha + age(history, recency) + Double(horizon))
+        var exactly = noOrderIfAlive(history, recency)
+        var (atLeast, stays, sum) = (1 - exactly, 1.0, 0.0)
+        var k = 1.0
+        while atLeast * stays > 1e-13 && k <= ChurnModel.maxTerms {
+            sum += atLeast * stays
+            exactly *= (shape(history) + k - 1) / k * success
+            atLeast -= exactly
+            stays *= (b + repeats + k) / (a + b + repeats + k)
+            k += 1
+        }
+        return alive(history, recency: recency) * sum
+    }
+
+    /// The series of a real shop ends after a few hundred terms. This bounds the time that an absurd model can take.
+    private static let maxTerms = 20_000.0
+
+    /// Returns the expected spend within the horizon, in major units. The shop's mean counts as one more purchase.
+    package func expectedSpend(_ history: PurchaseHistory, recency: Int64) -> Double {
+        expectedOrders(history, recency: recency) * (history.spend + meanSpend) / Double(history.days + 1)
+    }
+
+    private func noOrderIfAlive(_ history: PurchaseHistory, _ recency: Int64) -> Double {
+        let scale = alpha + age(history, recency)
+        return power(scale / (scale + Double(horizon)), shape(history))
+    }
+
+    private func shape(_ history: PurchaseHistory) -> Double { r + Double(history.days - 1) }
+
+    private func dropoutOdds(_ history: PurchaseHistory) -> Double { a / (b + Double(history.days - 1)) }
+
+    /// Returns the days since the first order.
+    private func age(_ history: PurchaseHistory, _ recency: Int64) -> Double {
+        Double(history.span + min(recency, ChurnModel.maxRecency))
+    }
+
+    /// `base` must be above 0 and at most 1.
+    private func power(_ base: Double, _ exponent: Double) -> Double {
+        Exponential.exp2(exponent * Exponential.log2(base))
+    }
+
+    private func log(_ value: Double) -> Double { value == 1 ? 0 : Exponential.log2(value) * Exponential.ln2 }
+}

@@ -1,0 +1,45 @@
+// How recency, frequency and monetary value become scores from 1 to 5.
+
+package struct ScoreSettings: Sendable, Equatable {
+    package struct Dimension: Sendable, Equatable {
+        /// Four cut points in ascending order, in days, orders or minor units. nil selects the fit's quintiles.
+        package var cuts: [Int64]?
+        /// The dimension's weight in `value_score`.
+        package var weight: Int64
+
+        package init(cuts: [Int64]? = nil, weight: Int64 = 1) { (self.cuts, self.weight) = (cuts, weight) }
+    }
+
+    /// The window of frequency and monetary value, in days.
+    package var window = 365
+    package var recency = Dimension()
+    package var frequency = Dimension()
+    package var monetary = Dimension()
+
+    package init() {}
+
+    package static let windows = 1...400
+    package static let weights: ClosedRange<Int64> = 0...1_000
+
+    package var dimensions: [Dimension] { [recency, frequency, monetary] }
+
+    package var isValid: Bool {
+        ScoreSettings.windows.contains(window) && dimensions.contains { $0.weight > 0 }
+            && dimensions.allSatisfy { dimension in
+                ScoreSettings.weights.contains(dimension.weight)
+                    && dimension.cuts.map { $0.count == 4 && $0[0] >= 0 && $0 == $0.sorted() } != false
+            }
+            && recency.cuts?.last ?? 0 < ChurnModel.maxRecency
+    }
+
+    /// For each dimension, the four percentiles that are its cut points, or nothing if its cut points are given.
+    package var quintiles: [[Statistic]] {
+        let values: [(String, ValueType)] = [
+            ("recency", .number), ("orders(\(window)d)", .number), ("spend(\(window)d)", .money),
+        ]
+        return zip(dimensions, values).map { dimension, value in
+            dimension.cuts == nil
+                ? ["20", "40", "60", "80"].map { Statistic(value.0, percent: $0, type: value.1) } : []
+        }
+    }
+}

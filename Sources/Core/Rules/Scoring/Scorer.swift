@@ -1,0 +1,98 @@
+// Computes one customer's predictions and scores for rules, events and queries.
+import Model
+
+/// The fitted constants of a ruleset, together with the customer who is being evaluated. Whoever evaluates rules keeps
+/// a copy, and calls `load` for each customer.
+///
+/// Predictions are rounded to integers before a rule sees them. Comparisons are therefore exact, and an event shows
+/// precisely the value that was compared.
+package struct Scorer: BitwiseCopyable, Sendable {
+    private let model: ChurnModel?
+    /// The minor units in one major unit.
+    private let minorUnits: Double
+    private let recencyCuts: SIMD4<Int64>?
+    private let frequencyCuts: SIMD4<Int64>?
+    private let monetaryCuts: SIMD4<Int64>?
+    private let weights: SIMD3<Int64>
+    /// The index of the window of frequency and monetary value. It is nil if the rules left no room for it.
+    private let window: Int?
+
+    /// The customer's purchases, or nil if they have no order.
+    private var history: PurchaseHistory?
+    /// The risk on the day of the last order, and the two other risks that were computed last. Several warnings
+    /// usually need the same ones: today's, and one for their timers. -1 marks an empty place.
+    private var baseRisk: Int64 = -1
+    private var cachedRecencies = SIMD2<Int64>(repeating: -1)
+    private var cachedRisks = SIMD2<Int64>(repeating: -1)
+
+    init(_ settings: ScoreSettings, _ fit: Fit?, window: Int?, currencyExponent: Int) {
+        model = fit?.model
+        minorUnits = (0..<currencyExponent).reduce(1) { units, _ in units * 10 }
+        let cuts = zip(settings.dimensions, settings.quintiles).map { dimension, quintiles -> SIMD4<Int64>? in
+            // Rounding down changes no score, because the values that are compared with `>` are integers.
+            let cuts =
+                dimension.cuts
+                ?? quintiles.compactMap { fit?.value(of: $0, currencyExponent: currencyExponent) }
+                .filter { !$0.isAbsent }.map { Int64(clamping: $0.floorAndCeiling.floor) }
+            return cuts.count == 4 ? SIMD4(cuts) : nil
+        }
+        (recencyCuts, frequencyCuts, monetaryCuts) = (cuts[0], cuts[1], cuts[2])
+        weights = SIMD3(settings.dimensions.map(\.weight))
+        self.window = window
+    }
+
+    /// Selects a customer, given their purchase days, the days from their first order to their last, and their net
+    /// spend in minor units.
+    package mutating func load(purchaseDays: Int64, span: Int64, spend: Int64) {
+        history =
+            purchaseDays == 0 ? nil : PurchaseHistory(days: purchaseDays, span: span, spend: Double(spend) / minorUnits)
+        baseRisk = -1
+        cachedRecencies = SIMD2(repeating: -1)
+    }
+
+    /// Returns a score of the selected customer in its unit, or nil if it is absent.
+    package mutating func value(_ score: Score, recency: Int64, _ windows: UnsafePointer<WindowValues>) -> Int64? {
+        guard let history else { return score == .horizon ? model?.horizon : nil }
+        let recency = min(recency, ChurnModel.maxRecency)
+        switch score {
+        case .horizon: return model?.horizon
+        case .churnRisk: return risk(history, recency: recency)
+        case .baseRisk: return risk(history, recency: 0)
+        case .pAlive: return model.map { Scorer.rounded($0.alive(history, recency: recency) * 1e6) }
+        case .expectedOrders: return model.map { Scorer.rounded($0.expectedOrders(history, recency: recency) * 1e6) }
+        case .expectedSpend:
+            return model.map { [minorUnits] in Scorer.rounded($0.expectedSpend(history, recency: recency) * minorUnits)
+            }
+        case .recency: return Scorer.cutsBelow(recency, recencyCuts).map { 5 - $0 }
+        case .frequency: return window.flatMap { Scorer.cutsBelow(windows[$0].orders, frequencyCuts) }.map { 1 + $0 }
+        case .monetary: return window.flatMap { Scorer.cutsBelow(windows[$0].spend, monetaryCuts) }.map { 1 + $0 }
+        case .value:
+            guard let r = value(.recency, recency: recency, windows),
+                let f = value(.frequency, recency: recency, windows),
+                let m = value(.monetary, recency: recency, windows)
+            else { return nil }
+            let (points, most) = (((SIMD3(r, f, m) &- 1) &* weights).wrappedSum(), 4 * weights.wrappedSum())
+            return (200 * points + most) / (2 * most)
+        }
+    }
+
+    private mutating func risk(_ history: PurchaseHistory, recency: Int64) -> Int64? {
+        guard let model else { return nil }
+        if recency == 0 && baseRisk >= 0 { return baseRisk }
+        for place in 0..<2 where cachedRecencies[place] == recency { return cachedRisks[place] }
+        let risk = Scorer.rounded(model.risk(history, recency: recency) * 1e6)
+        if recency == 0 {
+            baseRisk = risk
+        } else {
+            (cachedRecencies, cachedRisks) = (SIMD2(recency, cachedRecencies[0]), SIMD2(risk, cachedRisks[0]))
+        }
+        return risk
+    }
+
+    /// Rounds a value that is not negative to the nearest integer, up to 2^62.
+    private static func rounded(_ value: Double) -> Int64 { Int64(min(value + 0.5, 0x1p62)) }
+
+    private static func cutsBelow(_ value: Int64, _ cuts: SIMD4<Int64>?) -> Int64? {
+        cuts.map { cuts in (0..<4).reduce(0) { $0 + (cuts[$1] < value ? 1 : 0) } }
+    }
+}
