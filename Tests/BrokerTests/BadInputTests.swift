@@ -103,7 +103,7 @@ extension BrokerTests {
                 let at = CivilTime.text(1_577_836_800_000 + Int64(number) * 1_000)
                 try producer.send(
                     NewRecord(
-                        "rich", purchase("rich", "r\(number)", "1000000000000", noonText), timestamp: BadInput.noon),
+                        "rich", purchase("rich", "r\(number)", "1000000000000", at), timestamp: BadInput.noon),
                     to: fixture.inputs[0])
             }
             try producer.flush()

@@ -101,8 +101,9 @@ import Testing
         let isDouble = descriptor.representation == .double
         switch descriptor.timeBehaviour {
         case .constant: #expect(!isDouble)
-        case .windowed: #expect(!isDouble && descriptor.argument == .window)
-        case .growing: #expect(descriptor.isInteger)
+        case .windowed: #expect(!isDouble && (descriptor.argument == .window || descriptor.source == .scores))
+        case .growing, .calendar: #expect(descriptor.isInteger)
+        case .daily: #expect(!isDouble && descriptor.source != .events)
         case .decaying: #expect(isDouble)
         }
     }
