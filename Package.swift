@@ -175,7 +175,8 @@ let package = Package(
         tests("WorkerTests", ["Bench", "Worker", "Codec", "Rules", "Model", "TestSupport"]),
         tests("SettingsTests", ["CRDKafka", "Settings", "Daemon", "Codec", "Rules", "Model", "TestSupport"]),
         tests(
-            "DaemonTests", ["Codec", "Daemon", "KafkaTransport", "Model", "Telemetry", "Worker", "TestSupport"]),
+            "DaemonTests",
+            ["Codec", "Daemon", "KafkaTransport", "Model", "Rules", "Telemetry", "Worker", "TestSupport"]),
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Daemon", "Settings", "Codec", "Rules", "Model", "TestSupport"]),
         tests("OracleTests", ["TestSupport"]),

@@ -2,6 +2,7 @@
 // that they are as durable as the brokers allow.
 import KafkaTransport
 import Model
+import Rules
 import Testing
 import Worker
 
@@ -13,7 +14,8 @@ import Worker
 
     private static func preparation() throws -> TopicPreparation {
         TopicPreparation(
-            inputs: ["in"], sources: [], eventPartitions: 12, outputs: outputs, ladders: ["tier"], snapshotEvery: 1,
+            inputs: ["in"], sources: [], eventPartitions: 12, outputs: outputs,
+            ladders: [LadderSource(name: "tier", rungs: [])], snapshotEvery: 1,
             admin: try KafkaAdmin(ClientOptions(bootstrap: "", group: "g", instance: "i")))
     }
 

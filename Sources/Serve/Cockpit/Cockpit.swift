@@ -2,6 +2,7 @@
 import HTTPServer
 import History
 import Model
+import Rules
 import Synchronization
 import Worker
 
@@ -21,7 +22,7 @@ package final class Cockpit: Sendable {
         /// Fetches the end offsets of the given ladders' topics, the warnings topic and the journal from the brokers.
         package var fetchEndOffsets: EndOffsetFetcher
 
-        package typealias EndOffsetFetcher = @Sendable (_ ladders: [String]) -> Result<TopicEndOffsets, Failure>
+        package typealias EndOffsetFetcher = @Sendable (_ ladders: [LadderSource]) -> Result<TopicEndOffsets, Failure>
 
         package struct Failure: Error {
             package var text: String

@@ -17,7 +17,8 @@ struct HistorySetup {
         func allPartitions(_ topic: String) -> [TopicPartition] {
             (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
         }
-        let topics = outputs.eventTopics(ladders: configuration.version.ladders.map(\.name))
+        // A pending downgrade changes no rung, so it is not part of the history.
+        let topics = configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
         let options = HistoryFeed.Options(
             events: topics.flatMap(allPartitions), deadLetters: allPartitions(outputs.deadLetters),
             zone: configuration.version.zone)

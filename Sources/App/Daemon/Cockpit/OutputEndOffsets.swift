@@ -2,6 +2,7 @@
 // events.
 import Cockpit
 import KafkaTransport
+import Rules
 import Worker
 
 struct OutputEndOffsets {
@@ -10,7 +11,7 @@ struct OutputEndOffsets {
 
     /// Fetches the end offsets of the event topics first and those of the journal second. This order guarantees that
     /// the journal range contains the batch of every event below those offsets.
-    func fetch(_ ladders: [String]) throws(TransportFailure) -> TopicEndOffsets {
+    func fetch(_ ladders: [LadderSource]) throws(TransportFailure) -> TopicEndOffsets {
         let counts = try TopicPartitionCounter(client).fetch()
         let reader = try PartitionReader(client, name: "\(client.instance)-ends")
         defer { reader.close() }

@@ -28,7 +28,7 @@ extension Configuration {
         compare("inputs (which topics are read, and which of them through the intake)") {
             [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
         }
-        let ladders = Set((version.ladders + running.version.ladders).map(\.name)).sorted()
+        let ladders = version.ladders + running.version.ladders
         compare("outputs.topics") { $0.outputs.allOutputs(ladders: ladders, hasIntake: true).map(\.topic) }
         compare("outputs.format") { $0.settings.outputs.format }
         compare("snapshots") { configuration in

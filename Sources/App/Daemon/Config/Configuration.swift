@@ -59,7 +59,7 @@ package struct Configuration {
         let money = validator.money(settings.money)
         let (ladders, warnings) = (settings.ladders.map(LadderSource.init), settings.warnings.map(WarningSource.init))
         let scores = settings.scores.map { ScoreSettings($0, exponent: money.exponent, problems) }
-        validator.topics(settings)
+        validator.topics(settings, ladders)
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
             problems.add(
                 listen.location, listen.key,
@@ -105,6 +105,7 @@ package struct Configuration {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
         }
+        validator.ladderNames(settings, rules)
         guard Configuration.validateQueries(settings.cockpit, by: rules, problems) else { return nil }
         (self.settings, self.version, self.emitFrom) = (settings, version, emitFrom)
         self.sources = sources
@@ -348,16 +349,15 @@ private struct ConfigurationValidator {
         }
     }
 
-    func topics(_ settings: Settings) {
-        let ladders = settings.ladders.map(\.name.value)
-        // Without an intake, these keys are free to be used as ladder names. They are harmless if no such ladder
-        // exists.
-        let intakeKeys = ["events", "intake"]
+    func topics(_ settings: Settings, _ ladders: [LadderSource]) {
+        // Without an intake or a grace period, these keys are free to be used as ladder names. They are harmless if no
+        // such ladder exists.
+        let optionalKeys = ["events", "intake", "downgrades"]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
-        let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders)
+        let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders.map(\.name))
         let own = outputs.allOutputs(ladders: [], hasIntake: hasIntake).map(\.key)
-        let keys = own + ladders
-        for (key, topic) in settings.outputs.topics where !keys.contains(key) && !intakeKeys.contains(key) {
+        let keys = own + ladders.map(\.name)
+        for (key, topic) in settings.outputs.topics where !keys.contains(key) && !optionalKeys.contains(key) {
             add(
                 topic.location, "outputs.topics.\(key)",
                 "there is no such output; known outputs: \(keys.sorted().joined(separator: ", "))")
@@ -381,6 +381,21 @@ private struct ConfigurationValidator {
                 add(topic.location, "outputs.topics.\(key)", "'\(topic.value)' is already \(other)")
             }
             seen[topic.value] = "the topic of \(key)"
+        }
+    }
+
+    /// Reports a ladder whose name is also a key that these rules add to `outputs.topics` or to state lines. Other rules
+    /// leave the name free, as it was in earlier releases.
+    func ladderNames(_ settings: Settings, _ rules: Ruleset) {
+        var owners: [String: String] = [:]
+        if rules.scorer != nil || rules.needsFit { owners["scores"] = "the scores in a customer's state" }
+        if rules.ladders.contains(where: { $0.source.grace > 0 }) {
+            owners["downgrades"] = "the topic of pending downgrades, because a ladder has a grace period"
+            owners["pending_downgrades"] = "the pending downgrades in a customer's state"
+        }
+        for name in settings.ladders.map(\.name) {
+            guard let owner = owners[name.value] else { continue }
+            add(name.location, name.key, "the name '\(name.value)' is taken by \(owner): rename this ladder")
         }
     }
 

@@ -14,7 +14,7 @@ struct KafkaRequirements {
     init(_ configuration: Configuration) {
         self.configuration = configuration
         topics = OwnTopics(
-            outputs: configuration.outputs, ladders: configuration.version.ladders.map(\.name),
+            outputs: configuration.outputs, ladders: configuration.version.ladders,
             hasIntake: !configuration.sources.isEmpty)
     }
 

@@ -1,11 +1,12 @@
 // The topics that rfmd creates for itself, and their settings.
 import KafkaTransport
 import Model
+import Rules
 import Worker
 
 struct OwnTopics {
     let outputs: OutputTopics
-    let ladders: [String]
+    let ladders: [LadderSource]
     /// Whether any input goes through the intake.
     let hasIntake: Bool
 

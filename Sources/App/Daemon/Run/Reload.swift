@@ -62,7 +62,7 @@ final class Reload {
         case .refused(let text)?: reject([text])
         case nil, .noBroker?, .retrying?:
             if TrustedClock.monotonic() >= attempt.deadline {
-                reject(["no broker responds: cannot create the topics of the new ladders"])
+                reject(["no broker responds: cannot create the topics that the new rules need"])
             }
         }
     }
@@ -89,8 +89,8 @@ final class Reload {
         if let problem {
             return reject([problem + ". If there are no customers yet, a restart applies the change"])
         }
-        let known = running.version.ladders.map(\.name)
-        if next.version.ladders.allSatisfy({ known.contains($0.name) }) { return apply(next) }
+        let known = running.outputs.eventTopics(ladders: running.version.ladders)
+        if next.outputs.eventTopics(ladders: next.version.ladders).allSatisfy(known.contains) { return apply(next) }
         do throws(TransportFailure) {
             let admin = try KafkaAdmin(target.service.environment.client)
             attempt = Attempt(

@@ -207,6 +207,7 @@ extension OutputTopics {
             ladders: named, warnings: settings["warnings"] ?? "rfm.churn-warnings",
             deadLetters: settings["dead_letters"] ?? "rfm.dead-letters", journal: settings["journal"] ?? "rfm.journal",
             versions: settings["versions"] ?? "rfm.versions")
+        if let name = settings["downgrades"] { downgrades = name }
         if let name = settings["events"] { events = name }
         if let name = settings["intake"] { intake = name }
     }

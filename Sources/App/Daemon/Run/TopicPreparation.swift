@@ -49,7 +49,7 @@ struct TopicPreparation: Sendable {
     /// The partition count for the intake's event topic if no direct input determines it.
     let eventPartitions: Int32?
     let outputs: OutputTopics
-    let ladders: [String]
+    let ladders: [LadderSource]
     /// The snapshot interval in milliseconds.
     let snapshotEvery: Int64
     let admin: KafkaAdmin
@@ -256,7 +256,7 @@ extension TopicPreparation {
         self.init(
             inputs: configuration.directInputs, sources: configuration.sources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,
-            ladders: configuration.version.ladders.map(\.name),
+            ladders: configuration.version.ladders,
             snapshotEvery: configuration.settings.snapshots.interval, admin: admin)
     }
 }

@@ -1,4 +1,5 @@
 // The names of the topics that rfmd writes.
+import Rules
 
 package struct OutputTopics: Sendable {
     package var ladders: [String: String]
@@ -24,26 +25,27 @@ package struct OutputTopics: Sendable {
     /// Returns the topic for a ladder's changes. A ladder that is not in `ladders` uses rfm.NAME-changes.
     package func topic(ofLadder name: String) -> String { ladders[name] ?? "rfm.\(name)-changes" }
 
-    /// Returns every output that carries events, with its key in `outputs.topics`. This is the only list of them: topic
-    /// creation, transactions, recovery, reload and the cockpit all derive theirs from it.
-    package func eventOutputs(ladders: [String]) -> [(key: String, topic: String)] {
-        ladders.map { ($0, topic(ofLadder: $0)) } + [("warnings", warnings)]
+    /// Returns every output that carries events, with its key in `outputs.topics`. Topic creation, transactions,
+    /// recovery, reload and the cockpit's initial load all derive their lists from it.
+    package func eventOutputs(ladders: [LadderSource]) -> [(key: String, topic: String)] {
+        ladders.map { ($0.name, topic(ofLadder: $0.name)) } + [("warnings", warnings)]
+            + (ladders.contains { $0.grace > 0 } ? [("downgrades", downgrades)] : [])
     }
 
     /// Returns the topics of `eventOutputs` in the same order, without repeats.
-    package func eventTopics(ladders: [String]) -> [String] {
+    package func eventTopics(ladders: [LadderSource]) -> [String] {
         var seen: Set<String> = []
         return eventOutputs(ladders: ladders).map(\.topic).filter { seen.insert($0).inserted }
     }
 
     /// Returns every output that a configuration can name, with its key in `outputs.topics`.
-    package func allOutputs(ladders: [String], hasIntake: Bool) -> [(key: String, topic: String)] {
+    package func allOutputs(ladders: [LadderSource], hasIntake: Bool) -> [(key: String, topic: String)] {
         eventOutputs(ladders: ladders) + [("dead_letters", deadLetters), ("journal", journal), ("versions", versions)]
             + (hasIntake ? [("events", events), ("intake", intake)] : [])
     }
 
     /// Returns every partition that a batch of these shards may write to, given these ladders.
-    package func partitions(shards: [Int32], ladders: [String]) -> [TopicPartition] {
+    package func partitions(shards: [Int32], ladders: [LadderSource]) -> [TopicPartition] {
         let topics = Set(eventTopics(ladders: ladders) + [deadLetters, journal]).sorted()
         return topics.flatMap { topic in shards.map { TopicPartition(topic: topic, partition: $0) } }
             + [TopicPartition(topic: versions, partition: 0)]

@@ -1,5 +1,6 @@
 // Aborts hanging transactions from this worker's earlier sessions before recovery starts
 // (docs/development/decisions/0010).
+import Codec
 import Model
 import Rules
 
@@ -27,7 +28,7 @@ extension AssignmentRecovery {
     /// if one is still open after the last abort. Reading the journal waits for its open transactions in any case.
     func stableOffsets() throws(WorkerFailure) -> [TopicPartition: Int64] {
         if inputs.isEmpty { return [:] }
-        let ladders = session.configuredVersion.rules.ladders.map(\.source.name)
+        let ladders = session.configuredVersion.version.ladders
         let outputs = session.options.topics.partitions(shards: shards, ladders: ladders)
         let clock = session.ports.clock
         var since = clock.elapsed()

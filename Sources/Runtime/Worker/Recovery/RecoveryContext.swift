@@ -59,9 +59,9 @@ struct RecoveryContext {
         }
     }
 
-    /// Returns the latest decision time among the events that a shard has sent to the warnings topic and to these
-    /// ladders' topics.
-    func latestSentAt(_ shard: Int32, ladders: [String]) throws(RecoveryError) -> Int64? {
+    /// Returns the latest decision time among the events that a shard has sent to the event topics of these ladders
+    /// and of the warnings.
+    func latestSentAt(_ shard: Int32, ladders: [LadderSource]) throws(RecoveryError) -> Int64? {
         let topics = topics.eventTopics(ladders: ladders)
         let partitions = topics.sorted().map { TopicPartition(topic: $0, partition: shard) }
         do throws(TransportFailure) { return try SentEvents.latest(in: partitions, reader, progress: progress) } catch {

@@ -166,7 +166,7 @@ struct ShardRecovery {
             let latestSentAt =
                 try recoveryInputs.journal.last == nil
                 ? context.latestSentAt(
-                    recoveryInputs.index, ladders: context.versions.configured.version.ladders.map(\.name))
+                    recoveryInputs.index, ladders: context.versions.configured.version.ladders)
                 : nil
             return RecoveredShard(
                 shard: try newShard(after: previous, latestSentAt: latestSentAt), point: .newGenesis,

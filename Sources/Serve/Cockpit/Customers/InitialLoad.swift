@@ -35,11 +35,11 @@ struct InitialLoad {
     private static let pollInterval: Int64 = 50
 
     func response() throws(Problem) -> HTTPResponse {
-        let ladders = LadderNames()
-        shards.query { shard in ladders.add(shard.engine.rules.ladders.map(\.source.name)) }
-        guard let names = ladders.names else { throw .noShardsAvailable(shards) }
+        let ladders = ShardLadders()
+        shards.query { shard in ladders.add(shard.engine.rules.ladders.map(\.source)) }
+        guard let all = ladders.all else { throw .noShardsAvailable(shards) }
         let endOffsets: TopicEndOffsets
-        do throws(Cockpit.Options.Failure) { endOffsets = try self.endOffsets(names).get() } catch {
+        do throws(Cockpit.Options.Failure) { endOffsets = try self.endOffsets(all).get() } catch {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)
@@ -75,15 +75,15 @@ struct InitialLoad {
         }
     }
 
-    private final class LadderNames: @unchecked Sendable {
+    private final class ShardLadders: @unchecked Sendable {
         private let lock = ConditionLock()
-        private var collected: [String]?
+        private var collected: [LadderSource]?
 
         /// Adds the ladders of one shard. Shards can have different ladders while a new rules version is taking effect.
-        func add(_ names: [String]) {
-            lock.withLock { collected = (collected ?? []) + names.filter { !(collected ?? []).contains($0) } }
+        func add(_ ladders: [LadderSource]) {
+            lock.withLock { collected = (collected ?? []) + ladders.filter { !(collected ?? []).contains($0) } }
         }
 
-        var names: [String]? { lock.withLock { collected } }
+        var all: [LadderSource]? { lock.withLock { collected } }
     }
 }

@@ -83,8 +83,8 @@ final class DemoCommand {
         // The demo's snapshots are not worth keeping.
         let folder: ScratchFolder
         do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw Failure(text: error.text) }
-        let ladders = Presets.fourTierLadders.map(\.name)
-        let outputs = OutputTopics([:], ladders: ladders)
+        let ladders = Presets.fourTierLadders
+        let outputs = OutputTopics([:], ladders: ladders.map(\.name))
         let shop: DemoShop
         do throws(DemoFailure) {
             shop = try DemoShop(
