@@ -9,13 +9,13 @@ import Testing
         let passingRun = try Command.run(program, ["--seeds", "12", "--first", "5"])
         #expect(passingRun.status == 0)
         #expect(passingRun.outputText.hasSuffix("12 passed, 0 failed\n"))
-        #expect(passingRun.outputText.contains("seeds a second"))
+        #expect(passingRun.outputText.contains("seeds per second"))
 
         let failingRun = try Command.run(program, ["--seeds", "12", "--mutation", "commitBeforeFlush"])
         #expect(failingRun.status == 1)
         let failed = try #require(
-            failingRun.outputText.firstMatch(of: /repeat it by 'make simulate SEED=(\d+) MUTATION=/))
-        let count = failingRun.outputText.matches(of: /repeat it by/).count
+            failingRun.outputText.firstMatch(of: /reproduce with 'make simulate SEED=(\d+) MUTATION=/))
+        let count = failingRun.outputText.matches(of: /reproduce with/).count
         #expect(failingRun.outputText.hasSuffix("\(12 - count) passed, \(count) failed\n"))
 
         let reproduction = try Command.run(program, ["--seed", String(failed.1), "--mutation", "commitBeforeFlush"])
@@ -43,7 +43,7 @@ import Testing
         process.pollUntilExit()
         let output = try String(contentsOfFile: path, encoding: .utf8)
         #expect(process.terminationStatus == 1)
-        #expect(output.matches(of: /seed \d+: trapped; repeat it by 'make simulate SEED=\d+'/).count == 1)
+        #expect(output.matches(of: /seed \d+: trapped; reproduce with 'make simulate SEED=\d+'/).count == 1)
         #expect(output.hasSuffix("39 passed, 1 failed\n"), "\(output)")
     }
 

@@ -10,7 +10,7 @@ enum SeedRun {
     private static let resultPrefix = "#part"
 
     static func reproductionHint(_ seed: UInt64, _ mutation: Mutation?) -> String {
-        "repeat it by 'make simulate SEED=\(seed)\(mutation.map { " MUTATION=\($0.rawValue)" } ?? "")'"
+        "reproduce with 'make simulate SEED=\(seed)\(mutation.map { " MUTATION=\($0.rawValue)" } ?? "")'"
     }
 
     // MARK: Child process
@@ -94,7 +94,7 @@ enum SeedRun {
                     return
                 }
                 // The child trapped. Its last line names the seed, and its earlier failures are in the output too.
-                progress.failed += lines.filter { $0.contains("repeat it by") }.count
+                progress.failed += lines.filter { $0.contains("reproduce with") }.count
                 let trapped = lines.last.flatMap { $0.split(separator: " ").dropFirst().first }
                     .flatMap { UInt64($0.dropLast()) }
                 guard let trapped, part.contains(trapped) else {
@@ -167,7 +167,7 @@ enum SeedRun {
         let elapsed = seconds() - startedAt
         print(statistics.summary)
         let tenths = Int(Double(options.count) / max(elapsed, 0.001) * 10)
-        print("\(Int(elapsed * 10) / 10) s, \(tenths / 10).\(tenths % 10) seeds a second")
+        print("\(Int(elapsed * 10) / 10) s, \(tenths / 10).\(tenths % 10) seeds per second")
         print("\(options.count - UInt64(failed)) passed, \(failed) failed")
         return failed == 0 ? 0 : 1
     }
