@@ -159,7 +159,7 @@ import Testing
         #expect(more.apply(to: engine) == .accepted)
     }
 
-    /// Checks the formula and the examples in docs/limits.md.
+    /// Checks the formula and the examples in docs/limits.md, and the memory figures in both READMEs.
     @Test func sizeFormulaMatchesTheDocumentation() throws {
         let text = try Repository.text("docs/limits.md")
         for part in [
@@ -170,6 +170,19 @@ import Testing
         let examples = text.matches(of: /(?m)^\| (\d+) \| (\d+) \| [\d.]+ GB \|$/)
         #expect(examples.count == 5)
         for example in examples { #expect(Int(example.2) == bytes(Int(example.1) ?? 0), "\(example.0)") }
-        #expect(try Repository.text("README.md").contains("with four orders takes \(bytes(4)) bytes"))
+
+        // A monthly buyer has one entry for each order within the retention period. The state of five million such
+        // customers may take three quarters of the machine's memory.
+        let days: Int = Limits.orderRetentionDays
+        let monthly: Int = bytes(days / 30 + 1)
+        let total: Int = monthly * 5_000_000
+        func gigabytes(tenths: Int) -> String { "\(tenths / 10).\(tenths % 10) GB" }
+        let state = gigabytes(tenths: total / 100_000_000)
+        let machine = gigabytes(tenths: total * 4 / 3 / 100_000_000 + 1)
+        let english = try Repository.text("README.md")
+        #expect(english.contains("for \(days) days, so a customer who orders once a month takes \(monthly) bytes"))
+        #expect(english.contains("Five million of them take \(state) and need a machine with \(machine)"))
+        let chinese = try Repository.text("README.zh-CN.md")
+        for part in ["\(days) 天", "\(monthly) 字节", state, machine] { #expect(chinese.contains(part), "\(part)") }
     }
 }

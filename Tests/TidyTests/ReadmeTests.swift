@@ -12,8 +12,8 @@ import Testing
             .replacing("--state state.ndjson", with: "--state \(folder.url("state.ndjson").path)")
         let result = try Command.run("bash", ["-c", "cd \(Repository.root.path) && \(command)"])
         #expect(result.status == 0, "\(result.errorText)")
-        // The README describes this run: twelve events of three customers cause fifteen changes, seven of them long
-        // after the last event.
+        // The README describes this run: twelve events of three customers cause fifteen changes, and time alone
+        // causes seven of them.
         #expect(
             result.errorText.contains("{\"consumed\":12,\"accepted\":9,\"duplicates\":1,\"rejected\":1,\"skipped\":1,"))
         #expect(result.errorText.contains("\"reason\":\"unknown_currency\""))
