@@ -206,11 +206,11 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
     }
 
-    /// Returns the JSON code blocks of docs/events.md.
+    /// Returns the JSON code blocks of docs/events.md, each joined into one line.
     private static func examples() throws -> [String] {
         let text = String(decoding: try Data(contentsOf: docs.appendingPathComponent("events.md")), as: UTF8.self)
         return text.components(separatedBy: "```json\n").dropFirst().compactMap {
-            $0.components(separatedBy: "\n```").first
+            $0.components(separatedBy: "\n```").first?.replacingOccurrences(of: "\n", with: "")
         }
     }
 }
