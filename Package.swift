@@ -76,10 +76,14 @@ let package = Package(
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
 
         // Serve: answers queries about customers.
+        library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
         library("Serve/History", ["CSQLite"]),
         library(
             "Serve/Cockpit",
-            ["CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets"],
+            [
+                "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
+                "Analysis",
+            ],
             assets: ["Page", "openapi.json"]),
 
         // Support: logs, metrics, HTTP and embedded files. It knows nothing about customers.
@@ -97,7 +101,7 @@ let package = Package(
             [
                 "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport",
                 "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings",
-                "Options", "Demo", "Bench",
+                "Options", "Demo", "Bench", "Analysis",
             ]),
         executable("App/rfmd", ["Daemon"]),
 

@@ -12,6 +12,8 @@ extension CustomerReader {
         package var rungs: [(before: Int32, after: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
+        /// The number of warnings that a first fit would raise without an event.
+        package var silentWarnings = 0
     }
 
     /// The reason why this engine could not install the query's rules, or nil if it could.
@@ -58,10 +60,14 @@ extension CustomerReader {
             // A warning that backfill raised emits no resolution and starts no cooldown.
             let emittedAt = raises[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
-            let isSilent =
-                warning.readsFit
-                && (rules.hasFirstFit(after: engine.rules) || raises[index]?.wasRaised(inSilenceOf: features) == true)
-            if isOpen != holds && (isOpen ? emittedAt != nil : isCooldownOver && !isSilent) { change.warnings += 1 }
+            if isOpen && !holds && emittedAt != nil { change.warnings += 1 }
+            guard !isOpen, holds, isCooldownOver else { continue }
+            if warning.readsFit && raises[index]?.wasRaised(inSilenceOf: features) == true { continue }
+            if warning.readsFit && rules.hasFirstFit(after: engine.rules) {
+                change.silentWarnings += 1
+            } else {
+                change.warnings += 1
+            }
         }
         return change
     }

@@ -71,8 +71,7 @@ extension Engine {
         if features.ordersTotal == 0 { return (0, 0) }
         let span = max(0, features.lastOrderDay - zone.day(of: features.firstOrder))
         let rolledUp = row.pointee.contents.contains(.rolledUp) ? Int64(table.rolledUpOrders(ordinal).pointee.days) : 0
-        // The rolled-up days may be an estimate, so the sum is kept within what is possible.
-        return (min(max(retainedDays + rolledUp, min(span, 1) + 1), span + 1), span)
+        return (PurchaseHistory.possibleDays(retainedDays + rolledUp, span: span), span)
     }
 
     /// Selects the customer in the engine's scorer. Their entries must be open.

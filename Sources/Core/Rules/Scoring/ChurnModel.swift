@@ -11,6 +11,10 @@ package struct PurchaseHistory: BitwiseCopyable, Sendable, Equatable {
     package var spend: Double
 
     package init(days: Int64, span: Int64, spend: Double) { (self.days, self.span, self.spend) = (days, span, spend) }
+
+    /// Keeps a number of purchase days within what `span` allows, because rolled-up days may be an estimate.
+    @inline(__always)
+    package static func possibleDays(_ days: Int64, span: Int64) -> Int64 { min(max(days, min(span, 1) + 1), span + 1) }
 }
 
 package struct ChurnModel: BitwiseCopyable, Sendable, Equatable {

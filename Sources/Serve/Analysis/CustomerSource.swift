@@ -1,0 +1,35 @@
+// The engines that together hold a shop's customers, and the deterministic sample that bounds the work on a large shop.
+import Engine
+import Model
+
+package protocol CustomerSource {
+    associatedtype Failure: Error
+
+    /// Calls `body` once for every engine, possibly on several threads, and returns the results in any order. `time` is
+    /// the time in ms that the engine has reached, or nil if it has no customers. It throws if an engine is missing.
+    func scan<Part: Sendable>(
+        _ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part
+    ) throws(Failure) -> [Part]
+}
+
+extension [Engine]: CustomerSource {
+    package func scan<Part: Sendable>(_ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part) -> [Part] {
+        map { body($0, $0.clock) }
+    }
+}
+
+/// Selects customers by a hash of their id, so that the choice depends neither on the shards nor on the order of events.
+struct Sample: Sendable {
+    private let maxHash: UInt64
+
+    /// Selects about `size` of `total` customers, or all of them if there are no more than that.
+    init(_ size: Int, of total: Int) { maxHash = total <= size ? .max : .max / UInt64(total) * UInt64(size) }
+
+    func contains(_ ordinal: Int, _ reader: CustomerReader) -> Bool {
+        maxHash == .max || reader.idHash(ordinal) <= maxHash
+    }
+}
+
+extension CustomerReader {
+    func idHash(_ ordinal: Int) -> UInt64 { withID(ordinal) { Digest(of: $0).high } }
+}

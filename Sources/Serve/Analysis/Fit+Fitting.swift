@@ -1,0 +1,26 @@
+// Makes a fit from the customers of one or several engines.
+import Model
+import Rules
+
+extension Fit {
+    /// Fits the model and computes the statistics, in the time zone of `rules`. The result is the same however the
+    /// customers are spread over engines.
+    ///
+    /// - Parameters:
+    ///   - others: Further rulesets whose statistics the fit must cover.
+    ///   - horizon: The horizon in days, or nil to derive it from the gaps between orders.
+    package init<Source: CustomerSource>(
+        _ source: Source, rules: Ruleset, covering others: [Ruleset] = [], currency: String, horizon: Int64? = nil
+    ) throws(Source.Failure) {
+        let census = try Census(source, rules: rules)
+        let population = try Population(source, census, rules: rules, sampleSize: Population.sampleSize)
+        self.init(
+            asOf: census.time, customers: Int64(population.customerCount), historyDays: population.historyDays,
+            currency: currency, model: population.model(horizon: horizon), statistics: [:])
+        // The default quintiles let the fit serve any configuration that has no `scores` section.
+        let needed =
+            ([rules] + others).flatMap { $0.statistics + $0.scores.quintiles.joined() }
+            + ScoreSettings().quintiles.joined()
+        statistics = try Statistic.values(of: Set(needed), source, census, rules: rules.withoutRules(fit: self))
+    }
+}

@@ -1,0 +1,52 @@
+// The result of fitting, as the cockpit sends it to `rfmd fit`: the fit, and who would move.
+import Codec
+import Model
+import Rules
+
+package struct FitReport: Sendable, Equatable {
+    /// The fit. Its `missingModelReason` and `isProvisional` say how far it can be trusted.
+    package var fit: Fit
+    package var moves: Moves
+
+    /// Computes who would move if `version` took effect with `fit`. The version's rules must be valid.
+    package init<Source: CustomerSource>(_ fit: Fit, _ source: Source, version: Version) throws(Source.Failure) {
+        (self.fit, moves) = (fit, try Moves(source, rules: version.ruleset(with: fit)))
+    }
+
+    package var encoded: [UInt8] {
+        let (buffer, fit) = (ByteBuffer(capacity: 2_048), fit.encoded)
+        for number in [moves.customers, moves.moved, moves.silentWarnings, fit.count] { buffer.append(Int64(number)) }
+        buffer.append(contentsOf: fit)
+        for (move, customers) in moves.sorted {
+            for name in [move.ladder, move.from ?? "", move.to] { buffer.appendLengthPrefixed(name) }
+            buffer.append(Int64(customers))
+        }
+        return buffer.array
+    }
+
+    /// Decodes the output of `encoded`. Returns nil for anything else.
+    package init?(encoded bytes: UnsafeRawBufferPointer) {
+        var reader = ByteReader(bytes)
+        func number() throws(ByteReader.Damaged) -> Int { Int(try reader.read(Int64.self)) }
+        do {
+            moves = Moves()
+            (moves.customers, moves.moved, moves.silentWarnings) = (try number(), try number(), try number())
+            let length = try number()
+            guard length >= 0, let fit = Fit(encoded: try reader.readBytes(length)) else { return nil }
+            self.fit = fit
+            while reader.remaining > 0 {
+                let (ladder, from, to) = (try reader.readString(), try reader.readString(), try reader.readString())
+                moves.counts[.init(ladder: ladder, from: from.isEmpty ? nil : from, to: to)] = try number()
+            }
+        } catch { return nil }
+    }
+}
+
+extension Version {
+    /// Compiles the rules with another fit. They must be known to be valid.
+    package func ruleset(with fit: Fit?) -> Ruleset {
+        do { return try with(fit).ruleset() } catch {
+            preconditionFailure("rules that compile with one fit do not compile with another: \(error)")
+        }
+    }
+}

@@ -1,0 +1,88 @@
+// Fits the weights of the churn model's logistic layer to what customers did after earlier days.
+import Glibc
+import Rules
+
+/// A probability that is given by its log odds. It does not overflow for any odds.
+struct Logistic {
+    let probability: Double
+    /// The log loss if the event does not happen: -ln(1 - probability).
+    let lossIfFalse: Double
+
+    @inline(__always)
+    init(logOdds: Double) {
+        let odds = exp(-logOdds.magnitude)
+        probability = (logOdds < 0 ? odds : 1) / (1 + odds)
+        lossIfFalse = max(logOdds, 0) + log1p(odds)
+    }
+}
+
+struct LogisticLayer {
+    /// One customer at one cut: the model's inputs on that day, and whether no order followed within the horizon.
+    struct Row {
+        var inputs: SIMD4<Double>
+        var churned: Bool
+    }
+
+    var rows: [Row]
+
+    /// The intercept and the four weights that leave MBG/NBD's prediction unchanged. The penalty pulls towards them.
+    private static let prior = [0.0, 1, 0, 0, 0]
+    private static let penalty = 5.0
+
+    /// Returns the intercept and the weights with the lowest penalised log loss. The weights of the two inputs that
+    /// grow during silence are never negative, so that the risk cannot fall without an order.
+    func fit() -> (intercept: Double, weights: SIMD4<Double>) {
+        var free = Array(LogisticLayer.prior.indices)
+        while true {
+            let all = fit(free)
+            let lower = all[1] <= all[2] ? 1 : 2
+            if all[lower] >= 0 { return (all[0], SIMD4(all[1...])) }
+            free.removeAll { $0 == lower }
+        }
+    }
+
+    /// Fits the coefficients that have the given indexes, and fixes the others at 0.
+    private func fit(_ free: [Int]) -> [Double] {
+        func all(_ point: [Double]) -> [Double] {
+            LogisticLayer.prior.indices.map { free.firstIndex(of: $0).map { point[$0] } ?? 0 }
+        }
+        // The search expands every point that it accepts, so one pass over the rows serves both purposes.
+        var last: (point: [Double], expansion: Newton.Expansion)?
+        func expansion(_ point: [Double]) -> Newton.Expansion {
+            if let last, last.point == point { return last.expansion }
+            let full = loss(all(point))
+            let expansion = Newton.Expansion(
+                value: full.value, gradient: free.map { full.gradient[$0] },
+                hessian: free.map { row in free.map { full.hessian[row][$0] } })
+            last = (point, expansion)
+            return expansion
+        }
+        let start = free.map { LogisticLayer.prior[$0] }
+        return all(Newton.minimise(from: start, maxStep: 10, value: { expansion($0).value }, expansion: expansion))
+    }
+
+    private func loss(_ coefficients: [Double]) -> Newton.Expansion {
+        let (intercept, weights) = (coefficients[0], SIMD4(coefficients[1...]))
+        var (value, gradient) = (0.0, SIMD8<Double>.zero)
+        var hessian = coefficients.map { _ in SIMD8<Double>.zero }
+        for row in rows {
+            let logOdds = intercept + (weights * row.inputs).sum()
+            let risk = Logistic(logOdds: logOdds)
+            let terms = SIMD8(1, row.inputs[0], row.inputs[1], row.inputs[2], row.inputs[3], 0, 0, 0)
+            value += risk.lossIfFalse - (row.churned ? logOdds : 0)
+            gradient += (risk.probability - (row.churned ? 1 : 0)) * terms
+            let curvature = risk.probability * (1 - risk.probability) * terms
+            for index in hessian.indices { hessian[index] += terms[index] * curvature }
+        }
+        let indices = coefficients.indices
+        for index in indices {
+            let distance = coefficients[index] - LogisticLayer.prior[index]
+            value += LogisticLayer.penalty * distance * distance
+            gradient[index] += 2 * LogisticLayer.penalty * distance
+            hessian[index][index] += 2 * LogisticLayer.penalty
+        }
+        return .init(
+            value: value, gradient: indices.map { gradient[$0] },
+            hessian: hessian.map { row in indices.map { row[$0] } })
+    }
+}

@@ -1,0 +1,74 @@
+// Counts the customers who would change rung if a fit took effect now.
+import Engine
+import Rules
+
+package struct Moves: Sendable, Equatable {
+    package struct Move: Sendable, Hashable {
+        package var ladder: String
+        /// The current rung, or nil if the ladder is new.
+        package var from: String?
+        package var to: String
+    }
+
+    /// The number of customers in the state, with or without an order.
+    package var customers = 0
+    /// The number of customers who would move on at least one ladder.
+    package var moved = 0
+    package var counts: [Move: Int] = [:]
+    /// The number of warnings that a first fit would raise without an event.
+    package var silentWarnings = 0
+
+    package init() {}
+
+    /// Compares the stored rungs with those that `rules` would decide. A downgrade counts even if it would wait for a
+    /// grace period, unless it is already pending.
+    package init<Source: CustomerSource>(_ source: Source, rules: Ruleset) throws(Source.Failure) {
+        let query = Query(against: rules)
+        for part in try source.scan({ Moves(CustomerReader($0, query, at: $1 ?? 0)) }) {
+            customers += part.customers
+            moved += part.moved
+            counts.merge(part.counts, uniquingKeysWith: +)
+            silentWarnings += part.silentWarnings
+        }
+    }
+
+    private init(_ reader: CustomerReader) {
+        let rules = reader.query.rules
+        customers = reader.customerCount
+        for ordinal in 0..<customers {
+            let change = reader.change(of: ordinal)
+            silentWarnings += change.silentWarnings
+            var hasMoved = false
+            for (index, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
+                let ladder = rules.ladders[index]
+                let rung = { id in (0..<ladder.code.rungCount).first { ladder.code.stringID(ofRung: $0) == id } }
+                if reader.pendingDowngrade(of: ordinal, on: index) != nil, let from = rung(rungs.before),
+                    let to = rung(rungs.after), ladder.code.isDowngrade(from: from, to: to)
+                {
+                    continue
+                }
+                let from = rungs.before < 0 ? reader.rung(of: ordinal, on: index) : rules.texts[Int(rungs.before)]
+                counts[Move(ladder: ladder.source.name, from: from, to: rules.texts[Int(rungs.after)]), default: 0] += 1
+                hasMoved = true
+            }
+            if hasMoved { moved += 1 }
+        }
+    }
+
+    /// The moves by ladder, the most frequent first.
+    package var sorted: [(move: Move, customers: Int)] {
+        counts.map { (move: $0.key, customers: $0.value) }.sorted {
+            ($0.move.ladder, $1.customers, $0.move.from ?? "", $0.move.to)
+                < ($1.move.ladder, $0.customers, $1.move.from ?? "", $1.move.to)
+        }
+    }
+
+    /// For each ladder on which somebody would move, their number and their share of all customers, from 0 to 1.
+    package var ladders: [(name: String, moved: Int, share: Double)] {
+        Dictionary(counts.map { ($0.key.ladder, $0.value) }, uniquingKeysWith: +).sorted { $0.key < $1.key }
+            .map { ($0.key, $0.value, Double($0.value) / Double(customers)) }
+    }
+
+    /// The largest share of customers that would move on any one ladder, from 0 to 1.
+    package var largestShare: Double { ladders.map(\.share).max() ?? 0 }
+}

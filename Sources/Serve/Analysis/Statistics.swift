@@ -1,0 +1,89 @@
+// Computes the percentiles and means that rules and scores name, over the customers who ordered in the last year.
+import Engine
+import Model
+import Rules
+
+extension Statistic {
+    /// A statistic has no value if fewer customers than this have one.
+    package static let minCustomers = 20
+    /// The number of customers above which statistics come from a sample.
+    package static let sampleSize = 250_000
+
+    /// Returns the value of each statistic by name. `rules` must have the model if a statistic reads it.
+    static func values<Source: CustomerSource>(
+        of statistics: Set<Statistic>, _ source: Source, _ census: Census, rules: Ruleset
+    ) throws(Source.Failure) -> [String: Decimal?] {
+        var values = Dictionary(statistics.map { ($0.name, Decimal?.none) }) { first, _ in first }
+        let sample = Sample(sampleSize, of: census.recentCustomers)
+        for query in queries(Set(statistics.map(\.expression)).sorted(), rules) {
+            let parts = try source.scan { engine, _ in measure(CustomerReader(engine, query, at: census.time), sample) }
+            for (index, expression) in query.source.values.enumerated() {
+                let sorted = parts.flatMap { $0[index] }.sorted()
+                for statistic in statistics where statistic.expression == expression && sorted.count >= minCustomers {
+                    values[statistic.name] = statistic.value(sorted, currencyExponent: rules.currencyExponent)
+                }
+            }
+        }
+        return values
+    }
+
+    /// Returns queries that together evaluate the expressions. One is enough unless they have too many windows.
+    private static func queries(_ expressions: [String], _ rules: Ruleset) -> [Query] {
+        if let query = try? Query(.init(values: expressions), against: rules) { return [query] }
+        if expressions.count == 1 { return [] }
+        let half = expressions.count / 2
+        return queries(Array(expressions[..<half]), rules) + queries(Array(expressions[half...]), rules)
+    }
+
+    /// Returns, for each expression of the reader's query, the values that are present.
+    private static func measure(_ reader: CustomerReader, _ sample: Sample) -> [[Int64]] {
+        let query = reader.query
+        var columns = query.values.map { _ in [Int64]() }
+        for ordinal in 0..<reader.customerCount where sample.contains(ordinal, reader) {
+            let features = reader.features(ordinal)
+            guard features.hasRecentOrder else { continue }
+            for index in columns.indices {
+                if let value = query.values[index].measure(features, query.constants) { columns[index].append(value) }
+            }
+        }
+        return columns
+    }
+
+    /// Computes the statistic in the unit of a fit, from values in the unit of a query.
+    private func value(_ sorted: [Int64], currencyExponent: Int) -> Decimal? {
+        let scale = type == .money ? currencyExponent : type == .number ? Fit.statisticScales.upperBound : 0
+        if let percent { return (try? Decimal(percent)).map { Statistic.shortest(sorted.percentile($0), scale) } }
+        let (sum, count) = (sorted.reduce(Int128(0)) { $0 + Int128($1) }, Int128(sorted.count))
+        func mean(times factor: Int128) -> Int64? {
+            Int64(exactly: (2 * sum * factor + sum.signum() * count) / (2 * count))
+        }
+        // A mean amount keeps two more decimal places than the currency has, if there is room for them.
+        if type == .money, let finer = mean(times: 100) { return Statistic.shortest(finer, scale + 2) }
+        return mean(times: 1).map { Statistic.shortest($0, scale) }
+    }
+
+    /// Returns a decimal without trailing zeros in its fraction.
+    private static func shortest(_ coefficient: Int64, _ scale: Int) -> Decimal {
+        scale > 0 && coefficient % 10 == 0
+            ? shortest(coefficient / 10, scale - 1) : Decimal(coefficient: coefficient, scale: scale)
+    }
+}
+
+extension [Int64] {
+    /// Returns the value at the nearest rank: the smallest that at least `percent` of the values do not exceed. The
+    /// array must be sorted and not empty.
+    package func percentile(_ percent: Decimal) -> Int64 {
+        var (numerator, denominator) = (Int128(percent.coefficient) * Int128(count), Int128(100))
+        for _ in 0..<abs(percent.scale) { if percent.scale > 0 { denominator *= 10 } else { numerator *= 10 } }
+        return self[Swift.min(Swift.max(Int((numerator + denominator - 1) / denominator), 1), count) - 1]
+    }
+}
+
+extension Decimal {
+    /// The value of a statistic as text, with all of its decimal places.
+    package var text: String {
+        let buffer = ByteBuffer(capacity: 32)
+        buffer.appendDecimal(coefficient, places: scale)
+        return String(decoding: buffer.bytes, as: UTF8.self)
+    }
+}
