@@ -1,6 +1,7 @@
-# Google Analytics 4 as BigQuery exports it. Name this file as the input's format, and change it as you like.
+# Google Analytics 4 events, as exported to BigQuery. Copy this file, adapt it, and set the input's format to its path.
 events:
-  # Without a number it is rejected: a thank-you page that is loaded again would be one more purchase. An `order` needs one, a `purchase` does not.
+  # Rejects a purchase without a transaction id, because each reload of the thank-you page would count as a new order.
+  # The type `order` achieves this: it requires an order id, whereas `purchase` does not.
   - type: order
     when: { /event_name: purchase, /ecommerce/transaction_id: [null, (not set)] }
   - type: purchase
@@ -8,7 +9,8 @@ events:
   - type: refund
     when: { /event_name: refund }
     fields:
-      # Whoever bought before he logged in, or a server tells of it.
+      # Takes the customer from the order, because they may have bought before logging in, or a server may send
+      # the refund.
       customer_id: { of: order }
       amount: [/ecommerce/refund_value, "/event_params/[key=value]/value/*"]
   - type: click
@@ -29,7 +31,7 @@ events:
         - share
 fields:
   event_id: { join: [/event_name, /event_timestamp, /user_pseudo_id] }
-  # Who is logged in, else the browser; neither of whoever did not consent.
+  # Uses the logged-in user's id, or else the browser's. A visitor who did not consent has neither, and is skipped.
   customer_id: [/user_id, /user_pseudo_id, { of: nobody }]
   order_id: [/ecommerce/transaction_id, "/event_params/[key=transaction_id]/value/string_value"]
   amount: [/ecommerce/purchase_revenue, "/event_params/[key=value]/value/*"]

@@ -1,11 +1,13 @@
-# PostHog's events as it writes them to Kafka. The names of purchases and refunds are the shop's own: change them, and name this file as the input's format.
+# PostHog events, as PostHog writes them to Kafka. Each shop chooses its own names for purchase and refund events.
+# Copy this file, put in your names, and set the input's format to its path.
 events:
   - type: purchase
     when: { /event: order completed }
   - type: refund
     when: { /event: order refunded }
     fields:
-      # Whoever bought before he logged in, or a server tells of it.
+      # Takes the customer from the order, because they may have bought before logging in, or a server may send
+      # the refund.
       customer_id: { of: order }
       amount: [/properties/refund_amount, /properties/amount]
   - type: click

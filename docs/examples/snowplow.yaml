@@ -1,4 +1,5 @@
-# Snowplow's enriched events as JSON, with its e-commerce plugin or the older transactions. Name this file as the input's format.
+# Snowplow enriched events in JSON, from the e-commerce plugin or the older transaction events.
+# Copy this file, and set the input's format to its path.
 events:
   - type: purchase
     when: { /unstruct_event_com_snowplowanalytics_snowplow_ecommerce_snowplow_ecommerce_action_1/type: transaction }
@@ -9,12 +10,13 @@ events:
   - type: refund
     when: { /unstruct_event_com_snowplowanalytics_snowplow_ecommerce_snowplow_ecommerce_action_1/type: refund }
     fields:
-      # Whoever bought before he logged in, or a server tells of it.
+      # Takes the customer from the order, because they may have bought before logging in, or a server may send
+      # the refund.
       customer_id: { of: order }
       order_id: /contexts_com_snowplowanalytics_snowplow_ecommerce_refund_1/*/transaction_id
       amount: /contexts_com_snowplowanalytics_snowplow_ecommerce_refund_1/*/refund_amount
       currency: /contexts_com_snowplowanalytics_snowplow_ecommerce_refund_1/*/currency
-  # A record for each item follows it, and is skipped.
+  # The older transaction event. It is followed by one record per item, which rfmd skips.
   - type: purchase
     when: { /event: transaction }
     fields: { order_id: /tr_orderid, amount: /tr_total, currency: /tr_currency }
@@ -22,7 +24,7 @@ events:
     when: { /event_name: [page_view, snowplow_ecommerce_action, link_click, add_to_cart, site_search, social_interaction] }
 fields:
   event_id: /event_id
-  # Who is logged in, else the browser; neither of whoever did not consent.
+  # Uses the logged-in user's id, or else the browser's. A visitor who did not consent has neither, and is skipped.
   customer_id: [/user_id, /contexts_com_snowplowanalytics_snowplow_ecommerce_user_1/*/id, /domain_userid, /network_userid, { of: nobody }]
-  # Corrected by the collector's clock.
+  # Prefers derived_tstamp, which is the device's time corrected by the collector's clock.
   occurred_at: [/derived_tstamp, /collector_tstamp]
