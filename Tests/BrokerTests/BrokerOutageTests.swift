@@ -1,6 +1,7 @@
 // Tests broker outages. rfmd must wait, report that it is waiting, and then resume.
 import Foundation
 import KafkaTransport
+import Rules
 import TestSupport
 import Testing
 import Worker
@@ -57,7 +58,7 @@ extension BrokerTests {
                 let reader = try cluster.reader()
                 defer { reader.close() }
                 let outputPartitions = fixture.outputs.partitions(
-                    shards: [0, 1], ladders: fixture.outputs.ladders.keys.sorted())
+                    shards: [0, 1], ladders: Presets.fourTierLadders)
                 try wait(for: "the end of the last transaction") {
                     try reader.openTransactions(in: outputPartitions).isEmpty
                 }
