@@ -30,6 +30,7 @@ import Testing
         "GET /v1/rules": .viewer,
         "POST /v1/rules/preview": .viewer,
         "POST /v1/whatif": .viewer,
+        "POST /v1/fit": .viewer,
         "GET /v1/operations": .viewer,
         "GET /v1/names": .viewer,
         "GET /v1/status": .viewer,

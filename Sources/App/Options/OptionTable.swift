@@ -96,6 +96,11 @@ package enum OptionTable {
     private static let config = configOption(fallback: defaultConfig)
     private static let state = Option(
         "state", "FILE", help: "query this file, written by 'rfmd replay --state NAME.snapshot', instead of the daemon")
+    private static let input = Option(
+        "input", "TOPIC[=FILE]",
+        help:
+            "use this input's mapping for the operands, or for the FILE after '=' (default: the first input); may be repeated"
+    )
 
     package static let commands: [CommandSpec] = [
         CommandSpec(
@@ -233,11 +238,8 @@ package enum OptionTable {
                 """,
             options: [
                 configOption(isRequired: true),
-                Option(
-                    "input", "TOPIC[=FILE]",
-                    help:
-                        "use this input's mapping for the operands, or for the FILE after '=' (default: the first input); may be repeated"
-                ),
+                input,
+                Option("fit", "FILE", help: "decide with this fit, written by 'rfmd fit --output FILE'"),
                 Option(
                     "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),
                 Option(
@@ -306,6 +308,27 @@ package enum OptionTable {
         CommandSpec(
             "whatif", "preview the customer moves and events that a new configuration would cause", group: .customers,
             options: [config, Option("json", help: "print JSON"), state], operands: "NEW.yaml", operandCount: 1...1),
+        CommandSpec(
+            "fit", "learn the churn model and the tiers' cut points from the shop's own orders", group: .customers,
+            details: """
+                Prints what it found, and who would move. It learns from the event files that are named, which it \
+                reads like 'rfmd replay', or else from the daemon's state.
+
+                If there is no configuration file, the files must hold native events in USD, and the rules are those \
+                of the preset adaptive.
+                """,
+            options: [
+                config, input,
+                Option(
+                    "until", "TIME",
+                    help: "with files, ignore all events after this RFC 3339 time, or after the end of this date"),
+                Option(
+                    "horizon", "DAYS",
+                    help: "predict orders within this time, such as 90d (default: fit.horizon, or the shop's usual gap)"
+                ),
+                Option("output", "FILE", letter: "o", help: "write the fit to this file; '-' is standard output"),
+                Option("json", help: "print JSON"), state,
+            ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
             "dlq", "inspect dead letters, and replay them to their input topics", group: .operations,
             details: """

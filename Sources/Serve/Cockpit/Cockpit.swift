@@ -12,6 +12,11 @@ package final class Cockpit: Sendable {
         package var customerLink: String?
         /// The rule that decides who may appear on the follow-up list. If nil, the default rule applies.
         package var followUpRule: String?
+        /// The configured horizon of the churn model in days, or nil if each fit derives it.
+        package var fitHorizon: Int64?
+        /// If true, the first request that needs the private fit waits for it. A service calls `fitPrivatelyIfDue`
+        /// instead.
+        package var fitsOnDemand = false
         package var version: String
         /// When the cockpit started, in milliseconds.
         package var startedAt: Int64
@@ -49,6 +54,7 @@ package final class Cockpit: Sendable {
 
     let shards: FollowedShards
     let options: Options
+    let fitter: Fitter
     let aggregatesCache: CustomerAggregatesCache
     private let historyHolder: HistoryHolder
     let followUpStore: FollowUpStore?
@@ -58,6 +64,7 @@ package final class Cockpit: Sendable {
 
     package init(_ shards: FollowedShards, _ options: Options, followUpStore: FollowUpStore? = nil) {
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
+        fitter = Fitter(shards, options)
         let historyHolder = HistoryHolder()
         aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule) { aggregates in
             historyHolder.history.withLock { $0 }?.save(aggregates)

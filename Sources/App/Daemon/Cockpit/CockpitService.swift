@@ -66,6 +66,7 @@ final class CockpitService {
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners.poll()
         monitor.sample()
+        cockpit.fitPrivatelyIfDue()
         cockpit.saveDailyAggregatesIfDue()
     }
 

@@ -60,6 +60,7 @@ private func run(_ invocation: Invocation) -> Int32 {
     case "query": return QueryCommand.run(invocation)
     case "explain": return QueryCommand.explain(invocation)
     case "whatif": return QueryCommand.whatIf(invocation)
+    case "fit": return FitCommand.run(invocation)
     case "bench": return BenchCommand.run(invocation)
     case "version":
         printOut("rfmd \(programVersion), engine \(Engine.revision)\n")
@@ -90,10 +91,14 @@ func loadConfiguration(
     do throws(SettingsProblems) {
         return try Configuration.load(path, isForKafka: isForKafka, secrets: secrets)
     } catch {
-        // The systemd journal reads the priority of a line from its prefix, and <3> means error.
-        let level = [.journal, .priority].contains(LogFormat.forStandardError()) ? "<3>" : ""
-        let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
-        printError(lines.map { "\(level)\($0)\n" }.joined())
+        printProblems(error)
         return nil
     }
+}
+
+func printProblems(_ error: SettingsProblems) {
+    // The systemd journal reads the priority of a line from its prefix, and <3> means error.
+    let level = [.journal, .priority].contains(LogFormat.forStandardError()) ? "<3>" : ""
+    let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
+    printError(lines.map { "\(level)\($0)\n" }.joined())
 }

@@ -52,3 +52,8 @@ extension ScoreSettings {
         }
     }
 }
+
+extension Configuration {
+    /// The configured horizon of the churn model in days, or nil if each fit derives it.
+    var fitHorizon: Int64? { settings.fit.horizon.map { Int64($0) } }
+}

@@ -10,11 +10,13 @@ package enum SettingsLoader {
     package static func load(
         path: String, secrets: SecretReading = .all, check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
-        guard let text = readFile(path) else {
-            let message = "cannot be read: \(String(cString: strerror(errno)))"
-            throw SettingsProblems(problems: [SettingsProblem(file: path, location: nil, key: "", message: message)])
-        }
-        return try load(text: text, file: path, secrets: secrets, check: check)
+        try load(text: try contents(of: path), file: path, secrets: secrets, check: check)
+    }
+
+    static func contents(of path: String) throws(SettingsProblems) -> [UInt8] {
+        if let text = readFile(path) { return text }
+        let message = "cannot be read: \(String(cString: strerror(errno)))"
+        throw SettingsProblems(problems: [SettingsProblem(file: path, location: nil, key: "", message: message)])
     }
 
     static func readFile(_ path: String) -> [UInt8]? {
@@ -33,11 +35,22 @@ package enum SettingsLoader {
     package static func load(
         text file: [UInt8], file name: String, secrets: SecretReading = .all, check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
+        try loadMapping(text: file, file: name) { root in
+            let settings = read(&root, secrets)
+            check(settings, root.problems)
+            return settings
+        }
+    }
+
+    /// Parses a YAML file whose top level is a mapping, and returns what `read` makes of it unless there are problems.
+    static func loadMapping<Result>(
+        text file: [UInt8], file name: String, read: (inout Section) -> Result
+    ) throws(SettingsProblems) -> Result {
         let bytes = TextNormaliser.normalise(file)
         let text = String(decoding: bytes.prefix(Limits.configurationBytes), as: UTF8.self)
         let source = SourceText(text)
         let problems = Problems(file: name, source: source)
-        var settings = Settings()
+        var result: Result?
         if bytes.count > Limits.configurationBytes {
             problems.add("the file is larger than \(Limits.configurationBytes) bytes")
         } else if let offset = firstDifference(text.utf8, bytes) {
@@ -46,10 +59,7 @@ package enum SettingsLoader {
             do throws(YAMLReader.Failure) {
                 let node = try YAMLReader.read(bytes, source)
                 var root = Section(node, path: "", problems: problems)
-                if node?.kind ?? "a mapping" == "a mapping" {
-                    settings = read(&root, secrets)
-                    check(settings, problems)
-                }
+                if node?.kind ?? "a mapping" == "a mapping" { result = read(&root) }
             } catch {
                 if let location = error.location {
                     problems.add(location, "", error.message)
@@ -58,8 +68,8 @@ package enum SettingsLoader {
                 }
             }
         }
-        guard problems.list.isEmpty else { throw SettingsProblems(problems: problems.list.sorted(by: isBefore)) }
-        return settings
+        if let result, problems.list.isEmpty { return result }
+        throw SettingsProblems(problems: problems.list.sorted(by: isBefore))
     }
 
     private static func isBefore(_ one: SettingsProblem, _ other: SettingsProblem) -> Bool {

@@ -111,8 +111,9 @@ package final class RecordApplier {
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
+    /// An event or an order update that is dated after `cutoff` is skipped.
     package func applyStandalone(
-        _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool
+        _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil
     ) -> Disposition {
         let decoder = decoders[context.input]
         switch decoder.decode(value, headers: context.attributes) {
@@ -120,6 +121,7 @@ package final class RecordApplier {
         case .rejected(let rejection): return .rejected(rejection)
         case .event:
             let event = decoder.event
+            if let cutoff, event.pointee.occurredAt > cutoff || isUpdated(decoder, after: cutoff) { return .skipped }
             if isKeyed, context.key?.isSame(as: event.pointee.customer) != true {
                 return .rejected(Rejection(.keyMismatch, field: Field.customerID.name))
             }

@@ -18,7 +18,7 @@ extension Cockpit {
             let call = RouteCall(cockpit: self, request: request, transport: transport, principal: principal, id: id)
             return try route.handler(call)
         } catch {
-            let isForTerminal = request.path.hasSuffix(".txt") || request.parameters["as"] == "text"
+            let isForTerminal = request.path.hasSuffix(".txt") || ["text", "binary"].contains(request.parameters["as"])
             return isForTerminal ? error.textResponse(input: request.parameters) : error.response
         }
     }

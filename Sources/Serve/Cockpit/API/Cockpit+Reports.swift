@@ -4,7 +4,6 @@ import HTTPServer
 import History
 import Model
 import Rules
-import Synchronization
 import Worker
 
 extension Cockpit {
@@ -166,16 +165,7 @@ extension Cockpit {
 
     // MARK: Rules
 
-    private final class VersionBox: Sendable {
-        let version = Mutex<Version?>(nil)
-    }
-
-    private func version() throws(Problem) -> Version {
-        let box = VersionBox()
-        shards.query { shard in box.version.withLock { $0 = $0 ?? shard.version } }
-        guard let version = box.version.withLock({ $0 }) else { throw .noShardsAvailable(shards) }
-        return version
-    }
+    private func version() throws(Problem) -> Version { try fitter.shards.activeRules().version }
 
     func rules() throws(Problem) -> HTTPResponse {
         let aggregates = try aggregatesCache.current()
@@ -200,17 +190,18 @@ extension Cockpit {
     }
 
     func whatIf(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let compiled: VersionCompatibility.CompiledVersion
-        do throws(Options.Failure) { compiled = try options.compileRules(request.body).get() } catch {
-            throw Problem(422, "invalid configuration", error.text)
-        }
+        let candidate = try candidate(request)
+        let (rules, fit) = try fitted(candidate)
         let search = WhatIfSearch(
-            compiled.rules, currency: compiled.version.money.currency, isDisconnected: request.isDisconnected)
+            rules, currency: candidate.version.money.currency, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
-        if request.parameters["as"] == "text" { return HTTPResponse(200, search.text()) }
+        if request.parameters["as"] == "text" {
+            return HTTPResponse(200, (fit.map { $0.text + "\n" } ?? "") + search.text())
+        }
         return json { json in
             metadata.write(to: json)
             search.write(to: json)
+            fit?.write(to: json)
         }
     }
 

@@ -90,7 +90,7 @@ extension Route {
             call throws(Problem) in try call.cockpit.setFollowUpMark(call.id, call.request, call.principal)
         },
 
-        // Rules. The two POST routes only compute a preview and change nothing.
+        // Rules. The POST routes only compute a preview and change nothing.
         Route(.get, "/v1/rules", parameters: [], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.rules()
         },
@@ -99,6 +99,9 @@ extension Route {
         },
         Route(.post, "/v1/whatif", parameters: ["as"], role: .viewer, compatibility: .legacyParametersOnly) {
             call throws(Problem) in try call.cockpit.whatIf(call.request)
+        },
+        Route(.post, "/v1/fit", parameters: ["horizon", "rules", "as"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.fit(call.request)
         },
 
         // Status and metadata.

@@ -25,7 +25,14 @@ final class CustomerQueryRunner {
         live = nil
         let shards = FollowedShards()
         shards.start([try SavedState.read(path)])
-        local = (shards, Cockpit(shards, .init()))
+        local = (shards, CustomerQueryRunner.cockpit(shards, .init()))
+    }
+
+    /// Creates a cockpit for a single command, which has no background in which to fit.
+    private static func cockpit(_ shards: FollowedShards, _ options: Cockpit.Options) -> Cockpit {
+        var options = options
+        options.fitsOnDemand = true
+        return Cockpit(shards, options)
     }
 
     deinit { local?.shards.stop() }
@@ -68,7 +75,7 @@ final class CustomerQueryRunner {
             "\(live.client.unreachableReason): loading the state from the snapshots and the journal, which takes a while\n"
         )
         let shards = FollowedShards()
-        let cockpit = Cockpit(shards, .init(configuration))
+        let cockpit = CustomerQueryRunner.cockpit(shards, .init(configuration))
         local = (shards, cockpit)
         let starter = FollowerStarter(configuration, reportFolder: "/tmp", FollowerLog(logger: Logger(minimum: .error)))
         var nextProgressAt = TrustedClock.monotonic() + CustomerQueryRunner.progressIntervalMilliseconds
@@ -102,6 +109,7 @@ extension Cockpit.Options {
                 return .success(try OutputEndOffsets(client: client, topics: configuration.outputs).fetch(ladders))
             } catch { return .failure(.init(text: error.text)) }
         }
+        fitHorizon = configuration.fitHorizon
     }
 
     init(

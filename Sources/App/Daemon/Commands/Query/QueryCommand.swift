@@ -5,23 +5,13 @@ import Options
 import Settings
 
 enum QueryCommand {
-    /// Ends the command with an exit code. The reason has already been printed.
-    private struct Stop: Error {
-        var code: Int32
-    }
-
     /// Creates the query runner, either for the file given by --state or for the daemon's state.
-    private static func makeRunner(_ invocation: Invocation) throws(Stop) -> CustomerQueryRunner {
-        if let path = invocation.value("state") {
-            do throws(CommandFailure) { return try CustomerQueryRunner(state: path) } catch {
-                printError("rfmd \(invocation.command): \(error.message)\n")
-                throw Stop(code: ExitCode.failure)
-            }
+    private static func makeRunner(_ invocation: Invocation) throws(CommandExit) -> CustomerQueryRunner {
+        guard let path = invocation.value("state") else {
+            return CustomerQueryRunner(try .required(invocation.value("config") ?? OptionTable.defaultConfig))
         }
-        guard let configuration = loadConfiguration(invocation.value("config") ?? OptionTable.defaultConfig) else {
-            throw Stop(code: ExitCode.configuration)
+        return try CommandExit.reporting(invocation) { () throws(CommandFailure) in try CustomerQueryRunner(state: path)
         }
-        return CustomerQueryRunner(configuration)
     }
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -60,7 +50,7 @@ enum QueryCommand {
             if invocation.flags.contains("deliver") { return list.deliver(parameters) }
         }
         let runner: CustomerQueryRunner
-        do throws(Stop) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
         defer { runner.printWarnings() }
         do throws(CockpitFailure) {
             switch formats.first {
@@ -89,7 +79,7 @@ enum QueryCommand {
 
     static func explain(_ invocation: Invocation) -> Int32 {
         let runner: CustomerQueryRunner
-        do throws(Stop) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
         defer { runner.printWarnings() }
         let isJSON = invocation.flags.contains("json")
         // Pass the id as a parameter, because an id such as gid://shop/Customer/17 would lose a slash in the URL path.
@@ -109,7 +99,7 @@ enum QueryCommand {
             return ExitCode.configuration
         }
         let runner: CustomerQueryRunner
-        do throws(Stop) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
         defer { runner.printWarnings() }
         let isJSON = invocation.flags.contains("json")
         do throws(CockpitFailure) {
@@ -118,8 +108,9 @@ enum QueryCommand {
             let response = try runner.send(request)
             if isJSON || response.status != 200 { return show(response, newLine: isJSON) }
             let lines = response.text.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
-            for line in TextTable.lines(lines.dropLast()) { printOut(line + "\n") }
-            printOut("\(lines.last?.first ?? "")\n")
+            // The moves have several cells. The note on the fit and the summary have one.
+            let (moves, sentences) = (lines.filter { $0.count > 1 }, lines.filter { $0.count == 1 }.joined())
+            for line in TextTable.lines(moves) + sentences { printOut(line + "\n") }
             return ExitCode.success
         } catch {
             printError("rfmd whatif: \(error.text)\n")

@@ -21,6 +21,14 @@ struct AtomicFile {
         if let temporary { unlink(temporary) }
     }
 
+    /// Works like `init(_:)`, but refuses to replace one of the command's inputs. `option` names the file.
+    init(_ path: String, option: String, inputs: [String]) throws(CommandFailure) {
+        if inputs.contains(where: { $0 != "-" && AtomicFile.isSame(path, $0) }) {
+            throw CommandFailure(message: "\(option) '\(path)' is also an input file, and would be overwritten")
+        }
+        try self.init(path)
+    }
+
     /// Returns whether two paths refer to the same existing regular file.
     static func isSame(_ one: String, _ other: String) -> Bool {
         var first = stat()

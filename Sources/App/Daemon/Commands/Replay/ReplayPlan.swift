@@ -1,4 +1,5 @@
-// Determines which files and topics `rfmd replay` reads, and which input's mapping applies to each.
+// Determines which files and topics a replay reads, and which input's mapping applies to each.
+import Glibc
 import Options
 import Settings
 
@@ -21,7 +22,8 @@ struct ReplayPlan {
     init(_ invocation: Invocation, _ configuration: Configuration) throws(UsageError) {
         let names = configuration.inputTopics
         defaultInput = names[0]
-        command = "rfmd replay --config \(ShellText.word(invocation.value("config") ?? OptionTable.defaultConfig))"
+        command =
+            "rfmd \(invocation.command)" + (invocation.value("config").map { " --config \(ShellText.word($0))" } ?? "")
         func input(_ topic: String, _ option: String) throws(UsageError) -> OfflineInput {
             if let input = configuration.input(topic) { return input }
             throw UsageError(
@@ -46,8 +48,19 @@ struct ReplayPlan {
             }
         }
         if files.isEmpty && topics.isEmpty {
-            throw UsageError(
-                message: "expected FILE...|-, --input TOPIC=FILE or --topic TOPIC\nTry 'rfmd replay --help'.")
+            let sources =
+                invocation.command == "replay" ? ", --input TOPIC=FILE or --topic TOPIC" : " or --input TOPIC=FILE"
+            throw UsageError(message: "expected FILE...|-\(sources)\nTry 'rfmd \(invocation.command) --help'.")
+        }
+    }
+
+    /// The names of all files. Standard input is `-`.
+    var paths: [String] { files.flatMap(\.files) }
+
+    /// Throws if a file cannot be read, so that a long run does not fail near its end.
+    func checkFiles() throws(CommandFailure) {
+        for path in paths where path != "-" && access(path, R_OK) != 0 {
+            throw CommandFailure(message: "cannot read '\(path)': \(String(cString: strerror(errno)))")
         }
     }
 

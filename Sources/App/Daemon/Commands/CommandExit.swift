@@ -1,0 +1,30 @@
+// Ends a command early with an exit code, after the reason has been printed.
+import Options
+
+struct CommandExit: Error {
+    var code: Int32
+
+    /// Prints a mistake in the command line.
+    static func usage(_ invocation: Invocation, _ message: String) -> CommandExit {
+        printError("rfmd \(invocation.command): \(message)\n")
+        return CommandExit(code: ExitCode.usage)
+    }
+
+    /// Runs `body`, and prints its failure.
+    static func reporting<Result>(
+        _ invocation: Invocation, _ body: () throws(CommandFailure) -> Result
+    ) throws(CommandExit) -> Result {
+        do { return try body() } catch {
+            printError("rfmd \(invocation.command): \(error.message)\n")
+            throw CommandExit(code: ExitCode.failure)
+        }
+    }
+}
+
+extension Configuration {
+    /// Loads a configuration without which the command cannot continue.
+    static func required(_ path: String, isForKafka: Bool = true) throws(CommandExit) -> Configuration {
+        if let configuration = loadConfiguration(path, isForKafka: isForKafka) { return configuration }
+        throw CommandExit(code: ExitCode.configuration)
+    }
+}

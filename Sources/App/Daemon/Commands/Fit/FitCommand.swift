@@ -1,0 +1,118 @@
+// `rfmd fit` learns the churn model and the population statistics from event files, a state file or the live state.
+import Analysis
+import Cockpit
+import Codec
+import Engine
+import HTTPServer
+import Model
+import Options
+import Rules
+import Settings
+
+enum FitCommand {
+    static func run(_ invocation: Invocation) -> Int32 {
+        do throws(CommandExit) {
+            let output = invocation.value("output")
+            let isJSON = invocation.flags.contains("json")
+            if isJSON && output == "-" { throw .usage(invocation, "--json and '--output -' cannot be combined") }
+            let (report, file) = try fit(invocation, output: output == "-" ? nil : output)
+            let text = FitFile.text(report.fit)
+            try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+                try file?.write { $0.buffer.append(text: text) }
+            }
+            if output == "-" {
+                printError(report.text)
+                printOut(text)
+            } else if isJSON {
+                printOut(String(decoding: report.json, as: UTF8.self) + "\n")
+            } else {
+                printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
+            }
+            return ExitCode.success
+        } catch { return error.code }
+    }
+
+    /// Fits on what the command line names. It opens the output file first, so that a long run does not fail at its end.
+    private static func fit(_ invocation: Invocation, output: String?) throws(CommandExit) -> (FitReport, AtomicFile?) {
+        let state = invocation.value("state")
+        let inputs =
+            invocation.operands + invocation.all("input").map { $0.split(separator: "=").last ?? "" }.map { String($0) }
+        let file = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+            try output.map { path throws(CommandFailure) in
+                try AtomicFile(
+                    path, option: "--output", inputs: inputs + [state, invocation.value("config")].compactMap(\.self))
+            }
+        }
+        let horizon = try invocation.horizon()
+        if !inputs.isEmpty {
+            if state != nil { throw .usage(invocation, "give either event files or --state") }
+            return (try fitFiles(invocation, horizon: horizon), file)
+        }
+        if invocation.value("until") != nil {
+            throw .usage(invocation, "--until needs event files: a state is always fitted as it is now")
+        }
+        return (try fitState(invocation, horizon: horizon), file)
+    }
+
+    private static func fitFiles(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
+        let configuration = try invocation.configurationForFiles()
+        let until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
+        let replayer = Replayer(configuration, try invocation.replayPlan(configuration), cutoff: until)
+        try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+            try replayer.run(until: until)
+            try replayer.requireUsableRecords()
+        }
+        if let summary = replayer.rejectionSummary { printError("rfmd fit: \(summary)\n") }
+        let fit = Fit(
+            [replayer.engine], rules: configuration.rules, currency: configuration.version.money.currency,
+            horizon: horizon ?? configuration.fitHorizon)
+        return FitReport(fit, [replayer.engine], version: configuration.version)
+    }
+
+    /// A state file has its own rules, which apply unless --config names others.
+    private static func fitState(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
+        let runner: CustomerQueryRunner
+        let configuration: Configuration?
+        if let state = invocation.value("state") {
+            configuration = try invocation.value("config").map { path throws(CommandExit) in
+                try Configuration.required(path, isForKafka: false)
+            }
+            runner = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+                try CustomerQueryRunner(state: state)
+            }
+        } else {
+            let live = try Configuration.required(invocation.value("config") ?? OptionTable.defaultConfig)
+            (configuration, runner) = (live, CustomerQueryRunner(live))
+        }
+        defer { runner.printWarnings() }
+        return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+            try runner.fit(configuration, horizon: horizon)
+        }
+    }
+}
+
+extension CustomerQueryRunner {
+    /// Fits on the state. The fit covers the statistics of both `configuration` and the running rules, and says why if it
+    /// has no model.
+    ///
+    /// The moves are those of `configuration` with the fit. With `keepsRunningRules`, or without a configuration, they
+    /// are those of the fit alone.
+    func fit(
+        _ configuration: Configuration?, horizon: Int64? = nil, keepsRunningRules: Bool = false
+    ) throws(CommandFailure) -> FitReport {
+        var parameters = ["as": "binary", "rules": keepsRunningRules ? "running" : "given"]
+        parameters["horizon"] = (horizon ?? configuration?.fitHorizon).map { "\($0)d" }
+        let response: CockpitClient.Response
+        do throws(CockpitFailure) {
+            response = try send(HTTPRequest("/v1/fit", parameters, post: configuration?.version.encoded ?? []))
+        } catch { throw CommandFailure(message: error.text) }
+        if response.status == 200, let report = response.body.withUnsafeBytes(FitReport.init(encoded:)) {
+            return report
+        }
+        let isOtherVersion = [200, 404].contains(response.status)
+        throw CommandFailure(
+            message: isOtherVersion
+                ? "the cockpit runs another version of rfmd: restart it"
+                : response.text.split(separator: "\n").joined(separator: "\n"))
+    }
+}

@@ -1,0 +1,53 @@
+// The options that the commands which learn from a shop's past have in common.
+import Analysis
+import Glibc
+import Model
+import Options
+import Rules
+import Settings
+
+extension Invocation {
+    /// Returns the configuration with which event files are read. If none is named and the default file does not exist,
+    /// they are native events under the preset `adaptive`.
+    func configurationForFiles() throws(CommandExit) -> Configuration {
+        let fallback = OptionTable.defaultConfig
+        if let path = value("config") ?? (access(fallback, F_OK) == 0 || errno != ENOENT ? fallback : nil) {
+            return try Configuration.required(path, isForKafka: false)
+        }
+        let text = "kafka: { bootstrap: unused }\ninputs: [{ topic: events }]\npreset: adaptive\n"
+        guard let configuration = try? Configuration.load(text: Array(text.utf8), file: "", isForKafka: false) else {
+            preconditionFailure("the built-in configuration is invalid")
+        }
+        return configuration
+    }
+
+    /// Returns the files to read, having checked that they are readable.
+    func replayPlan(_ configuration: Configuration) throws(CommandExit) -> ReplayPlan {
+        let plan: ReplayPlan
+        do throws(ReplayPlan.UsageError) { plan = try ReplayPlan(self, configuration) } catch {
+            throw .usage(self, error.message)
+        }
+        try CommandExit.reporting(self, plan.checkFiles)
+        return plan
+    }
+
+    /// Returns the value of --horizon in days.
+    func horizon() throws(CommandExit) -> Int64? {
+        guard let text = value("horizon") else { return nil }
+        if let days = ChurnModel.horizon(text) { return days }
+        throw .usage(self, "--horizon cannot be '\(text)': \(ChurnModel.expectedHorizon)")
+    }
+
+    /// Returns the time in ms that an option names. A date stands for the last millisecond of that day in `zone`.
+    func endOfDayOrTime(_ option: String, in zone: ZoneTable) throws(CommandExit) -> Int64? {
+        guard let text = value(option) else { return nil }
+        let endOfDay = CivilTime.parse(text + "T00:00:00Z").map {
+            zone.timestamp(ofLocal: $0 + CivilTime.millisecondsPerDay) - 1
+        }
+        if let time = endOfDay ?? CivilTime.parse(text), (Limits.earliestTime...Limits.latestTime).contains(time) {
+            return time
+        }
+        throw .usage(
+            self, "--\(option): '\(text)' is neither a date such as 2026-11-23 nor a time such as 2026-11-23T00:00:00Z")
+    }
+}

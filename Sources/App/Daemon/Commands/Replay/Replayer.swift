@@ -1,0 +1,172 @@
+// Runs files or topics through the daemon's decoder and one engine, on the event clock. `rfmd replay` and the commands
+// that learn from files share it.
+import Codec
+import Engine
+import Glibc
+import Intake
+import Model
+import Registry
+import Worker
+
+final class Replayer {
+    let engine: Engine
+    /// Receives each effect. It is valid only during the call.
+    var onEffect: ((Effect) -> Void)?
+    var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
+    /// Is checked before each record. Reading ends when it returns true.
+    var isCancelled: () -> Bool = { false }
+    private(set) var counts = RecordCounts()
+    /// The number of records in files whose key is not the customer id. They would be rejected if they came from a
+    /// topic.
+    private(set) var keyMismatches = 0
+
+    private let configuration: Configuration
+    private let plan: ReplayPlan
+    private let applier: RecordApplier
+    private let cutoff: Int64?
+    /// The schema registry. A replay of files alone contacts none.
+    private let registry: RegistryOptions?
+    private var unmappedKinds: [String] = []
+    /// How many more skipped records to inspect for their event type. The inspection is slow, so it is limited.
+    private var remainingKindSamples = 1_000
+    private var recordsInSlice = 0
+    /// The wall-clock time at which the replay started, in milliseconds.
+    private let now = TrustedClock().now()
+
+    /// Creates a replayer that skips all events and order updates dated after `cutoff`.
+    init(_ configuration: Configuration, _ plan: ReplayPlan, cutoff: Int64? = nil) {
+        (self.configuration, self.plan, self.cutoff) = (configuration, plan, cutoff)
+        registry = plan.topics.isEmpty ? nil : configuration.registry
+        engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: Genesis.fixedHashKey)
+        var version = configuration.version
+        version.clockMode = .event
+        let owners = InMemoryOrderOwners()
+        for input in plan.inputs {
+            guard let source = input.source else { continue }
+            input.mapper = OfflineMapper(source, owners: owners, registry)
+        }
+        applier = RecordApplier(engine: engine, version: version)
+    }
+
+    /// The configuration's rules version, on the event clock.
+    var version: Version { applier.version }
+
+    /// Applies all records, advances the clock to `until` and fires the timers that are due by then.
+    func run(until: Int64?) throws(CommandFailure) {
+        let live = plan.topics.isEmpty ? nil : try LiveTopics(configuration)
+        defer { live?.close() }
+        let records = MergedRecords(try plan.sources(live), configuration, registry)
+        while !isCancelled(), let (record, input) = try records.next() { try process(record, input) }
+        finishSlice(advancingTo: until)
+        while !engine.isSettled { finishSlice() }
+    }
+
+    private func process(_ record: OfflineRecord, _ input: OfflineInput) throws(CommandFailure) {
+        var context = RecordContext(
+            input: input.mappingIndex, key: record.key, timestamp: record.timestamp, wallTime: now)
+        guard let mapper = input.mapper else {
+            if !record.headers.isEmpty {
+                context.readHeaders(record.headers, configuration.version.mappings[input.mappingIndex])
+            }
+            // Check the key of a record from a topic, as the daemon does, because the key determines which shard holds
+            // the customer.
+            let isKeyed = record.origin.file == nil
+            let disposition = applier.applyStandalone(record.value, context, isKeyed: isKeyed, cutoff: cutoff)
+            if !isKeyed && record.hasKnownKey {
+                compareKey(of: record, disposition, applier.decoders[input.mappingIndex])
+            }
+            return process(disposition, record)
+        }
+        switch try mapper.read(record, now: now) {
+        case .events:
+            for event in mapper.mapper.events {
+                (context.addsToOrder, context.isBackfill) = (event.addsToOrder, event.isBackfill)
+                process(applier.applyStandalone(event.json, context, isKeyed: false, cutoff: cutoff), record)
+            }
+        case .skipped(let reason):
+            if reason == .unnamed { recordUnmappedKind(mapper.mapper) }
+            process(.skipped, record)
+        case .rejected(let rejection): process(.rejected(rejection), record)
+        case .waiting(let reason): throw CommandFailure(message: "cannot read \(record.location) yet: \(reason)")
+        }
+    }
+
+    private func compareKey(of record: OfflineRecord, _ disposition: Disposition, _ decoder: RecordDecoder) {
+        switch disposition {
+        case .rejected, .skipped: return
+        case .accepted, .duplicate, .unmatchedRefund: break
+        }
+        let customer = decoder.event.pointee.customer
+        if record.key?.elementsEqual(customer) != true { keyMismatches += 1 }
+    }
+
+    private func process(_ disposition: Disposition, _ record: OfflineRecord) {
+        counts.count(disposition)
+        if case .rejected(let rejection) = disposition { onRejection(record, rejection) }
+        recordsInSlice += 1
+        if recordsInSlice >= 1_000 { finishSlice() }
+    }
+
+    private func finishSlice(advancingTo time: Int64? = nil) {
+        recordsInSlice = 0
+        engine.finishSlice(advancingTo: time)
+        var reader = ByteReader(engine.effects.bytes)
+        while let onEffect, reader.remaining > 0 {
+            guard let effect = try? reader.readEffect() else {
+                preconditionFailure("the engine wrote an incomplete effect")
+            }
+            onEffect(effect)
+        }
+        engine.effects.removeAll()
+        engine.effectCount = 0
+    }
+
+    // MARK: Reporting
+
+    /// Remembers the event type of a record that matches no event in the intake's mapping.
+    private func recordUnmappedKind(_ mapper: RecordMapper) {
+        remainingKindSamples -= 1
+        let values = mapper.explanations.first?.deciding.compactMap(\.value) ?? []
+        // Choose the value that looks like a type name. In `success: true, eventCode: EXPIRE` that is the second one.
+        let kind = values.first { $0.contains(where: \.isLetter) && !["true", "false"].contains($0.lowercased()) }
+        guard remainingKindSamples > 0, let kind else { return }
+        if !unmappedKinds.contains(kind) { unmappedKinds.append(kind) }
+    }
+
+    /// The event types, across all inputs, that no mapping handles.
+    var skippedKinds: [String] {
+        var kinds = unmappedKinds
+        for kind in applier.decoders.flatMap(\.skippedKinds).map({ String(decoding: $0, as: UTF8.self) })
+        where !kinds.contains(kind) { kinds.append(kind) }
+        return kinds
+    }
+
+    /// The number of rejected records for each reason that occurred.
+    var reasons: [(name: String, count: UInt64)] {
+        RejectionReason.allCases.map { ($0.name, counts.reasons[Int($0.rawValue)]) }.filter { $0.1 > 0 }
+    }
+
+    /// Throws if no record could be used, and says why.
+    func requireUsableRecords() throws(CommandFailure) {
+        if counts.accepted + counts.duplicates + counts.unmatchedRefunds > 0 { return }
+        if counts.consumed == 0 { throw CommandFailure(message: "there are no records") }
+        var parts = reasons.sorted { $0.count > $1.count }.map { "\($0.count) rejected: \($0.name)" }
+        if counts.skipped > 0 {
+            let later = cutoff.map { " or dated after \(CivilTime.text($0))" } ?? ""
+            let kinds =
+                skippedKinds.isEmpty ? "" : ", with unmapped event types: \(skippedKinds.joined(separator: ", "))"
+            parts.append("\(counts.skipped) skipped\(later)\(kinds)")
+        }
+        throw CommandFailure(
+            message: DeadLetterText.escaped(
+                "none of \(counts.consumed) records could be used (\(parts.joined(separator: "; "))). 'rfmd validate' with --sample or --topic shows why"
+            ))
+    }
+
+    /// A sentence about the rejected records, for commands that do not list them. It is nil if there are none.
+    var rejectionSummary: String? {
+        if counts.rejected == 0 { return nil }
+        let reasons = reasons.map { "\($0.count) \($0.name)" }.joined(separator: ", ")
+        return "\(counts.rejected) of \(counts.consumed) records were rejected (\(reasons)): 'rfmd replay' lists them"
+    }
+}

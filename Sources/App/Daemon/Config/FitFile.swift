@@ -1,0 +1,112 @@
+// The fit file: a fit as YAML that a person can read and edit (docs/risk.md). Reading what was written yields exactly
+// the same fit.
+import Analysis
+import Codec
+import Model
+import Rules
+import Settings
+
+enum FitFile {
+    /// The longest key that YAML accepts without a `?` before it.
+    private static let maxSimpleKey = 1_000
+
+    static func text(_ fit: Fit) -> String {
+        var lines = [
+            "# What 'rfmd fit' learned from one shop's customers. Use it with 'rfmd replay --fit'.",
+            "# Amounts are in major units of the currency, and durations in statistics are in milliseconds.",
+            "format: \(FitDocument.format)", "as_of: \(CivilTime.text(fit.asOf))", "customers: \(fit.customers)",
+            "history_days: \(fit.historyDays)", "currency: \(fit.currency)",
+        ]
+        if let model = fit.model {
+            lines += ["# MBG/NBD in days, and the weights of the logistic layer on top of it.", "model:"]
+            lines.append("  horizon: \(model.horizon)d")
+            let numbers = [model.r, model.alpha, model.a, model.b, model.meanSpend] + model.coefficients
+            lines += zip(FitDocument.modelKeys, numbers).map { "  \($0): \($1)" }
+        }
+        if let reason = fit.missingModelReason { lines.append("# There is no model, because \(reason).") }
+        lines += [
+            "# A statistic is null if fewer than \(Statistic.minCustomers) customers had a value.", "statistics:",
+        ]
+        for (name, value) in fit.statistics.sorted(by: { $0.key < $1.key }) {
+            let key = name.utf8.count > maxSimpleKey ? "? \"\(name)\"\n  " : "\"\(name)\""
+            lines.append("  \(key): \(value?.text ?? "null")")
+        }
+        return lines.joined(separator: "\n") + "\n"
+    }
+
+    /// Loads a fit for `configuration`. It must be in the same currency and have every statistic that the rules need.
+    static func load(_ path: String, for configuration: Configuration) throws(SettingsProblems) -> Fit {
+        try FitDocument.load(path: path) { document, problems in
+            let currency = configuration.version.money.currency
+            if let written = document.currency, written.value != currency {
+                problems.add(
+                    written.location, written.key,
+                    "the fit is in \(written.value), but money.currency is \(currency): run 'rfmd fit' with this configuration"
+                )
+            }
+            let fit = Fit(
+                asOf: document.asOf.flatMap { time($0, problems) } ?? 0, customers: Int64(document.customers ?? 0),
+                historyDays: Int64(document.historyDays ?? 0), currency: currency,
+                model: document.hasModel ? model(document, problems) : nil, statistics: statistics(document, problems))
+            for name in configuration.rules.statistics(missingFrom: fit) {
+                problems.add(
+                    document.statisticsLocation, "statistics",
+                    "the rules need \(name), which this fit lacks: run 'rfmd fit' with this configuration")
+            }
+            return fit
+        }
+    }
+
+    private static func time(_ text: Located<String>, _ problems: Problems) -> Int64? {
+        if let time = CivilTime.parse(text.value), (Limits.earliestTime...Limits.latestTime).contains(time) {
+            return time
+        }
+        problems.add(text.location, text.key, "expected an RFC 3339 time such as 2026-11-23T00:00:00Z")
+        return nil
+    }
+
+    private static func model(_ document: FitDocument, _ problems: Problems) -> ChurnModel {
+        func number(_ key: String, in range: ClosedRange<Double>, _ reason: String = "") -> Double {
+            guard let text = document.modelNumbers[key] else { return 1 }
+            if let value = Double(text.value), range.contains(value) { return value }
+            problems.add(
+                text.location, text.key, "expected a number from \(range.lowerBound) to \(range.upperBound)\(reason)")
+            return 1
+        }
+        let parameter = { number($0, in: ChurnModel.parameterRange) }
+        let weight = { number($0, in: ChurnModel.weightRange) }
+        let silenceWeight = {
+            number($0, in: 0...ChurnModel.weightRange.upperBound, ": the risk must not fall while a customer is silent")
+        }
+        return ChurnModel(
+            horizon: Int64(document.horizon ?? 1), r: parameter("r"), alpha: parameter("alpha"), a: parameter("a"),
+            b: parameter("b"), meanSpend: parameter("mean_spend"), intercept: weight("w0"),
+            weights: [silenceWeight("w1"), silenceWeight("w2"), weight("w3"), weight("w4")])
+    }
+
+    private static func statistics(_ document: FitDocument, _ problems: Problems) -> [String: Decimal?] {
+        if document.statistics.count > Fit.maxStatistics {
+            problems.add(document.statisticsLocation, "statistics", "at most \(Fit.maxStatistics) are allowed")
+        }
+        var statistics: [String: Decimal?] = [:]
+        for (name, text) in document.statistics {
+            let value = text.flatMap { decimal($0.value) }
+            if let text, value == nil {
+                problems.add(
+                    text.location, text.key,
+                    "expected null, or a number such as 123.45 with at most \(Fit.statisticScales.upperBound) decimal places"
+                )
+            }
+            statistics.updateValue(value, forKey: name)
+        }
+        return statistics
+    }
+
+    /// Parses the output of `Decimal.text`. Unlike `Decimal.init`, it keeps the scale, which is part of the fit's id.
+    private static func decimal(_ text: String) -> Decimal? {
+        let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        let scale = parts.count == 2 ? parts[1].count : 0
+        guard parts[0].last?.isNumber == true, Fit.statisticScales.contains(scale) else { return nil }
+        return Int64(parts.joined()).map { Decimal(coefficient: $0, scale: scale) }
+    }
+}

@@ -1,0 +1,47 @@
+// The followed shards as one population. Learning from some of them would go unnoticed, so every shard must respond.
+import Analysis
+import Codec
+import Engine
+import Model
+import Rules
+import Synchronization
+import Worker
+
+struct AllShards: CustomerSource, Sendable {
+    let followed: FollowedShards
+
+    init(_ followed: FollowedShards) { self.followed = followed }
+
+    private final class Parts<Part: Sendable>: Sendable {
+        let list = Mutex<[Part]>([])
+    }
+
+    private func collect<Part: Sendable>(_ body: @escaping @Sendable (ShardView) -> Part) -> ([Part], QueryMetadata) {
+        let parts = Parts<Part>()
+        let metadata = followed.query { shard in
+            let part = body(shard)
+            parts.list.withLock { $0.append(part) }
+        }
+        return (parts.list.withLock { $0 }, metadata)
+    }
+
+    func scan<Part: Sendable>(_ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part) throws(Problem) -> [Part] {
+        let (parts, metadata) = collect { body($0.engine, $0.asOf) }
+        if parts.isEmpty { throw .noShardsAvailable(followed) }
+        if parts.count < metadata.shardCount {
+            let missing = "\(metadata.shardCount - parts.count) of \(metadata.shardCount) shards are unavailable"
+            throw Problem(503, missing, followed.problem ?? "try again when they are back")
+        }
+        return parts
+    }
+
+    /// Returns the running rules. While a new version is taking effect, they are those of an arbitrary shard.
+    func activeRules() throws(Problem) -> (version: Version, digest: Digest, rules: Ruleset) {
+        let (all, _) = collect { (version: $0.version, digest: $0.digest, rules: $0.engine.rules) }
+        guard let first = all.first else { throw .noShardsAvailable(followed) }
+        return first
+    }
+
+    /// The number of customers, with or without an order.
+    var customerCount: Int { followed.status.flatMap(\.shards).reduce(0) { $0 + $1.customers } }
+}

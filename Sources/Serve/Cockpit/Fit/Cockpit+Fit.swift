@@ -1,0 +1,92 @@
+// The handler that fits on the live state, and the choice of a fit for rules that are only previewed.
+import Analysis
+import Codec
+import HTTPServer
+import Model
+import Rules
+import Worker
+
+extension Cockpit {
+    /// Returns the fit in force or else the private one. It must not be called from inside a query of the shards.
+    func displayFit() throws(Problem) -> DisplayFit { try fitter.displayFit() }
+
+    /// Renews the private fit in the background when it is due. Call it once a second.
+    package func fitPrivatelyIfDue() { fitter.refreshIfDue() }
+
+    /// Compiles the configuration in a request's body.
+    func candidate(_ request: HTTPRequest) throws(Problem) -> VersionCompatibility.CompiledVersion {
+        do throws(Options.Failure) { return try options.compileRules(request.body).get() } catch {
+            throw Problem(422, "invalid configuration", error.text)
+        }
+    }
+
+    func fit(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        func choice(_ name: String, _ choices: [String]) throws(Problem) -> String {
+            let value = request.parameters[name] ?? choices[0]
+            if choices.contains(value) { return value }
+            throw .invalidParameter(name, value, "expected \(choices.joined(separator: " or "))")
+        }
+        let (format, target) = (try choice("as", ["json", "binary"]), try choice("rules", ["given", "running"]))
+        let horizon = try request.parameters["horizon"].map { text throws(Problem) in
+            if let days = ChurnModel.horizon(text) { return days }
+            throw .invalidParameter("horizon", text, ChurnModel.expectedHorizon)
+        }
+        let active = try fitter.shards.activeRules()
+        let running = (version: active.version, rules: active.rules)
+        let given = request.body.isEmpty ? running : try candidate(request)
+        if let problem = VersionCompatibility.problem(of: given, after: running) {
+            throw Problem(422, "these rules cannot be applied", problem)
+        }
+        let chosen = target == "given" ? given : running
+        let fit = try fitter.fit(chosen, covering: [given.rules, running.rules], horizon: horizon)
+        let report = try FitReport(fit, fitter.shards, version: chosen.version)
+        return format == "json"
+            ? HTTPResponse(200, .whole(report.json), type: RowFormat.json.contentType)
+            : HTTPResponse(200, .whole(report.encoded), type: "application/octet-stream")
+    }
+
+    /// Returns the rules with which to preview `candidate`, and where their fit comes from if they need one.
+    ///
+    /// The rules that are in force keep the daemon's fit, or its lack of one, so that their preview shows what the
+    /// daemon does. Other rules get the fit in force if it has all that they need, and otherwise a new private one.
+    func fitted(
+        _ candidate: VersionCompatibility.CompiledVersion
+    ) throws(Problem) -> (rules: Ruleset, fit: PreviewFit?) {
+        guard candidate.rules.needsFit else { return (candidate.rules, nil) }
+        let (version, running) = (candidate.version, try fitter.shards.activeRules().version)
+        let isInForce =
+            version.ladders == running.ladders && version.warnings == running.warnings
+            && version.scores == running.scores
+        let suffices = running.fit.map {
+            candidate.rules.statistics(missingFrom: $0).isEmpty && ($0.model != nil || !candidate.rules.needsModel)
+        }
+        let isPrivate = !isInForce && suffices != true
+        let fit = isPrivate ? try fitter.fit(candidate) : running.fit
+        return (version.ruleset(with: fit), PreviewFit(fit: fit, isPrivate: isPrivate))
+    }
+}
+
+/// The fit that a preview used.
+struct PreviewFit {
+    var fit: Fit?
+    var isPrivate: Bool
+
+    var text: String {
+        guard let fit else {
+            return "these rules need a fit, and none is in force: 'rfmd fit' shows who one would move"
+        }
+        let source =
+            isPrivate
+            ? "this preview uses a new fit that is not in force, because the daemon has none that suits these rules"
+            : "this preview uses the fit in force, \(fit.id)"
+        return source + (fit.missingModelReason.map { "; it has no model, because \($0)" } ?? "")
+    }
+
+    func write(to json: JSONWriter) {
+        json.object("fit") {
+            json.string("id", fit?.id)
+            json.bool("private", isPrivate)
+            json.string("note", text)
+        }
+    }
+}

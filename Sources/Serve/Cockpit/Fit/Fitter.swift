@@ -1,0 +1,94 @@
+// Makes the cockpit's fits, one at a time, and keeps the private one that is shown while the daemon has none.
+import Analysis
+import Codec
+import Model
+import Rules
+import Synchronization
+import Worker
+
+final class Fitter: Sendable {
+    private struct State {
+        /// The private fit, when it was made in ms, and how many customers the shards had then.
+        var latest: (fit: Fit, madeAt: Int64, customers: Int)?
+        /// The rules of one version, compiled with the private fit.
+        var compiled: (version: Digest, rules: Ruleset)?
+        /// The times during which the need for a new fit is not checked. It covers all times while a check runs.
+        var pause: Range<Int64> = 0..<0
+    }
+
+    let shards: AllShards
+    private let options: Cockpit.Options
+    private let state = Mutex(State())
+    /// Is held during each fit, so that concurrent requests do not multiply its memory.
+    private let running = Mutex(())
+    /// The shortest pause in ms. It is longer if private fits would take more than a hundredth of the time.
+    private static let minPause: Int64 = 5_000
+
+    init(_ shards: FollowedShards, _ options: Cockpit.Options) {
+        (self.shards, self.options) = (AllShards(shards), options)
+    }
+
+    /// Makes a new fit for `rules` that also covers `others`. Without a horizon, it uses the configured one.
+    func fit(
+        _ rules: VersionCompatibility.CompiledVersion, covering others: [Ruleset] = [], horizon: Int64? = nil
+    ) throws(Problem) -> Fit {
+        try running.withLock { _ throws(Problem) in
+            try Fit(
+                shards, rules: rules.rules, covering: others, currency: rules.version.money.currency,
+                horizon: horizon ?? options.fitHorizon)
+        }
+    }
+
+    /// Returns the fit to display. It queries the shards, so it must not be called from inside a query.
+    func displayFit() throws(Problem) -> DisplayFit {
+        let active = try shards.activeRules()
+        if active.version.fit != nil { return DisplayFit(rules: active.rules, isPrivate: false) }
+        if options.fitsOnDemand && state.withLock({ $0.latest == nil }) { fitPrivately() }
+        let rules = state.withLock { state in
+            if let compiled = state.compiled, compiled.version == active.digest { return compiled.rules }
+            // After a recount, the private fit may be in another currency.
+            guard let fit = state.latest?.fit, fit.currency == active.version.money.currency else {
+                return active.rules
+            }
+            let rules = active.version.ruleset(with: fit)
+            state.compiled = (active.digest, rules)
+            return rules
+        }
+        return DisplayFit(rules: rules, isPrivate: true)
+    }
+
+    /// Starts a private fit in the background if one is due.
+    func refreshIfDue() {
+        guard shards.followed.isCaughtUp(within: 60_000) || shards.followed.haveAppliedJournal else { return }
+        let starts = state.withLock { state in
+            if state.pause.contains(options.now()) { return false }
+            state.pause = .min ..< .max
+            return true
+        }
+        guard starts else { return }
+        SystemThread.detached("fit") { [self] in
+            SystemThread.lowerPriority()
+            let startedAt = TrustedClock.monotonic()
+            if isDue { fitPrivately() }
+            let (now, duration) = (options.now(), TrustedClock.monotonic() - startedAt)
+            state.withLock { $0.pause = now..<now + max(Fitter.minPause, 100 * duration) }
+        }
+    }
+
+    /// A private fit lasts for a day, unless it has no model, no longer suits the rules, or the customers have doubled
+    /// as they do during a backfill.
+    private var isDue: Bool {
+        guard let active = try? shards.activeRules(), active.version.fit == nil else { return false }
+        guard let (fit, madeAt, customers) = state.withLock({ $0.latest }), fit.model != nil else { return true }
+        return !(madeAt..<madeAt + CivilTime.millisecondsPerDay).contains(options.now())
+            || !active.rules.statistics(missingFrom: fit).isEmpty || fit.currency != active.version.money.currency
+            || shards.customerCount >= 2 * customers
+    }
+
+    /// If a shard is unavailable, the previous fit stays until the next attempt.
+    private func fitPrivately() {
+        let customers = shards.customerCount
+        guard let active = try? shards.activeRules(), let fit = try? fit((active.version, active.rules)) else { return }
+        state.withLock { ($0.latest, $0.compiled) = ((fit, options.now(), customers), nil) }
+    }
+}
