@@ -1,6 +1,7 @@
-# For a first look: one broker on this machine, state below the present folder, and old events as if they came in time.
+# A configuration for trying rfmd out. It uses one local broker, keeps its state in the current folder, and processes old
+# events as if they were arriving live.
 kafka: { bootstrap: "${BOOTSTRAP:-localhost:9092}" }
 inputs: [ { topic: shop.events } ]
-time: { clock: event }               # only events move the clock; without it, the time of day does
+time: { clock: event }               # only events advance the clock; the default is real time
 money: { currency: USD, rates: { EUR: "1.08" } }
 snapshots: { folder: rfmd-state }
