@@ -3,6 +3,7 @@
 import Codec
 import Foundation
 import Model
+import Rules
 import TestSupport
 import Testing
 
@@ -36,9 +37,14 @@ import Testing
         (sources.oldestPendingTimestamp, sources.readUntil) = (1_796_083_190_000, 1_796_083_190_000)
         var intake = WorkerStatus()
         intake.intake = sources
+        let fit = Fit(
+            asOf: 1_796_000_000_000, customers: 9, historyDays: 9, currency: "EUR", model: nil, statistics: [:])
+        let fits = FitStatus(
+            inForce: FitRecord(fit, publishedAt: fit.asOf),
+            heldBack: FitRecord(fit, publishedAt: fit.asOf, heldBackShare: 3_400), needsModel: true)
         let metrics = DaemonMetrics(
             workers: [worker], intake: intake, isReady: true,
-            settings: .init(memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotEvery: 300_000),
+            settings: .init(memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotEvery: 300_000), fits: fits,
             now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
         return metrics.text
@@ -101,6 +107,17 @@ import Testing
             }
         }
         #expect(idle.contains("rfmd_lag_seconds{shard=\"0\"} 0\n") && !idle.contains("rfmd_lag_seconds{shard=\"1\"}"))
+    }
+
+    @Test func statusShowsTheFitAndAHeldBackRefit() {
+        func status(_ metrics: String) -> String {
+            DaemonStatus(scrapedAt: 0, metrics: metrics, readiness: "").text(at: "here")
+        }
+        let text = status(Self.text()).replacing(#/\s+/#, with: " ")
+        #expect(text.contains(#/fit [0-9a-f]{12}, published .* ago; it has no model/#), "\(text)")
+        #expect(text.contains("it would move 34 % of customers"), "\(text)")
+        #expect(status("rfmd_fit_missing 1\n").contains("none, although the rules need one"))
+        #expect(!status("rfmd_shards 1\n").contains("fit"))
     }
 
     @Test func shardMetricsAreSummedOnlyIfAllShardsReport() {

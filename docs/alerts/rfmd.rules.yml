@@ -107,6 +107,13 @@ groups:
           summary: rfmd rejected a new configuration
           description: "{{ $labels.instance }} keeps using the previous configuration. Its next start reads the file again, and may fail."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdConfigurationRefused"
+      - alert: RfmdRefitHeldBack
+        expr: rfmd_fit_held_back == 1
+        labels: { severity: warning }
+        annotations:
+          summary: a scheduled refit is held back
+          description: "It would move more customers than fit.max_moved allows, so {{ $labels.instance }} keeps the earlier fit. See rfmd fit --list."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdRefitHeldBack"
       - alert: RfmdRecoversOften
         expr: >-
           increase(rfmd_recoveries_total[1h]) > 3 or changes(process_start_time_seconds{job="rfmd"}[1h]) > 3

@@ -12,7 +12,7 @@ package struct WorkerOptions: Sendable {
     package var format: EventEncoder.Format
     /// The CloudEvents `source` attribute: /rfmd/<cluster>/<group>.
     package var source: String
-    /// The configured rules version, which every shard should be running.
+    /// The configured rules version. Every shard should be running it, with the fit that is in force.
     package var version: Version
     /// The time from which events are emitted, in ms. It is `.min` for "earliest", and nil for the time of the genesis.
     package var emitFrom: Int64?
@@ -79,6 +79,8 @@ package struct WorkerPorts: Sendable {
     /// Generates the id of a new genesis. It never returns the same id twice.
     package var randomID: @Sendable () -> Digest
     package var observer: any WorkerObserver
+    /// The published fits. The workers of a process share them with its `FitWatcher`.
+    package var fits: FitCatalog
 
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
@@ -86,7 +88,7 @@ package struct WorkerPorts: Sendable {
         reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, executors: any ExecutorFactory,
         storage: any SnapshotStorage,
         housekeeper: any Housekeeper, clock: TrustedClock, randomID: @escaping @Sendable () -> Digest,
-        observer: any WorkerObserver
+        observer: any WorkerObserver, fits: FitCatalog = FitCatalog()
     ) {
         self.source = source
         self.sink = sink
@@ -97,5 +99,6 @@ package struct WorkerPorts: Sendable {
         self.clock = clock
         self.randomID = randomID
         self.observer = observer
+        self.fits = fits
     }
 }

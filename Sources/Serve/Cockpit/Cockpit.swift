@@ -37,6 +37,8 @@ package final class Cockpit: Sendable {
 
         /// Returns the status of the daemon on this machine. It is nil if there is no way to get that status.
         package var daemonReport: (@Sendable () -> DaemonReport)?
+        /// Returns the share of customers that a held-back refit would move, or nil if no refit is held back.
+        package var heldBackRefit: @Sendable () -> Double? = { nil }
         /// Called for each exported list with the user's name, the query and the number of customers.
         package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
 

@@ -66,6 +66,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     // MARK: Records, rules and time
 
     case rulesVersionActivated = "rules_version_activated"
+    case windowIncomplete = "window_incomplete"
     case recordsRejected = "records_rejected"
     case recordKindsSkipped = "record_kinds_skipped"
     case inputNeedsIntake = "input_needs_intake"
@@ -74,6 +75,13 @@ package enum LogCode: String, Sendable, CaseIterable {
     case recordsAheadOfClock = "records_ahead_of_clock"
     case inputsUnavailable = "inputs_unavailable"
     case inputsAvailable = "inputs_available"
+
+    // MARK: Fits
+
+    case fitInForce = "fit_in_force"
+    case fitIgnored = "fit_ignored"
+    case fitMissing = "fit_missing"
+    case fitHeldBack = "fit_held_back"
 
     // MARK: The intake
 

@@ -3,6 +3,8 @@
 import Cockpit
 import Glibc
 import HTTPServer
+import KafkaTransport
+import Rules
 import Settings
 import Telemetry
 import Worker
@@ -18,6 +20,7 @@ final class CockpitService {
     private let listeners: CockpitListeners
     private let starter: FollowerStarter
     private let history: HistorySetup
+    private let fitWatcher: FitWatcher?
     private var feed: HistoryFeed?
     private var nextMaintenanceAt: Int64 = 0
 
@@ -33,6 +36,10 @@ final class CockpitService {
         }
         var options = Cockpit.Options(configuration)
         options.daemonReport = { monitor.report }
+        let fits = FitCatalog()
+        let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
+        fitWatcher = configuration.rules.needsFit ? .started(fits, client, configuration.outputs) : nil
+        options.heldBackRefit = { fits.current?.heldBack?.movedRatio }
         options.onExport = { [logger] user, query, rows in
             logger.notice(
                 .customersExported, "customer list exported",
@@ -72,6 +79,7 @@ final class CockpitService {
 
     func stop() {
         feed?.stop()
+        fitWatcher?.requestStop()
         shards.stop()
     }
 }

@@ -112,6 +112,8 @@ package struct Configuration {
         instance = settings.instance?.value ?? Configuration.hostName()
     }
 
+    var compiled: VersionCompatibility.CompiledVersion { (version, rules) }
+
     /// Makes `fit` part of the rules version.
     package mutating func use(_ fit: Fit) {
         version.fit = fit

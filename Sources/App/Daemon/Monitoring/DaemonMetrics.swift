@@ -26,6 +26,8 @@ struct DaemonMetrics {
     var intake: WorkerStatus?
     var isReady: Bool
     var settings: Settings
+    /// The status of the fits, or nil if the rules need none.
+    var fits: FitStatus?
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var monotonicNow = TrustedClock.monotonic()
@@ -48,6 +50,7 @@ struct DaemonMetrics {
         addRecoveries(to: &metrics)
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
+        fits?.add(to: &metrics)
         if let intake { addIntake(intake, to: &metrics) }
         metrics.add("rfmd_memory_limit_bytes", .gauge, "Memory limit of this process.", Double(settings.memoryLimit))
         ProcessMetrics.now().add(to: &metrics)

@@ -35,7 +35,7 @@ final class HealthEndpoints: Sendable {
             }
             let metrics = DaemonMetrics(
                 workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status, isReady: isReady,
-                settings: settings.withLock { $0 })
+                settings: settings.withLock { $0 }, fits: service?.fitStatus)
             return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
         case "/livez", "/-/healthy":
             return HealthCheck.response(livenessChecks(service), request)

@@ -22,12 +22,16 @@ final class Reload {
     private var requesters: [pid_t] = []
     private var attempt: Attempt?
 
-    /// A new configuration whose topics are being created or checked.
+    /// A new configuration that is waiting for the brokers.
     private struct Attempt {
         let next: Configuration
-        let admin: KafkaAdmin
-        let lookup: TopicLookup
-        let deadline: Int64
+        let step: Step
+        let deadline = TrustedClock.monotonic() + Reload.brokerTimeout
+    }
+
+    private enum Step {
+        case readingFits(FitWatcher)
+        case preparingTopics(KafkaAdmin, TopicLookup)
     }
 
     /// How long the brokers may take to respond, in milliseconds. It is limited because the requester is waiting.
@@ -56,13 +60,18 @@ final class Reload {
             loadAndValidate()
         }
         guard let attempt else { return }
-        attempt.admin.poll()
-        switch attempt.lookup.poll() {
-        case .prepared?: apply(attempt.next)
-        case .refused(let text)?: reject([text])
-        case nil, .noBroker?, .retrying?:
-            if TrustedClock.monotonic() >= attempt.deadline {
-                reject(["no broker responds: cannot create the topics that the new rules need"])
+        let isOverdue = TrustedClock.monotonic() >= attempt.deadline
+        switch attempt.step {
+        case .readingFits(let watcher):
+            if watcher.hasRead { return checkFit(attempt.next) }
+            if isOverdue { reject(["no broker responds: cannot read the fit that the new rules need"]) }
+        case .preparingTopics(let admin, let lookup):
+            admin.poll()
+            switch lookup.poll() {
+            case .prepared?: apply(attempt.next)
+            case .refused(let text)?: reject([text])
+            case nil, .noBroker?, .retrying?:
+                if isOverdue { reject(["no broker responds: cannot create the topics that the new rules need"]) }
             }
         }
     }
@@ -84,18 +93,33 @@ final class Reload {
                 "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
             ])
         }
-        let problem = VersionCompatibility.problem(
-            of: (next.version, next.rules), after: (running.version, running.rules))
+        let problem = VersionCompatibility.problem(of: next.compiled, after: running.compiled)
         if let problem {
             return reject([problem + ". If there are no customers yet, a restart applies the change"])
         }
+        let (service, environment) = (target.service, target.service.environment)
+        let fit = service.fitStatus?.inForce?.fit
+        if !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil { return checkFit(next) }
+        // The fit for the new rules may have been published a moment ago. They must not run without it in between.
+        attempt = Attempt(
+            next: next, step: .readingFits(.started(service.fits, environment.client, environment.outputs)))
+    }
+
+    private func checkFit(_ next: Configuration) {
+        guard let service = target?.service else { preconditionFailure("a fit was checked before the service started") }
+        closeAttempt()
+        if let problem = service.fits.current?.problem(of: next.compiled, after: service.fitStatus?.inForce?.fit) {
+            return reject([problem])
+        }
+        prepareTopics(next, service.environment.client)
+    }
+
+    private func prepareTopics(_ next: Configuration, _ client: ClientOptions) {
         let known = running.outputs.eventTopics(ladders: running.version.ladders)
         if next.outputs.eventTopics(ladders: next.version.ladders).allSatisfy(known.contains) { return apply(next) }
         do throws(TransportFailure) {
-            let admin = try KafkaAdmin(target.service.environment.client)
-            attempt = Attempt(
-                next: next, admin: admin, lookup: TopicLookup(TopicPreparation(next, admin)),
-                deadline: TrustedClock.monotonic() + Reload.brokerTimeout)
+            let admin = try KafkaAdmin(client)
+            attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
         } catch { reject([error.text]) }
     }
 
@@ -134,8 +158,13 @@ final class Reload {
     }
 
     private func closeAttempt() {
-        attempt?.lookup.stop()
-        attempt?.admin.close()
+        switch attempt?.step {
+        case nil: break
+        case .readingFits(let watcher)?: watcher.requestStop()
+        case .preparingTopics(let admin, let lookup)?:
+            lookup.stop()
+            admin.close()
+        }
         attempt = nil
     }
 }

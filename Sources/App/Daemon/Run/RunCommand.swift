@@ -181,6 +181,7 @@ struct RunCommand {
         var stopRequested = false
         var nextExtensionAt: Int64 = 0
         var nextNotifyAt: Int64 = 0
+        var loggedFits: FitStatus?
         while true {
             if signals.wait(milliseconds: 200) {
                 if stopRequested {
@@ -208,6 +209,9 @@ struct RunCommand {
                 nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
                 if isAlive { notifier.watchdog() }
                 notifier.status(StatusLine.text(service.workers.map(\.status), intake: service.intake?.status))
+                let fits = service.fitStatus
+                fits?.log(after: loggedFits, to: logger)
+                loggedFits = fits
             }
             if !isReady && service.isReady {
                 isReady = true

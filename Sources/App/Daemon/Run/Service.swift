@@ -5,8 +5,10 @@ import Intake
 import KafkaTransport
 import Model
 import Registry
+import Rules
 import Settings
 import SnapshotStore
+import Synchronization
 import Telemetry
 import Worker
 
@@ -17,6 +19,10 @@ final class Service: Sendable {
     private let intakeProgressReader: IntakeProgressReader?
     private let trimmer: JournalTrimmer
     let environment: Environment
+    let fits = FitCatalog()
+    private let configured: Mutex<VersionCompatibility.CompiledVersion>
+    /// The watcher, which runs only while the rules need a fit.
+    private let fitWatcher = Mutex<FitWatcher?>(nil)
 
     struct Environment: Sendable {
         var client: ClientOptions
@@ -35,6 +41,7 @@ final class Service: Sendable {
         let settings = configuration.settings
         let clock = TrustedClock()
         self.environment = environment
+        configured = Mutex(configuration.compiled)
         trimmer = JournalTrimmer(
             environment.client, storage: storage,
             isCurrent: { identity, genesis in
@@ -53,7 +60,7 @@ final class Service: Sendable {
         self.intakeProgressReader = intakeProgressReader
         intake =
             configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log)
-        workers = (0..<settings.workers).map { [trimmer] number in
+        workers = (0..<settings.workers).map { [trimmer, fits] number in
             var options = WorkerOptions(
                 number: number, group: client.group, partitions: environment.partitions,
                 topics: environment.outputs,
@@ -82,7 +89,7 @@ final class Service: Sendable {
                     reader: { () throws(TransportFailure) in
                         try PartitionReader(client, name: "\(client.instance)-\(number)-reader")
                     }, executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
-                    randomID: Service.randomID, observer: log))
+                    randomID: Service.randomID, observer: log, fits: fits))
         }
     }
 
@@ -140,7 +147,18 @@ final class Service: Sendable {
     func apply(_ configuration: Configuration) {
         intake?.reconfigure(Service.intakeOptions(configuration, environment))
         for worker in workers { worker.reload(configuration.version) }
+        configured.withLock { $0 = configuration.compiled }
+        watchFits(configuration.rules.needsFit)
     }
+
+    private func watchFits(_ isNeeded: Bool) {
+        fitWatcher.withLock { watcher in
+            if !isNeeded { watcher?.requestStop() }
+            watcher = isNeeded ? watcher ?? .started(fits, environment.client, environment.outputs) : nil
+        }
+    }
+
+    var fitStatus: FitStatus? { FitStatus(fits.current, configured.withLock { $0 }) }
 
     private static let randomID: @Sendable () -> Digest = {
         var generator = SystemRandomNumberGenerator()
@@ -150,6 +168,7 @@ final class Service: Sendable {
     func start() {
         intake?.start()
         for worker in workers { worker.start() }
+        watchFits(configured.withLock { $0.rules.needsFit })
     }
 
     func requestStop() {
@@ -193,6 +212,7 @@ final class Service: Sendable {
     var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
 
     func close() {
+        watchFits(false)
         intakeProgressReader?.stop()
         trimmer.stop()
     }

@@ -44,6 +44,11 @@ struct WorkerLog: WorkerObserver {
             logger.notice(
                 .rulesVersionActivated, "activating a new rules version",
                 [workerField, ("shard", String(shard)), ("version", version)])
+        case .windowIncomplete(let shard, let until):
+            logger.log(
+                .warning, .windowIncomplete,
+                "a window of the rules lacks orders that a limit has already rolled up: some customers' counts and sums are too low",
+                [workerField, ("shard", String(shard)), ("until", CivilTime.text(until))], id: "window \(shard)")
         case .snapshotUnusable(let shard, let reason):
             logger.log(
                 .warning, .snapshotUnusable, "snapshot cannot be used",

@@ -110,7 +110,8 @@ final class FollowedShard {
     }
 
     private func readVersions() throws(TransportFailure) {
-        try context.versions.readStored(context.topics.versions, context.reader, progress: context.progress)
+        try context.versions.readStored(
+            context.topics.versions, group: context.group, context.reader, progress: context.progress)
     }
 
     /// Discards the state and schedules the next restore attempt, with exponential backoff.

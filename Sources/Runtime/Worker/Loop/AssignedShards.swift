@@ -71,6 +71,9 @@ final class AssignedShards {
         pace.noteSlice(at: ports.clock.elapsed())
         if slice.installsVersion {
             shard.install(session.configuredVersion, slice: slice)
+            if let until = shard.engine.windowsIncompleteUntil {
+                session.observe(.windowIncomplete(shard: shard.index, until: until))
+            }
         } else {
             let before = shard.pending.records
             shard.apply(slice, headers: source.headers, release: source.release)

@@ -46,9 +46,11 @@ struct SessionContext {
     /// The input topics of the configured rules version.
     var topics: [String] { configuredVersion.version.mappings.map(\.topic) }
 
-    /// Picks up the rules version from a configuration reload, if there was one. The shards install it in a later
-    /// slice.
+    /// Picks up a configuration reload and newly published fits. The shards install the resulting rules version in a
+    /// later slice.
     func takeReloadedVersion() {
+        // The fits come second, because a reload has read the fit that its rules need before it passes them on.
+        defer { versions.takeFit(from: ports.fits) }
         guard let version = control.nextVersion.take() else { return }
         do throws(RulesetProblem) { try versions.setConfigured(version) } catch {
             preconditionFailure("the configured rules passed validation but do not compile: \(error)")

@@ -46,8 +46,12 @@ struct AssignmentRecovery {
         var journals: [JournalHistory] = []
         for index in shards { journals.append(try journal(of: index)) }
         do throws(TransportFailure) {
-            try session.versions.readStored(session.options.topics.versions, session.reader, progress: context.progress)
+            let fits = try session.versions.readStored(
+                options.topics.versions, group: options.group, session.reader, progress: context.progress)
+            session.ports.fits.offer(fits)
         } catch { throw .transport(error) }
+        // Any fit that these journals use was published before they were read, so no shard goes back to an older one.
+        session.versions.takeFit(from: session.ports.fits)
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {
             let result: RecoveredShard

@@ -7,7 +7,7 @@
 //    open.
 // 2. Read the committed offsets, waiting until they are stable.
 // 3. Read the journal, up to a high watermark that is requested after step 2.
-// 4. Read the rules versions.
+// 4. Read the rules versions and the published fits.
 //
 // The shard's previous owner cannot commit anything that these reads miss, because the broker rejects offsets from an
 // older group generation.

@@ -14,8 +14,9 @@ extension Shard {
         // customers.
         let hasCustomers = engine.customerCount > 0 || replayQueue.last?.clock != nil
         guard hasCustomers, let previous = versions[lastVersion] else { return }
-        let problem = VersionCompatibility.problem(
-            of: (next.version, next.rules), after: (previous.version, previous.rules))
+        let problem =
+            VersionCompatibility.problem(of: (next.version, next.rules), after: (previous.version, previous.rules))
+            ?? versions.fits?.problem(of: (next.version, next.rules), after: previous.version.fit)
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 

@@ -20,21 +20,37 @@ final class VersionCache {
     /// The contents of rfm.versions when it was last read, by digest. An entry is only decoded when it is needed.
     var stored: [Digest: [UInt8]] = [:]
     private var written: Set<Digest> = []
-    private var configuredVersion: KnownVersion?
+    /// The configured rules version as it was given, and the same version with the fit that is in force.
+    private var configuredVersion: (given: KnownVersion, fitted: KnownVersion)?
+    /// The published fits from which the fit in force was chosen.
+    private(set) var fits: PublishedFits?
 
     /// `source` is the CloudEvents `source` attribute.
     init(source: String) { self.source = source }
 
     subscript(digest: Digest) -> KnownVersion? { known[digest] }
 
-    /// The configured rules version, which every shard should be running.
+    /// The configured rules version with the fit that is in force. Every shard should be running it.
     var configured: KnownVersion {
         guard let configuredVersion else { preconditionFailure("a follower has no configured rules version") }
-        return configuredVersion
+        return configuredVersion.fitted
     }
 
     func setConfigured(_ version: Version) throws(RulesetProblem) {
-        configuredVersion = try add(version, bytes: version.encoded)
+        let given = try add(version, bytes: version.encoded)
+        let fitted = fits?.inForce(for: (version, given.rules)).map { version.with($0.fit) } ?? version
+        configuredVersion = (given, try add(fitted, bytes: fitted.encoded))
+    }
+
+    /// Chooses the fit of the configured rules version again, if more of rfm.versions has been read since last time.
+    func takeFit(from catalog: FitCatalog) {
+        guard let current = catalog.current, current.end != fits?.end, let given = configuredVersion?.given else {
+            return
+        }
+        fits = current
+        do throws(RulesetProblem) { try setConfigured(given.version) } catch {
+            preconditionFailure("rules that compile without a fit do not compile with one: \(error)")
+        }
     }
 
     /// Compiles and caches a rules version, and returns it. Throws if this build rejects its rules, even though the
@@ -51,21 +67,26 @@ final class VersionCache {
         return entry
     }
 
-    /// Reads all of rfm.versions, up to the high watermark.
+    /// Reads all of rfm.versions, up to the high watermark. Returns the fits that it holds for `group`.
+    @discardableResult
     func readStored(
-        _ topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
-    ) throws(TransportFailure) {
+        _ topic: String, group: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
+    ) throws(TransportFailure) -> PublishedFits {
         let partition = TopicPartition(topic: topic, partition: 0)
         let (first, end) = try reader.range(of: partition)
         stored = [:]
+        var published = PublishedFits(group: group)
+        published.end = end
         let prefix = "\(Version.kind):"
         try reader.read(partition, from: first, end: end, progress: progress) {
             (raw: RawRecord) throws(TransportFailure) in
+            published.add(raw)
             guard let key = raw.key, let value = raw.value else { return }
             let name = String(decoding: key, as: UTF8.self)
             guard name.hasPrefix(prefix), let digest = Digest(hex: name.dropFirst(prefix.count)) else { return }
             stored[digest] = [UInt8](value)
         }
+        return published
     }
 
     /// Returns those of `digests` that the next batch must write to rfm.versions, and marks them as written. A session

@@ -17,6 +17,8 @@ package enum WorkerEvent: Sendable, Equatable {
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
     case versionInstalled(shard: Int32, version: String)
+    /// The longest window of a new rules version lacks orders that a limit has already rolled up, until this time in ms.
+    case windowIncomplete(shard: Int32, until: Int64)
     case snapshotUnusable(shard: Int32, reason: String)
     case snapshotFailed(shard: Int32, reason: String)
     case snapshotWritten(shard: Int32, batch: UInt64, customers: Int, milliseconds: Int64)

@@ -30,7 +30,9 @@ extension Cockpit {
 
     func overview(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let period = try Period(request.parameters)
-        let overview = Overview(aggregates: try aggregatesCache.current(), period: period, history: history)
+        let overview = Overview(
+            aggregates: try aggregatesCache.current(), period: period, history: history,
+            heldBackRefit: options.heldBackRefit())
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
                 overview.aggregates.metadata.write(to: json)

@@ -57,6 +57,11 @@ struct Alerts {
         addOneOrderShort(aggregates)
     }
 
+    /// Returns the alert about a refit that is held back because it would move this share of customers, if there is one.
+    static func heldBackRefit(_ share: Double?) -> [Alert] {
+        share.map { [Alert(id: "refit_held_back", severity: .medium, value: $0, isShare: true, view: "rules")] } ?? []
+    }
+
     /// Returns true if a count exceeds the baseline by more than chance is likely to explain: by three standard
     /// deviations of a Poisson count, and by at least five.
     static func isSignificantlyHigher(_ value: Double, than baseline: Double) -> Bool {

@@ -8,6 +8,8 @@ struct Overview {
     let period: Period
     /// The history, or nil if this cockpit has none.
     let history: HistoryQueries?
+    /// The share of customers that a held-back refit would move.
+    var heldBackRefit: Double?
 
     /// A KPI and its past values.
     private struct KPI {
@@ -41,7 +43,7 @@ struct Overview {
                 }
             }
         }
-        let alerts = try Alerts(aggregates, daily, history).alerts
+        let alerts = try Alerts.heldBackRefit(heldBackRefit) + Alerts(aggregates, daily, history).alerts
         json.array("alerts") { for alert in alerts { alert.write(to: json) } }
     }
 

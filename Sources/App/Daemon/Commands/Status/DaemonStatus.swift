@@ -81,6 +81,7 @@ struct DaemonStatus {
                 "\(DaemonStatus.bytes(scraped.process("resident_memory_bytes"))) of \(DaemonStatus.bytes(scraped["memory_limit_bytes"]))",
             ],
         ]
+        if scraped["fit_missing"] != nil { rows += fitRows }
         if let runsHere = scraped["intake_here"] {
             let intakeSummary =
                 "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(number("intake_records_total")) records: "
@@ -93,6 +94,22 @@ struct DaemonStatus {
             ])
         }
         return rows
+    }
+
+    private var fitRows: [[String]] {
+        var text = "none, although the rules need one: 'rfmd fit --apply' makes one or says why it cannot"
+        if let id = scraped.all("fit_info").first?.label, let published = scraped["fit_published_timestamp_seconds"] {
+            text =
+                "\(id), published \(DaemonStatus.time(nowSeconds - published)) ago"
+                + (scraped["fit_missing"] == 1 ? "; it has no model, although the rules need one" : "")
+        }
+        let heldBack = scraped.all("fit_held_back_moved_ratio").map { id, ratio in
+            [
+                "refit",
+                "held back: it would move \(DaemonStatus.roundedText(ratio * 100)) % of customers; 'rfmd fit --restore \(id)' applies it",
+            ]
+        }
+        return [["fit", text]] + heldBack
     }
 
     /// Formats a counter by its result labels, such as `17 accepted, 3 skipped`.

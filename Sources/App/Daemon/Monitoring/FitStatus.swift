@@ -1,0 +1,83 @@
+// What the published fits mean for the running rules, as log messages and as metrics.
+import Codec
+import Model
+import Rules
+import Telemetry
+import Worker
+
+struct FitStatus {
+    var inForce: FitRecord?
+    var heldBack: FitRecord?
+    /// The newest fit, if the rules cannot use it.
+    var ignored: (key: String, reason: String)?
+    var needsModel: Bool
+
+    /// True if the rules read something that no fit provides.
+    var isMissing: Bool { inForce == nil || needsModel && inForce?.fit.model == nil }
+
+    // MARK: Log messages
+
+    /// Logs what has changed since `previous`.
+    func log(after previous: FitStatus?, to logger: Logger) {
+        if let fit = inForce?.fit, fit != previous?.inForce?.fit {
+            logger.log(
+                .notice, .fitInForce, "a fit is in force",
+                [("fit", fit.id), ("as_of", CivilTime.text(fit.asOf)), ("customers", String(fit.customers))],
+                id: "fit \(fit.id)")
+        }
+        if let ignored, ignored.key != previous?.ignored?.key {
+            logger.warning(
+                .fitIgnored, "the newest fit is ignored", [("key", ignored.key), ("reason", "it \(ignored.reason)")])
+        }
+        if isMissing, previous?.isMissing != true || inForce != previous?.inForce {
+            let reason = inForce.map {
+                "the fit \($0.fit.id) has no model: \($0.fit.customers) customers and \($0.fit.historyDays) days of history were too few"
+            }
+            logger.warning(
+                .fitMissing, "the rules read values that are absent until there is a fit",
+                [
+                    ("reason", reason ?? "no fit for these rules has been published"),
+                    ("remedy", "rfmd-fit.timer makes one when there is enough data; 'rfmd fit --apply' tries now"),
+                ])
+        }
+        if let heldBack, heldBack != previous?.heldBack {
+            logger.warning(
+                .fitHeldBack, "a refit is held back because it would move too many customers",
+                [("fit", heldBack.fit.id), ("remedy", "'rfmd fit --restore \(heldBack.fit.id)' puts it into force")])
+        }
+    }
+
+    // MARK: Metrics
+
+    func add(to metrics: inout MetricsText) {
+        metrics.add(
+            "rfmd_fit_missing", .gauge, "1 if the rules need a fit or a model, and there is none.", isMissing ? 1 : 0)
+        if let inForce {
+            metrics.add("rfmd_fit_info", .gauge, "The id of the fit that is in force.", [([("id", inForce.fit.id)], 1)])
+            metrics.add(
+                "rfmd_fit_published_timestamp_seconds", .gauge, "When the fit that is in force was published.",
+                Double(inForce.publishedAt) / 1_000)
+        }
+        metrics.add("rfmd_fit_held_back", .gauge, "1 if a scheduled refit is held back.", heldBack == nil ? 0 : 1)
+        if let heldBack, let ratio = heldBack.movedRatio {
+            metrics.add(
+                "rfmd_fit_held_back_moved_ratio", .gauge, "The share of customers that the held-back refit would move.",
+                [([("id", heldBack.fit.id)], ratio)])
+        }
+    }
+}
+
+extension FitStatus {
+    /// Returns nil if the rules need no fit, or if the published fits have not been read yet.
+    init?(_ fits: PublishedFits?, _ configured: VersionCompatibility.CompiledVersion) {
+        guard let fits, configured.rules.needsFit else { return nil }
+        self.init(
+            inForce: fits.inForce(for: configured), heldBack: fits.heldBack, ignored: fits.ignored(by: configured),
+            needsModel: configured.rules.needsModel)
+    }
+}
+
+extension FitRecord {
+    /// The share of customers that a held-back fit would move, from 0 to 1.
+    var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.wholeShare) } }
+}

@@ -1,0 +1,13 @@
+// Starts a `FitWatcher` that reads from Kafka.
+import KafkaTransport
+import Worker
+
+extension FitWatcher {
+    static func started(_ catalog: FitCatalog, _ client: ClientOptions, _ outputs: OutputTopics) -> FitWatcher {
+        let watcher = FitWatcher(catalog, group: client.group, topic: outputs.versions, clock: TrustedClock()) {
+            () throws(TransportFailure) in try PartitionReader(client, name: "\(client.instance)-fits")
+        }
+        watcher.start()
+        return watcher
+    }
+}

@@ -1,0 +1,50 @@
+// A published fit, as the topic rfm.versions stores it (docs/development/formats/fit-record.md).
+import Model
+import Rules
+
+package struct FitRecord: Sendable, Equatable {
+    package var fit: Fit
+    /// When the record was published, in ms. It is only used for the age of a fit: offsets decide which is the newest.
+    package var publishedAt: Int64
+    /// Set only if the fit is held back: the share of customers that it would move, in ten-thousandths.
+    package var heldBackShare: UInt16?
+
+    package init(_ fit: Fit, publishedAt: Int64, heldBackShare: UInt16? = nil) {
+        (self.fit, self.publishedAt, self.heldBackShare) = (fit, publishedAt, heldBackShare)
+    }
+
+    package static let wholeShare: UInt16 = 10_000
+    private static let format: UInt8 = 1
+
+    /// The part that the keys of all fits of a consumer group have in common.
+    package static func keyPrefix(group: String) -> String { "fit:\(group):" }
+
+    /// Returns the record's key. All held-back fits share one key, so that compaction keeps only the newest of them and
+    /// none can replace the record of a fit that is in force.
+    package func key(group: String) -> String {
+        FitRecord.keyPrefix(group: group) + (heldBackShare == nil ? fit.id : "held-back")
+    }
+
+    package var encoded: [UInt8] {
+        let buffer = ByteBuffer(capacity: 1_024)
+        buffer.append(FitRecord.format)
+        buffer.append(publishedAt)
+        buffer.append(heldBackShare ?? .max)
+        buffer.append(contentsOf: fit.encoded)
+        return buffer.array
+    }
+
+    /// Decodes the output of `encoded`. Returns nil if the bytes are corrupt or have an unknown format.
+    package init?(encoded bytes: UnsafeRawBufferPointer) {
+        do {
+            var reader = ByteReader(bytes)
+            guard try reader.read(UInt8.self) == FitRecord.format else { return nil }
+            let (publishedAt, share) = (try reader.read(Int64.self), try reader.read(UInt16.self))
+            guard (Limits.earliestTime...Limits.latestTime).contains(publishedAt),
+                share <= FitRecord.wholeShare || share == .max,
+                let fit = Fit(encoded: try reader.readBytes(reader.remaining))
+            else { return nil }
+            self.init(fit, publishedAt: publishedAt, heldBackShare: share == .max ? nil : share)
+        } catch { return nil }
+    }
+}

@@ -1,0 +1,63 @@
+// Reads newly published fits into a `FitCatalog`. It has its own thread and client, because a read waits for open
+// transactions and for slow brokers.
+import Synchronization
+
+package final class FitWatcher: Sendable {
+    private let catalog: FitCatalog
+    private let group: String
+    private let topic: String
+    private let clock: TrustedClock
+    private let makeReader: @Sendable () throws(TransportFailure) -> any LogReader
+    private let isStopping = Atomic(false)
+    private let hasReadOnce = Atomic(false)
+
+    private static let intervalMilliseconds: Int64 = 1_000
+
+    /// `topic` is `OutputTopics.versions`.
+    package init(
+        _ catalog: FitCatalog, group: String, topic: String, clock: TrustedClock,
+        reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader
+    ) {
+        (self.catalog, self.group, self.topic) = (catalog, group, topic)
+        (self.clock, makeReader) = (clock, reader)
+    }
+
+    /// True once the catalog has every fit that was published before this watcher started.
+    package var hasRead: Bool { hasReadOnce.load(ordering: .acquiring) }
+
+    package func start() { SystemThread.detached("fit-watcher") { [self] in run() } }
+
+    /// Makes the watcher close its client and end. Nobody needs to wait for that.
+    package func requestStop() { isStopping.store(true, ordering: .relaxed) }
+
+    /// Runs the watcher on the calling thread until a stop is requested.
+    package func run() {
+        while !isStopping.load(ordering: .relaxed) {
+            // A failure is not reported, because the workers read the same brokers and report what is wrong with them.
+            do throws(TransportFailure) { try watch() } catch { clock.sleep(FitWatcher.intervalMilliseconds) }
+        }
+    }
+
+    /// Reads with one client until it fails for good or a stop is requested.
+    private func watch() throws(TransportFailure) {
+        let reader = try makeReader()
+        defer { reader.close() }
+        while !isStopping.load(ordering: .relaxed) {
+            var fits = catalog.current ?? PublishedFits(group: group)
+            do throws(TransportFailure) {
+                try fits.read(topic, reader) { () throws(TransportFailure) in
+                    if isStopping.load(ordering: .relaxed) { throw .abort("stopped") }
+                }
+                catalog.offer(fits)
+                hasReadOnce.store(true, ordering: .releasing)
+            } catch {
+                switch error {
+                case .retriable, .missing: break
+                case .abort, .fatal, .fenced, .denied: throw error
+                }
+            }
+            reader.serveCallbacks()
+            clock.sleep(FitWatcher.intervalMilliseconds)
+        }
+    }
+}

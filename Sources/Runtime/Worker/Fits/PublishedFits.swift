@@ -1,0 +1,91 @@
+// The fits that were published for a consumer group, and the rule that says which of them is in force
+// (docs/development/decisions/0043).
+import Codec
+import Model
+import Rules
+
+package struct PublishedFits: Sendable, Equatable {
+    private struct Entry: Sendable, Equatable {
+        var key: String
+        /// The record, or nil if this build cannot read it.
+        var record: FitRecord?
+    }
+
+    private let group: String
+    /// The newest entry of each key, newest first. This is what compaction leaves of the topic.
+    private var entries: [Entry] = []
+    /// The offset up to which rfm.versions has been read.
+    package internal(set) var end: Int64 = 0
+
+    package init(group: String) { self.group = group }
+
+    // MARK: Reading
+
+    /// Adds the next record of rfm.versions, unless it is of another kind or belongs to another group.
+    mutating func add(_ raw: RawRecord) {
+        let prefix = FitRecord.keyPrefix(group: group).utf8
+        // The name of another group may begin with this one's and a colon.
+        guard let bytes = raw.key, bytes.starts(with: prefix),
+            !bytes.dropFirst(prefix.count).contains(UInt8(ascii: ":"))
+        else { return }
+        let key = String(decoding: bytes, as: UTF8.self)
+        entries.removeAll { $0.key == key }
+        guard let value = raw.value else { return }
+        let record = FitRecord(encoded: value)
+        entries.insert(Entry(key: key, record: record?.key(group: group) == key ? record : nil), at: 0)
+    }
+
+    /// Reads the records that `topic` has gained since the last call, up to its high watermark.
+    package mutating func read(
+        _ topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void = {}
+    ) throws(TransportFailure) {
+        let partition = TopicPartition(topic: topic, partition: 0)
+        let newEnd = try reader.range(of: partition).end
+        guard newEnd > end else { return }
+        var fits = self
+        try reader.read(partition, from: end, end: newEnd, progress: progress) { fits.add($0) }
+        (entries, end) = (fits.entries, newEnd)
+    }
+
+    // MARK: Choosing
+
+    /// All readable records, newest first.
+    package var records: [FitRecord] { entries.compactMap(\.record) }
+
+    /// Returns the newest fit that is not held back and that covers these rules, or nil if the rules need none.
+    package func inForce(for configured: VersionCompatibility.CompiledVersion) -> FitRecord? {
+        guard configured.rules.needsFit else { return nil }
+        return records.first { $0.heldBackShare == nil && $0.fit.shortfall(for: configured) == nil }
+    }
+
+    /// The refit that is held back, or nil if there is none or another fit has been published since.
+    package var heldBack: FitRecord? { records.first.flatMap { $0.heldBackShare == nil ? nil : $0 } }
+
+    /// Returns the key of the newest fit and the reason why these rules cannot use it, or nil if they can.
+    package func ignored(by configured: VersionCompatibility.CompiledVersion) -> (key: String, reason: String)? {
+        guard let newest = entries.first(where: { $0.record?.heldBackShare == nil }) else { return nil }
+        guard let record = newest.record else { return (newest.key, "is damaged, or a later release wrote it") }
+        return record.fit.shortfall(for: configured).map { (newest.key, $0) }
+    }
+
+    /// Returns why `next` cannot replace rules that decide with `fit`, and the remedy, or nil if it can. Without this
+    /// check the rules would lose their statistics, or go back to an older fit that happens to have them.
+    package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?) -> String? {
+        guard let fit, next.rules.needsFit, let shortfall = fit.shortfall(for: next) else { return nil }
+        let newer = records.filter { $0.heldBackShare == nil }.prefix { $0.fit != fit }
+        if newer.contains(where: { $0.fit.shortfall(for: next) == nil }) { return nil }
+        return "the fit in force, \(fit.id), \(shortfall). First run 'rfmd fit --apply --config FILE' with the new "
+            + "configuration file, then try again"
+    }
+}
+
+extension Fit {
+    /// Returns why this fit does not cover these rules, as the predicate of a sentence, or nil if it covers them. A fit
+    /// without a model does cover rules that read the model, because they can test `fitted`.
+    package func shortfall(for configured: VersionCompatibility.CompiledVersion) -> String? {
+        let base = configured.version.money.currency
+        if currency != base { return "is in \(currency), but money.currency is \(base)" }
+        let missing = configured.rules.statistics(missingFrom: self)
+        return missing.isEmpty ? nil : "lacks \(missing.joined(separator: " and ")), which the rules need"
+    }
+}

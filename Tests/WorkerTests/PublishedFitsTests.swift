@@ -1,0 +1,104 @@
+// Tests the records of published fits, and which of them is in force for given rules.
+import Codec
+import Model
+import Rules
+import Testing
+
+@testable import Worker
+
+@Suite struct PublishedFitsTests {
+    private static let (spend, orders) = ("mean(spend_total)", "mean(orders_total)")
+
+    private func record(_ number: Int64, _ names: [String] = [spend], currency: String = "EUR", heldBack: Bool = false)
+        -> FitRecord
+    {
+        let statistics = Dictionary(
+            uniqueKeysWithValues: names.map { ($0, Optional(Decimal(coefficient: 5, scale: 0))) })
+        let fit = Fit(
+            asOf: 1_796_000_000_000, customers: number, historyDays: 1, currency: currency, model: nil,
+            statistics: statistics)
+        // The later a fit is made, the earlier its machine's clock says that it was published.
+        return FitRecord(fit, publishedAt: fit.asOf - number, heldBackShare: heldBack ? 3_000 : nil)
+    }
+
+    private func rules(_ rule: String) throws -> VersionCompatibility.CompiledVersion {
+        let version = Version(
+            engineNumber: 1, ladders: [], warnings: [WarningSource(name: "w", severity: .low, rule: rule)],
+            halfLives: [1_000, 2_000], zone: .utc, clockMode: .wall, maxFuture: 0,
+            money: MoneyRules(currency: "EUR", exponent: 2), mappings: [])
+        return (version, try version.ruleset())
+    }
+
+    private func add(key: String, value: [UInt8], to fits: inout PublishedFits) {
+        Array(key.utf8).withUnsafeBytes { key in
+            value.withUnsafeBytes {
+                fits.add(RawRecord(offset: fits.end, timestamp: nil, key: key, value: $0, message: nil))
+            }
+        }
+        fits.end += 1
+    }
+
+    private func published(_ records: FitRecord..., group: String = "g") -> PublishedFits {
+        var fits = PublishedFits(group: "g")
+        for record in records { add(key: record.key(group: group), value: record.encoded, to: &fits) }
+        return fits
+    }
+
+    @Test(arguments: [false, true]) func aRecordIsReadBackOnlyIfItIsIntact(heldBack: Bool) {
+        let record = record(1, heldBack: heldBack)
+        let bytes = record.encoded
+        #expect(bytes.withUnsafeBytes { FitRecord(encoded: $0) } == record)
+        for damaged in [[2] + bytes.dropFirst(), Array(bytes.dropLast()), bytes + [0], Array(bytes.prefix(5))] {
+            #expect(damaged.withUnsafeBytes { FitRecord(encoded: $0) } == nil)
+        }
+    }
+
+    @Test func theLastPublishedFitThatCoversTheRulesIsInForce() throws {
+        let rules = try rules("spend_total > \(Self.spend)")
+        #expect(published(record(1), record(2)).inForce(for: rules) == record(2))
+        #expect(published(record(1), record(2), record(1)).records == [record(1), record(2)])
+        for (unusable, reason) in [(record(2, []), "lacks \(Self.spend)"), (record(2, currency: "USD"), "is in USD")] {
+            let fits = published(record(1), unusable)
+            #expect(fits.inForce(for: rules) == record(1))
+            #expect(fits.ignored(by: rules)?.reason.hasPrefix(reason) == true)
+        }
+        #expect(try published(record(1)).inForce(for: self.rules("spend_total > 1")) == nil)
+        for group in ["h", "g:h", "gh"] { #expect(published(record(1), group: group).records.isEmpty) }
+        #expect(published(record(1), group: "g:h").ignored(by: rules) == nil)
+    }
+
+    @Test func anUnreadableFitIsIgnoredAndReported() throws {
+        let rules = try rules("spend_total > \(Self.spend)")
+        var fits = published(record(1))
+        add(key: record(2).key(group: "g"), value: [2] + record(2).encoded.dropFirst(), to: &fits)
+        #expect(fits.inForce(for: rules) == record(1))
+        #expect(fits.ignored(by: rules)?.reason.contains("a later release") == true)
+    }
+
+    @Test func aHeldBackFitWaitsUntilAnotherIsPublished() throws {
+        let (rules, held) = (try rules("spend_total > \(Self.spend)"), record(2, heldBack: true))
+        #expect(published(record(1), held).inForce(for: rules) == record(1))
+        #expect(published(record(1), held).heldBack == held)
+        #expect(published(record(1), record(1, heldBack: true)).inForce(for: rules) == record(1))
+        #expect(published(record(1), held, record(2)).heldBack == nil)
+    }
+
+    @Test func newRulesNeedAFitThatIsNotOlder() throws {
+        let (next, old, current) = (try rules("orders_total > \(Self.orders)"), record(1, [Self.orders]), record(2))
+        for fits in [
+            published(current), published(old, current), published(current, record(3, [Self.orders], heldBack: true)),
+        ] {
+            #expect(fits.problem(of: next, after: current.fit)?.contains("rfmd fit --apply --config") == true)
+        }
+        #expect(published(current, old).problem(of: next, after: current.fit) == nil)
+        #expect(published().problem(of: next, after: nil) == nil)
+        #expect(try published(current).problem(of: rules("spend_total > 1"), after: current.fit) == nil)
+    }
+
+    @Test func aSlowReaderCannotBringBackAnOlderFit() {
+        let catalog = FitCatalog()
+        catalog.offer(published(record(1), record(2)))
+        catalog.offer(published(record(1)))
+        #expect(catalog.current?.records.first == record(2))
+    }
+}
