@@ -44,7 +44,7 @@ import Testing
             (all.replayedBatches, "replayed batches"),
             (all.unusableSnapshots, "unusable snapshots"), (all.rebuilds, "rebuilds"), (all.refusals, "refusals"),
             (all.clockJumps, "clock jumps"), (all.versions, "rules versions"), (all.deadLetters, "dead letters"),
-            (all.events, "events"),
+            (all.events, "events"), (all.fits, "fits"), (all.downgradeEvents, "events about pending downgrades"),
             (all.intakes, "intakes"), (all.intakeWaits, "times the intake was blocked"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "\(counterName): \(count)") }
@@ -79,6 +79,17 @@ import Testing
         #expect(
             seeds.contains { !Simulation.run($0, mutation: mutation).passed },
             "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
+    }
+
+    /// Each of the two checks of fits detects a bug by itself.
+    @Test(arguments: [
+        (Mutation.newestFitOverlooked, "is older than the shard's last one"), (.fitsNotWatched, "ends on"),
+    ])
+    func wrongFitsAreDetected(mutation: Mutation, violation: String) {
+        #expect(
+            (1...25).contains { seed in
+                Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
+            })
     }
 
     /// A follower reports the mismatch while the daemon is running, without any recovery taking place.

@@ -33,6 +33,7 @@ public enum Simulation {
             if SeededRandom(seed, 17).one(in: 3) { options.faults.append(.registryAway) }
             if SeededRandom(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
         }
+        options.hasFits = mutation?.needsFits ?? FitPublisher.isEnabled(seed)
         mutation?.bias(&options)
         let world = World(options, mutation: mutation, show: show)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
@@ -81,6 +82,7 @@ public enum Simulation {
             _ = runScheduler(until: startedAt + world.options.chaosMilliseconds) { false }
             faults.heal()
             cockpit?.heal()
+            world.fitPublisher.stop()
             let healedAt = scheduler.now
             _ = runScheduler(until: healedAt + scheduler.random.int64(0...4_000)) { false }
             workload.stop()

@@ -78,10 +78,12 @@ struct Auditor {
         for index in 0..<world.options.shards {
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
             var shardAudit: ShardAudit?
+            var fitAudit = FitAudit(world.fitPublisher.published)
             for (offset, entry) in journal.everCommitted() {
                 guard let value = entry.value, let record = JournalRecord(value), record.shard == index else {
                     throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
                 }
+                try fitAudit.check(record, writtenAt: entry.timestamp, versions)
                 if record.batch == 0 {
                     // A shard that has no journal, committed offsets or snapshots cannot know that it ran before.
                     if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
@@ -110,6 +112,7 @@ struct Auditor {
             for (topic, nextOffset) in shardAudit.last.offsets {
                 expected.offsets[TopicPartition(topic: topic, partition: index)] = nextOffset
             }
+            if isComplete { try fitAudit.checkFinal(shardAudit) }
             shards.append(shardAudit)
         }
         try compareEvents(expected)
@@ -142,7 +145,7 @@ struct Auditor {
     {
         if genesis.genesis.rebuiltOffsets.isEmpty { return }
         // A ladder that was removed from the rules cannot emit anything again.
-        let topics = World.outputs.eventTopics(ladders: versions[genesis.version]?.ladders.map(\.name) ?? [])
+        let topics = World.outputs.eventTopics(ladders: versions[genesis.version]?.ladders ?? [])
         for (partition, events) in expected.events
         where partition.partition == genesis.shard && topics.contains(partition.topic) {
             for event in events {
@@ -173,7 +176,7 @@ struct Auditor {
     private func readVersions() throws(Violation) -> [Digest: Version] {
         var versions: [Digest: Version] = [:]
         let log = world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0))
-        for (offset, entry) in log.committed() {
+        for (offset, entry) in log.committed() where entry.key?.starts(with: "fit:".utf8) != true {
             guard let key = entry.key, let value = entry.value,
                 let digest = Digest(hex: String(decoding: key, as: UTF8.self).split(separator: ":").last ?? ""),
                 digest == Digest(of: value), let version = Version(encoded: value)
@@ -197,6 +200,7 @@ struct Auditor {
                 let expectedEvents = expected.events[partition] ?? []
                 let actual = world.cluster.log(partition).committed()
                 world.statistics.events += actual.count
+                if topic == World.outputs.downgrades { world.statistics.downgradeEvents += actual.count }
                 for (eventIndex, (offset, entry)) in actual.enumerated() {
                     let message = Expected.Message(
                         key: entry.key.map { [UInt8]($0) }, value: entry.value.map { [UInt8]($0) })

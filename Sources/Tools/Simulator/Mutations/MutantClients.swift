@@ -268,19 +268,31 @@ final class MutantReader: LogReader, @unchecked Sendable {
 
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         let range = try real.range(of: partition)
+        if mutation == .fitsNotWatched { return (0, 0) }
         if mutation != .journalReadTooShort { return range }
         return (range.first, min(range.end, world.cluster.log(partition).lastStableOffset))
     }
 
     func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition] {
-        _ = try real.openTransactions(in: partitions)
-        return []
+        let open = try real.openTransactions(in: partitions)
+        return mutation == .newestFitOverlooked ? open : []
     }
 
     func read(
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
-    ) throws(TransportFailure) { try real.read(partition, from: from, end: end, progress: progress, body: body) }
+    ) throws(TransportFailure) {
+        let overlooked =
+            mutation == .newestFitOverlooked
+            ? world.cluster.log(partition).committed(below: end).last {
+                $0.entry.key?.starts(with: "fit:".utf8) == true
+            }
+            : nil
+        try real.read(partition, from: from, end: end, progress: progress) {
+            (raw: RawRecord) throws(TransportFailure) in
+            if raw.offset != overlooked?.offset { try body(raw) }
+        }
+    }
 
     func close() { real.close() }
 }

@@ -73,6 +73,13 @@ public enum Mutation: String, CaseIterable, Sendable {
     case uncommittedFollowed
     /// A query advances the follower's clock.
     case answerMovesClock
+    /// Recovery overlooks the newest record of a fit.
+    case newestFitOverlooked
+    /// The watcher never sees a new fit.
+    case fitsNotWatched
+
+    /// True if runs with this mutation have fits. Runs with any other mutation have none.
+    var needsFits: Bool { self == .newestFitOverlooked || self == .fitsNotWatched }
 
     /// True if runs with this mutation have a follower. Runs with any other mutation have none.
     var needsFollower: Bool {
@@ -100,7 +107,8 @@ public enum Mutation: String, CaseIterable, Sendable {
             .sourcePositionsLate, .readUntilIgnored, .hiddenEventsPassed, .recordCutShort, .uncommittedFollowed,
             .answerMovesClock:
             10
-        case .fileNotSynced, .folderNotSynced, .firedAgain, .readUntilHeardLate: 25
+        case .fileNotSynced, .folderNotSynced, .firedAgain, .readUntilHeardLate, .newestFitOverlooked, .fitsNotWatched:
+            25
         case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .leftOpenIgnored, .positionsLeftOut: 60
         case .digestNotCompared: 100
         case .unstablePositions, .trimmedByLoser: 200
@@ -141,8 +149,9 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .hiddenEventsPassed:
             faults = [.replayKilled]
             options.faultMilliseconds = 600
-        // Inject no faults, because a recovery would detect this mutation as well as the follower.
-        case .recordCutShort: faults = []
+        // Inject no faults, because a recovery would detect this mutation as well as the follower, or hide it.
+        case .recordCutShort, .fitsNotWatched: faults = []
+        case .newestFitOverlooked: faults = [.kill, .scale]
         case .uncommittedFollowed:
             options.isTransactionalUpstream = true
             faults = [.doubtfulCommits, .slowMarkers]
@@ -179,9 +188,13 @@ public enum Mutation: String, CaseIterable, Sendable {
 
     func reader(_ reader: SimulatedReader, _ world: World) -> any LogReader {
         switch self {
-        case .journalReadTooShort, .leftOpenIgnored: MutantReader(reader, self, world)
+        case .journalReadTooShort, .leftOpenIgnored, .newestFitOverlooked: MutantReader(reader, self, world)
         default: reader
         }
+    }
+
+    func fitReader(_ reader: SimulatedReader, _ world: World) -> any LogReader {
+        self == .fitsNotWatched ? MutantReader(reader, self, world) : reader
     }
 
     func storage(_ storage: any SnapshotStorage, _ world: World) -> any SnapshotStorage {

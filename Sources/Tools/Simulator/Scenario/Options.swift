@@ -87,6 +87,8 @@ struct Options {
     /// True if rule set 0 reads one input fewer than the others, so that a new rules version can add or remove an
     /// input.
     var variesInputs: Bool
+    /// True if the rules have a grace period and a margin and need a fit, and fits are published.
+    var hasFits = false
 
     /// Returns the input topics of the rule set with the given number.
     func topics(_ rules: Int) -> [String] {

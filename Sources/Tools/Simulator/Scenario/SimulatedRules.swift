@@ -9,7 +9,8 @@ enum SimulatedRules {
     private static let second: Int64 = 1_000
 
     static func version(_ number: Int, _ options: Options) -> Version {
-        let (ladders, warnings) = options.isEventClock ? rulesInDays(number) : rulesInSeconds(number)
+        var (ladders, warnings) = options.isEventClock ? rulesInDays(number) : rulesInSeconds(number)
+        if options.hasFits { addFittedRules(number, options, &ladders, &warnings) }
         let money = MoneyRules(
             currency: "CNY", exponent: 2, rates: ["USD": .init(rate: Decimal(coefficient: 71, scale: 1), exponent: 2)])
         let day = CivilTime.millisecondsPerDay
@@ -23,6 +24,24 @@ enum SimulatedRules {
             halfLives: options.isEventClock ? [7 * day, 28 * day] : [2 * second, 8 * second], zone: .utc,
             clockMode: options.isEventClock ? .event : .wall, maxFuture: 600 * second, limits: options.limits[number],
             money: money, mappings: mappings)
+    }
+
+    /// Gives rule sets 0 and 1 a grace period, a margin, and rules that read different parts of a fit. Rule set 2 has
+    /// none of them, so that new rules can also start and end the need for a fit.
+    private static func addFittedRules(
+        _ number: Int, _ options: Options, _ ladders: inout [LadderSource], _ warnings: inout [WarningSource]
+    ) {
+        if number == 2 { return }
+        let grace = options.isEventClock ? 10 * CivilTime.millisecondsPerDay : 2 * second
+        (ladders[0].grace, ladders[0].margin) = (grace, 1_250)
+        let top = number == 0 ? "spend_total > percentile(spend_total, 80)" : "m_score >= 4 || value_score > 70"
+        let rungs: [LadderSource.Rung] = [
+            .init(name: "top", rule: top), .init(name: "safe", rule: "churn_risk < 0.6 || !fitted && idle < 3s"),
+            .init(name: "frequent", rule: "orders(90d) > mean(orders(90d))"), .init(name: "rest", rule: nil),
+        ]
+        ladders.append(LadderSource(name: "worth", rungs: rungs, grace: number == 0 ? grace : 0, margin: 1_100))
+        let rule = options.isEventClock ? "churn_risk >= (1 + 2 * base_risk) / 3" : "churn_risk >= 0.4 && idle > 2s"
+        warnings.append(WarningSource(name: "at_risk", severity: .high, rule: rule, cooldown: second))
     }
 
     private static func rulesInDays(_ number: Int) -> ([LadderSource], [WarningSource]) {

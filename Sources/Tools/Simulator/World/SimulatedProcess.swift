@@ -1,6 +1,7 @@
 // One simulated rfmd process: its clock, its snapshot storage, its workers, and the ways in which it can die.
 import Codec
 import Model
+import Rules
 import SnapshotStore
 import Synchronization
 import Worker
@@ -38,6 +39,8 @@ final class SimulatedProcess: @unchecked Sendable {
     var intakeFollower: SimulatedIntakeFollower?
     /// The followers of a cockpit process, which has no workers.
     var followers: [Follower] = []
+    private let fits = FitCatalog()
+    private var fitWatcher: FitWatcher?
     private var endedCount = 0
     private var observer: TraceObserver
     private var storedLink: NetworkLink?
@@ -101,6 +104,7 @@ final class SimulatedProcess: @unchecked Sendable {
                 workerEnded()
             }
         }
+        watchFitsIfNeeded()
         if !world.options.topics(version).contains(World.outputs.events) { return }
         intakeFollower = SimulatedIntakeFollower(world, self)
         let stage = SimulatedIntake.makeStage(self, world, observer)
@@ -114,6 +118,20 @@ final class SimulatedProcess: @unchecked Sendable {
     func reload(version number: Int) {
         version = number
         for worker in workers { worker.reload(world.versions[number]) }
+        watchFitsIfNeeded()
+    }
+
+    private func watchFitsIfNeeded() {
+        guard fitWatcher == nil, world.options.hasFits, (try? world.versions[version].ruleset().needsFit) == true else {
+            return
+        }
+        let watcher = FitWatcher(fits, group: World.group, topic: World.outputs.versions, clock: clock) {
+            [unowned self] () throws(TransportFailure) in
+            let reader = SimulatedReader(world, self)
+            return world.mutation?.fitReader(reader, world) ?? reader
+        }
+        fitWatcher = watcher
+        world.scheduler.start("\(name) fit watcher", self) { watcher.run() }
     }
 
     private func options(_ number: Int) -> WorkerOptions {
@@ -149,7 +167,7 @@ final class SimulatedProcess: @unchecked Sendable {
             executors: SimulatedExecutorFactory(world: world, process: process), storage: storage,
             housekeeper: housekeeper,
             clock: clock,
-            randomID: { Digest(high: world.random.next(), low: world.random.next()) }, observer: observer)
+            randomID: { Digest(high: world.random.next(), low: world.random.next()) }, observer: observer, fits: fits)
     }
 
     private func workerEnded() {
@@ -170,6 +188,7 @@ final class SimulatedProcess: @unchecked Sendable {
     func requestStop() {
         for worker in workers { worker.requestStop() }
         intake?.requestStop()
+        fitWatcher?.requestStop()
         for follower in followers { follower.requestStop() }
     }
 
@@ -199,6 +218,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Breaks the reference cycles at the end of a run.
     func dispose() {
         workers = []
+        fitWatcher = nil
         (intake, intakeFollower, followers) = (nil, nil, [])
         fibers = []
         pausedFibers = []
@@ -231,6 +251,7 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .live(let shard, let batch): "shard \(shard) is live after batch \(batch)"
         case .rebuilt(let shard, let lost): "shard \(shard) is rebuilt: \(lost)"
         case .versionInstalled(let shard, let version): "shard \(shard) uses rules version \(version)"
+        case .windowIncomplete(let shard, let until): "shard \(shard): a window is incomplete until \(until)"
         case .snapshotUnusable(let shard, let reason): "shard \(shard): a snapshot cannot be used: \(reason)"
         case .snapshotFailed(let shard, let reason): "shard \(shard): a snapshot failed: \(reason)"
         case .snapshotWritten(let shard, let batch, _, _): "shard \(shard): wrote a snapshot of batch \(batch)"

@@ -12,7 +12,10 @@ final class World: @unchecked Sendable {
         versions: "rfm.versions")
     /// The partition in which the intake stores its state.
     static let intakeStatePartition = TopicPartition(topic: outputs.intake, partition: 0)
-    static let eventTopics = ["rfm.tier-changes", "rfm.lifecycle-changes", "rfm.value-changes", "rfm.churn-warnings"]
+    static let eventTopics = [
+        "rfm.tier-changes", "rfm.lifecycle-changes", "rfm.value-changes", "rfm.worth-changes", "rfm.churn-warnings",
+        outputs.downgrades,
+    ]
     /// The true time at the start of a run. It is 20 s before midnight, so that most runs cross a day boundary.
     private static let startTime: Int64 = 1_772_409_580_000
 
@@ -24,6 +27,7 @@ final class World: @unchecked Sendable {
     let scheduler: Scheduler
     let cluster: SimulatedCluster
     private(set) var disk: SimulatedDisk!
+    private(set) var fitPublisher: FitPublisher!
     let mutation: Mutation?
 
     private var consumers: [SimulatedSource] = []
@@ -83,6 +87,7 @@ final class World: @unchecked Sendable {
         for index in 0..<options.shards { watch(TopicPartition(topic: World.outputs.journal, partition: index)) }
         if options.hasIntake { createSources() }
         scheduleSessionExpiry()
+        fitPublisher = FitPublisher(self)
     }
 
     private func watch(_ partition: TopicPartition) {
@@ -232,6 +237,9 @@ public struct Statistics: Sendable {
     public var refusals = 0
     public var clockJumps = 0
     public var versions = 0
+    /// The number of fits that had to come into force, and of events about pending downgrades.
+    public var fits = 0
+    public var downgradeEvents = 0
     /// How often a process became the intake, had to wait at a source record, and skipped lost source records.
     public var intakes = 0
     public var intakeWaits = 0
@@ -270,7 +278,8 @@ public struct Statistics: Sendable {
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps,
-            \.versions, \.intakes, \.intakeWaits, \.sourcesLost, \.followerQueries, \.droppedShards,
+            \.versions, \.fits, \.downgradeEvents, \.intakes, \.intakeWaits, \.sourcesLost, \.followerQueries,
+            \.droppedShards,
         ]
     }
 
@@ -294,6 +303,7 @@ public struct Statistics: Sendable {
             + "\(deadLetters) dead letters; \(kills) kills, \(resets) resets; recovered \(fromSnapshot) times from a snapshot, \(fromGenesis) from the "
             + "genesis, \(fromMemory) from memory, \(replayedBatches) batches replayed; \(snapshots) snapshots written, \(unusableSnapshots) lost or unusable; "
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
-            + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(clockJumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
+            + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, "
+            + "\(downgradeEvents) events about pending downgrades, \(clockJumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
     }
 }

@@ -1,0 +1,87 @@
+// Publishes fits at random moments of a run, as `rfmd fit` does, and remembers those that must come into force.
+import Codec
+import Model
+import Rules
+import Worker
+
+final class FitPublisher {
+    private unowned let world: World
+    private let random: SeededRandom
+    /// The statistics of all rule sets.
+    private let statistics: [Statistic]
+    private var fitCount: Int64 = 0
+    private var isStopped = false
+    /// The fits that must come into force, in order, with the true time of their publication in ms. A restored fit
+    /// appears again.
+    private(set) var published: [(fit: Fit, at: Int64)] = []
+
+    /// Returns true for the third of all seeds whose rules need fits. The stream number is chosen to exclude the
+    /// regression seeds that found a bug without fits (Tests/SimulatorTests/SeedTests.swift).
+    static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 301).one(in: 3) }
+
+    init(_ world: World) {
+        self.world = world
+        random = SeededRandom(world.options.seed, 50)
+        statistics = world.versions.flatMap { (try? $0.ruleset().statistics) ?? [] }
+        guard world.options.hasFits else { return }
+        // Some groups have a fit before their genesis, as they do after a recount.
+        schedule(after: random.one(in: 4) ? 0 : random.int64(0...world.options.chaosMilliseconds / 2))
+    }
+
+    func stop() { isStopped = true }
+
+    private func schedule(after milliseconds: Int64) {
+        world.scheduler.after(milliseconds) { [unowned self] in
+            if isStopped { return }
+            if !world.cluster.isDown { publishNext() }
+            schedule(after: random.int64(1...random.pick([300, 4_000])))
+        }
+    }
+
+    private func publishNext() {
+        var fit = makeFit()
+        switch random.int(0...11) {
+        case 0: return write(fit, "is held back", heldBackShare: 5_000)
+        case 1: return write(fit, "is for another group", group: "\(World.group):other")
+        case 2:
+            fit.currency = "USD"
+            return write(fit, "has another currency")
+        case 3:
+            fit.statistics = [:]
+            return write(fit, "lacks the statistics")
+        case 4 where !published.isEmpty: fit = random.pick(published).fit
+        default: break
+        }
+        write(fit, "must come into force")
+        published.append((fit, world.scheduler.now))
+        world.statistics.fits += 1
+    }
+
+    private func makeFit() -> Fit {
+        fitCount += 1
+        let factor = random.int64(1...6)
+        var values: [String: Decimal?] = [:]
+        for statistic in statistics {
+            let percent = statistic.percent.flatMap { Int64($0) } ?? 50
+            values[statistic.name] = Decimal(coefficient: factor * percent, scale: statistic.type == .money ? 0 : 2)
+        }
+        let model = ChurnModel(
+            horizon: random.pick([14, 30, 90]), r: 0.6, alpha: Double(random.int(5...60)), a: 0.6, b: 1.2,
+            meanSpend: 80,
+            intercept: Double(random.int(-10...10)) / 10, weights: [0.6, 0.2, -0.5, -0.25])
+        return Fit(
+            asOf: world.scheduler.now, customers: fitCount, historyDays: 100,
+            currency: world.versions[0].money.currency,
+            model: random.one(in: 5) ? nil : model, statistics: values)
+    }
+
+    private func write(_ fit: Fit, _ remark: String, group: String = World.group, heldBackShare: UInt16? = nil) {
+        let (now, arena) = (world.scheduler.now, world.cluster.arena)
+        let record = FitRecord(fit, publishedAt: now, heldBackShare: heldBackShare)
+        world.trace.record(now, "the fit \(fit.id) is published and \(remark)")
+        world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0)).append(
+            LogEntry(
+                timestamp: now, key: arena.store(Array(record.key(group: group).utf8)),
+                value: arena.store(record.encoded)))
+    }
+}
