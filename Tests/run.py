@@ -28,7 +28,7 @@ BROKER = r"^BrokerTests\.BrokerTests/"
 BROKER_LANES = [f"{BROKER}({suites})/" for suites in (
     "IntakePipeline|RealData",
     "BackPressure|BrokerOutages|TransactionFailures",
-    "CockpitFollower|CrashPoints|CockpitAPI|RandomKills",
+    "CockpitFollower|CrashPoints|CockpitAPI|RandomKills|FitDistribution",
     "Credentials|ExternalChanges|BrokerContract|StartupErrors|ConsumerGroups",
     "DeletedTopics|ValidateAndReplay|CockpitReports|PoisonRecords|OrderImport|BadInput",
 )]

@@ -29,7 +29,12 @@ is "$(systemctl is-active rfmd || true)" inactive
 ok
 
 now="the unit verifies"
-is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service 'rfmd-list@a.service' 'rfmd-list@a.timer' 2>&1)" ""
+is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer 2>&1)" ""
+ok
+
+now="without a daemon, a scheduled fit is skipped and does not fail"
+systemctl start rfmd-fit.service
+is "$(systemctl is-active rfmd-fit.service || true)" inactive
 ok
 
 now="manual, completions and documentation are found, and the example configuration is valid"
@@ -60,6 +65,7 @@ now="an upgrade keeps configuration and state, and restarts the service in order
 rfmd validate
 systemctl start --no-block rfmd
 within waits 0
+is "$(systemctl is-active rfmd-fit.timer)" active
 systemctl start rfmd-cockpit
 cockpit="$(systemctl show --property=MainPID --value rfmd-cockpit)"
 before="$(property MainPID)"

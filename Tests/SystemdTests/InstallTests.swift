@@ -31,6 +31,8 @@ import Testing
                 "opt/rfmd/lib/systemd/system/rfmd-cockpit.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-list@.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-list@.timer": 0o644,
+                "opt/rfmd/lib/systemd/system/rfmd-fit.service": 0o644,
+                "opt/rfmd/lib/systemd/system/rfmd-fit.timer": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd.service.d/credentials.conf": 0o644,
                 "opt/rfmd/share/rfmd/rfmd.rules.yml": 0o644, "opt/rfmd/share/rfmd/rfmd.json": 0o644,
                 "opt/rfmd/lib/sysusers.d/rfmd.conf": 0o644, "opt/rfmd/share/man/man8/rfmd.8": 0o644,

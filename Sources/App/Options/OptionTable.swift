@@ -328,6 +328,11 @@ package enum OptionTable {
                 ),
                 Option("output", "FILE", letter: "o", help: "write the fit to this file; '-' is standard output"),
                 Option("json", help: "print JSON"), state,
+                Option("apply", help: "fit on the daemon's state, and put the fit into force for the whole group"),
+                Option("from", "FILE", help: "with --apply, put this fit file into force instead"),
+                Option("list", help: "list the fits that were published for the group"),
+                Option("restore", "ID", help: "put an earlier or a held-back fit into force"),
+                Option("scheduled", help: "make the first fit or a refit if one is due; rfmd-fit.timer runs this"),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
             "dlq", "inspect dead letters, and replay them to their input topics", group: .operations,

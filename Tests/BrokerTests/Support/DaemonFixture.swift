@@ -40,9 +40,14 @@ final class DaemonFixture {
             journal: "\(name).journal",
             versions: "\(name).versions")
         (topics.events, topics.intake) = ("\(name).mapped", "\(name).intake")
+        topics.downgrades = "\(name).downgrades"
         return topics
     }
-    var eventTopics: [String] { outputs.ladders.values.sorted() + [outputs.warnings] }
+    /// Set this if the test's rules have a grace period, so that the topic of pending downgrades exists.
+    var hasGrace = false
+    var eventTopics: [String] {
+        outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
+    }
 
     /// If `createsInputs` is true, creates any missing `inputs` as topics with unlimited retention.
     init(
@@ -84,6 +89,7 @@ final class DaemonFixture {
         let topics = [
             "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,
             "warnings": outputs.warnings, "events": outputs.events, "intake": outputs.intake,
+            "downgrades": outputs.downgrades,
         ]
         .merging(outputs.ladders.filter { options.preset != "none" || addedLadders.contains($0.key) }) { $1 }
         let properties = options.properties.map { "\($0.0): \"\($0.1)\"" }.joined(separator: ", ")

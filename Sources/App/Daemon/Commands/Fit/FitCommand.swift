@@ -12,6 +12,7 @@ import Settings
 enum FitCommand {
     static func run(_ invocation: Invocation) -> Int32 {
         do throws(CommandExit) {
+            if try FitPublishing.run(invocation) { return ExitCode.success }
             let output = invocation.value("output")
             let isJSON = invocation.flags.contains("json")
             if isJSON && output == "-" { throw .usage(invocation, "--json and '--output -' cannot be combined") }

@@ -1,0 +1,66 @@
+// Checks whether the daemon has processed its inputs. A fit on a partly loaded history would describe another shop.
+import Codec
+import Glibc
+import Intake
+import KafkaTransport
+import Worker
+
+enum Backlog {
+    /// How long the daemon may take to process the records that the inputs hold when the check starts, in ms.
+    private static let timeoutMilliseconds: Int64 = 10_000
+
+    /// Returns a partition with records that the intake or the shards do not process in time, or nil if there is none.
+    static func partition(_ configuration: Configuration) throws(CommandFailure) -> TopicPartition? {
+        let client = ClientOptions(configuration, instance: "fit")
+        var intake = client
+        intake.group = Service.intakeGroup(client.group)
+        // The intake comes first, because it adds to an input of the shards.
+        if let source = try partition(of: configuration.sources.map(\.topic), intake) { return source }
+        return try partition(of: configuration.version.mappings.map(\.topic), client)
+    }
+
+    private static func partition(of topics: [String], _ client: ClientOptions) throws(CommandFailure)
+        -> TopicPartition?
+    {
+        if topics.isEmpty { return nil }
+        do throws(TransportFailure) {
+            let counts = try TopicPartitionCounter(client).fetch()
+            let partitions = topics.flatMap { topic in
+                (0..<counts[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
+            }
+            let reader = try PartitionReader(client, name: client.instance)
+            defer { reader.close() }
+            let ends = try reader.lastStableOffsets(of: partitions)
+            let until = TrustedClock.monotonic() + timeoutMilliseconds
+            while true {
+                let committed = try reader.committed(partitions)
+                let lagging = partitions.filter { committed[$0, default: 0] < ends[$0, default: 0] }
+                if !lagging.isEmpty && TrustedClock.monotonic() < until {
+                    usleep(200_000)
+                    continue
+                }
+                for partition in lagging
+                where try hasRecord(partition, committed[partition, default: 0]..<ends[partition, default: 0], reader) {
+                    return partition
+                }
+                return nil
+            }
+        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+    }
+
+    /// Returns true if a record has one of these offsets. An idle group stays behind transaction markers, and offsets may
+    /// also belong to aborted or deleted records.
+    private static func hasRecord(
+        _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: PartitionReader
+    ) throws(TransportFailure) -> Bool {
+        var isFound = false
+        do throws(TransportFailure) {
+            try reader.read(partition, from: offsets.lowerBound, end: offsets.upperBound, progress: {}) {
+                (_: RawRecord) throws(TransportFailure) in
+                isFound = true
+                throw .abort("one record is enough")
+            }
+        } catch { if !isFound { throw error } }
+        return isFound
+    }
+}

@@ -1,0 +1,56 @@
+// The output of `rfmd fit --list`: the published fits, newest first, and what each means for the configured rules.
+import Codec
+import Model
+import Rules
+import Worker
+
+struct FitList {
+    private enum Status: String {
+        case inForce = "in_force"
+        case heldBack = "held_back"
+        /// The fit could be restored.
+        case unused
+        /// The fit does not cover the rules.
+        case unusable
+    }
+
+    private let rows: [(record: FitRecord, status: Status, remark: String)]
+
+    init(_ fits: PublishedFits, _ configuration: Configuration) {
+        let inForce = fits.inForce(for: configuration.compiled)
+        // A held-back fit that was restored has two records.
+        var seen: Set<String> = []
+        let records = fits.records.filter { seen.insert($0.fit.id).inserted || $0 == inForce }
+        rows = records.map { record in
+            if record == inForce { return (record, .inForce, "in force") }
+            if record == fits.heldBack, let ratio = record.movedRatio {
+                return (record, .heldBack, "held back: would move \(Int((ratio * 100).rounded())) %")
+            }
+            return record.fit.shortfall(for: configuration.compiled).map { (record, .unusable, $0) } ?? (
+                record, .unused, ""
+            )
+        }
+    }
+
+    var text: String {
+        if rows.isEmpty { return "No fit has been published.\n" }
+        let lines = rows.map { record, _, remark in
+            [
+                record.fit.id, String(CivilTime.text(record.publishedAt).prefix(16)) + "Z",
+                String(CivilTime.text(record.fit.asOf).prefix(10)), String(record.fit.customers),
+                record.fit.model.map { "\($0.horizon)d" } ?? "no model", remark,
+            ]
+        }
+        return TextTable.lines([["fit", "published", "data up to", "customers", "horizon", "status"]] + lines)
+            .map { $0 + "\n" }.joined()
+    }
+
+    /// One JSON object for each fit, each on its own line.
+    var json: String {
+        rows.map { record, status, _ in
+            "{\"id\":\"\(record.fit.id)\",\"status\":\"\(status.rawValue)\",\"published_at\":\"\(CivilTime.text(record.publishedAt))\","
+                + "\"as_of\":\"\(CivilTime.text(record.fit.asOf))\",\"customers\":\(record.fit.customers),"
+                + "\"horizon_days\":\(record.fit.model.map { String($0.horizon) } ?? "null")}\n"
+        }.joined()
+    }
+}

@@ -1,0 +1,139 @@
+// The options of `rfmd fit` that deal with the group's published fits: --apply, --restore, --list and --scheduled.
+import Analysis
+import Codec
+import Glibc
+import Model
+import Options
+import Rules
+import Settings
+import Worker
+
+struct FitPublishing {
+    private let configuration: Configuration
+    private let topic: FitTopic
+
+    /// The option that selects each action, and the options that go with it besides --config.
+    private static let actions = [
+        ("apply", ["from", "horizon"]), ("restore", []), ("list", ["json"]), ("scheduled", []),
+    ]
+
+    /// Runs the action that the command line selects. Returns false if it selects none.
+    static func run(_ invocation: Invocation) throws(CommandExit) -> Bool {
+        guard let action = try action(invocation) else { return false }
+        let horizon = try invocation.horizon()
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        if action == "scheduled", access(path, F_OK) != 0, errno == ENOENT {
+            printNothingToDo("there is no configuration at \(path)")
+            return true
+        }
+        // This reads no secrets, so that the timer needs none unless there is something to fit.
+        if action != "list", try !Configuration.required(path, isForKafka: false).rules.needsFit {
+            printNothingToDo("no rule in \(path) needs a fit")
+            return true
+        }
+        let configuration = try Configuration.required(path)
+        var given: Fit?
+        do throws(SettingsProblems) {
+            if let file = invocation.value("from") { given = try FitFile.load(file, for: configuration) }
+        } catch {
+            printProblems(error)
+            throw CommandExit(code: ExitCode.configuration)
+        }
+        try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+            guard let topic = try FitTopic(configuration) else {
+                let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd, which creates it"
+                if action == "scheduled" { return printNothingToDo(reason) }
+                throw CommandFailure(message: reason)
+            }
+            let publishing = FitPublishing(configuration: configuration, topic: topic)
+            if let id = invocation.value("restore") { return try publishing.restore(id) }
+            if let given { return try publishing.putIntoForce(given) }
+            if action == "apply" {
+                return try publishing.putIntoForce(publishing.fitLiveState(horizon: horizon))
+            }
+            if action == "scheduled" { return try publishing.refitIfDue() }
+            let list = FitList(try topic.read(), configuration)
+            printOut(invocation.flags.contains("json") ? list.json : list.text)
+        }
+        return true
+    }
+
+    private static func action(_ invocation: Invocation) throws(CommandExit) -> String? {
+        let given = invocation.givenOptions
+        guard let (action, options) = actions.first(where: { given.contains($0.0) }) else {
+            if given.contains("from") { throw .usage(invocation, "--from needs --apply") }
+            return nil
+        }
+        if !invocation.operands.isEmpty {
+            throw .usage(
+                invocation,
+                "--\(action) takes no event files: fit on them with '--output FILE', then use '--apply --from FILE'")
+        }
+        if let other = given.subtracting(options + [action, "config"]).min() {
+            throw .usage(invocation, "--\(action) and --\(other) cannot be combined")
+        }
+        if given.isSuperset(of: ["from", "horizon"]) {
+            throw .usage(invocation, "--from and --horizon cannot be combined")
+        }
+        return action
+    }
+
+    private static func printNothingToDo(_ reason: String) { printOut("Nothing to do: \(reason).\n") }
+
+    // MARK: By hand
+
+    private func fitLiveState(horizon: Int64?) throws(CommandFailure) -> Fit {
+        let runner = CustomerQueryRunner(configuration)
+        defer { runner.printWarnings() }
+        let report = try runner.fit(configuration, horizon: horizon)
+        printOut(report.text + "\n")
+        return report.fit
+    }
+
+    private func restore(_ id: String) throws(CommandFailure) {
+        guard let record = try topic.read().records.first(where: { $0.fit.id == id }) else {
+            throw CommandFailure(
+                message: "there is no fit '\(DeadLetterText.escaped(id))': 'rfmd fit --list' shows the published ones")
+        }
+        try putIntoForce(record.fit)
+    }
+
+    private func putIntoForce(_ fit: Fit) throws(CommandFailure) {
+        let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
+        if let reason = shortfall ?? fit.uselessness(for: configuration.rules) {
+            throw CommandFailure(message: "the fit \(fit.id) was not applied: \(reason)")
+        }
+        try topic.publish(fit)
+        printOut("Published the fit \(fit.id). Every running daemon of the group takes it up within seconds.\n")
+    }
+
+    // MARK: By the timer
+
+    private func refitIfDue() throws(CommandFailure) {
+        let policy = RefitPolicy(
+            configuration: configuration, fits: try topic.read(), now: TrustedClock.systemClocks().real)
+        if let reason = policy.reasonToWait { return FitPublishing.printNothingToDo(reason) }
+        if let partition = try Backlog.partition(configuration) {
+            return FitPublishing.printNothingToDo("the daemon has not processed the backlog in \(partition) yet")
+        }
+        // The file may hold rules that were never reloaded. What counts is who would move under the running ones.
+        let report = try CustomerQueryRunner(configuration).fit(configuration, keepsRunningRules: true)
+        if try topic.read().records != policy.fits.records {
+            return FitPublishing.printNothingToDo("another fit was published in the meantime")
+        }
+        let share = report.moves.largestShare
+        switch policy.decision(for: report.fit, movedShare: share) {
+        case .discard(let reason): FitPublishing.printNothingToDo(reason)
+        case .publish:
+            printOut(report.text + "\n")
+            try putIntoForce(report.fit)
+        case .holdBack:
+            try topic.publish(report.fit, heldBackShare: UInt16((share * Double(FitRecord.wholeShare)).rounded(.up)))
+            printOut(
+                report.text
+                    + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMoved) % "
+                    + "of the customers on a ladder (fit.max_moved).\nTo put it into force, run 'rfmd fit --restore \(report.fit.id)'.\n"
+            )
+        }
+    }
+}
