@@ -40,15 +40,9 @@ package struct Moves: Sendable, Equatable {
             silentWarnings += change.silentWarnings
             var hasMoved = false
             for (index, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
-                let ladder = rules.ladders[index]
-                let rung = { id in (0..<ladder.code.rungCount).first { ladder.code.stringID(ofRung: $0) == id } }
-                if reader.pendingDowngrade(of: ordinal, on: index) != nil, let from = rung(rungs.before),
-                    let to = rung(rungs.after), ladder.code.isDowngrade(from: from, to: to)
-                {
-                    continue
-                }
                 let from = rungs.before < 0 ? reader.rung(of: ordinal, on: index) : rules.texts[Int(rungs.before)]
-                counts[Move(ladder: ladder.source.name, from: from, to: rules.texts[Int(rungs.after)]), default: 0] += 1
+                let (ladder, to) = (rules.ladders[index].source.name, rules.texts[Int(rungs.after)])
+                counts[Move(ladder: ladder, from: from, to: to), default: 0] += 1
                 hasMoved = true
             }
             if hasMoved { moved += 1 }

@@ -8,7 +8,7 @@ extension CustomerReader {
         /// For each ladder, the string ids of the customer's rung before and after. -1 means no rung, or a rung that
         /// the query's rules do not have.
         ///
-        /// A downgrade counts even if it would wait for a grace period.
+        /// A downgrade counts even if it would wait for a grace period, unless it is pending already.
         package var rungs: [(before: Int32, after: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
@@ -36,6 +36,10 @@ extension CustomerReader {
                 let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == before })
             {
                 code.applyMargin(to: &placement, current: current, features, constants)
+                if code.isDowngrade(from: current, to: placement.rung), pendingDowngrade(of: ordinal, on: index) != nil
+                {
+                    placement.rung = current
+                }
             }
             let after = code.stringID(ofRung: placement.rung)
             // Later ladders may refer to this rung.
