@@ -175,12 +175,16 @@ let package = Package(
         tests("EngineTests", ["CMemory", "Engine", "Rules", "Model", "TestSupport"]),
         tests("IntakeTests", ["Daemon", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "TestSupport"]),
         tests("ImportTests", ["Import", "Codec", "Model", "TestSupport"]),
+        tests("AnalysisTests", ["Analysis", "Engine", "Rules", "Model", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
         tests("WorkerTests", ["Bench", "Worker", "Codec", "Rules", "Model", "TestSupport"]),
         tests("SettingsTests", ["CRDKafka", "Settings", "Daemon", "Codec", "Rules", "Model", "TestSupport"]),
         tests(
             "DaemonTests",
-            ["Codec", "Daemon", "KafkaTransport", "Model", "Rules", "Telemetry", "Worker", "TestSupport"]),
+            [
+                "Analysis", "Cockpit", "Codec", "Daemon", "HTTPServer", "KafkaTransport", "Model", "Options", "Rules",
+                "Settings", "Telemetry", "Worker", "TestSupport",
+            ]),
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Daemon", "Settings", "Codec", "Rules", "Model", "TestSupport"]),
         tests("OracleTests", ["TestSupport"]),

@@ -11,7 +11,7 @@ extension Cockpit {
     func displayFit() throws(Problem) -> DisplayFit { try fitter.displayFit() }
 
     /// Renews the private fit in the background when it is due. Call it once a second.
-    package func fitPrivatelyIfDue() { fitter.refreshIfDue() }
+    package func fitPrivatelyIfDue() { fitter.refreshInBackground() }
 
     /// Compiles the configuration in a request's body.
     func candidate(_ request: HTTPRequest) throws(Problem) -> VersionCompatibility.CompiledVersion {

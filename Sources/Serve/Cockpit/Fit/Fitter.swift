@@ -57,8 +57,8 @@ final class Fitter: Sendable {
         return DisplayFit(rules: rules, isPrivate: true)
     }
 
-    /// Starts a private fit in the background if one is due.
-    func refreshIfDue() {
+    /// Runs `refresh` on another thread, unless the shards are still loading or it ran a short while ago.
+    func refreshInBackground() {
         guard shards.followed.isCaughtUp(within: 60_000) || shards.followed.haveAppliedJournal else { return }
         let starts = state.withLock { state in
             if state.pause.contains(options.now()) { return false }
@@ -69,11 +69,14 @@ final class Fitter: Sendable {
         SystemThread.detached("fit") { [self] in
             SystemThread.lowerPriority()
             let startedAt = TrustedClock.monotonic()
-            if isDue { fitPrivately() }
+            refresh()
             let (now, duration) = (options.now(), TrustedClock.monotonic() - startedAt)
             state.withLock { $0.pause = now..<now + max(Fitter.minPause, 100 * duration) }
         }
     }
+
+    /// Makes a private fit if one is due.
+    func refresh() { if isDue { fitPrivately() } }
 
     /// A private fit lasts for a day, unless it has no model, no longer suits the rules, or the customers have doubled
     /// as they do during a backfill.

@@ -70,6 +70,9 @@ struct QueryBench {
             BenchMeasurement(
                 "question_whatif_time", try fastest { _ in HTTPRequest("/v1/whatif", post: rules.encoded) }, "s",
                 over: read, baselineDescription),
+            BenchMeasurement(
+                "question_fit_time", try fastest { _ in HTTPRequest("/v1/fit", post: []) }, "s", over: read,
+                baselineDescription),
         ]
     }
 

@@ -1,0 +1,113 @@
+// Tests when the cockpit makes its private fit, and that a fit needs every shard.
+import Analysis
+import Codec
+import HTTPServer
+import Model
+import Options
+import Rules
+import Synchronization
+import TestSupport
+import Testing
+import Worker
+
+@testable import Cockpit
+@testable import Daemon
+
+@Suite struct PrivateFitTests {
+    /// A shard whose state and clock the test replaces. Without a state it is unavailable.
+    private final class ChangingShard: ShardProvider {
+        let state = Mutex<StaticShard?>(nil)
+        let now = Mutex<Int64>(0)
+
+        var shardCount: Int { 1 }
+        var status: FollowerStatus { state.withLock { $0?.status } ?? FollowerStatus() }
+        func start() {}
+        func stop() {}
+
+        func queryShards(
+            _ each: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+        ) {
+            guard let shard = state.withLock({ $0 }) else { return finally([0]) }
+            shard.queryShards(each, finally: finally)
+        }
+    }
+
+    private let shard = ChangingShard()
+
+    private func state(customers: Int, fit: Fit? = nil) throws -> StaticShard {
+        var configuration = try Configuration.load(
+            text: Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]".utf8), file: "c", isForKafka: false)
+        if let fit { configuration.use(fit) }
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let events = try folder.write(SampleOrder.shop(customers: customers, days: 200).ndjson, to: "events")
+        guard case .run(let invocation) = CommandLineParser.parse(["fit", events]) else {
+            throw UnmetExpectation("invalid command line")
+        }
+        let replayer = Replayer(configuration, try ReplayPlan(invocation, configuration))
+        try replayer.run(until: nil)
+        return StaticShard(replayer.engine, replayer.version)
+    }
+
+    private func load(customers: Int, fit: Fit? = nil) throws {
+        let state = try state(customers: customers, fit: fit)
+        shard.state.withLock { $0 = state }
+    }
+
+    private func cockpit(onDemand: Bool = false, others: [any ShardProvider] = []) -> Cockpit {
+        var options = Cockpit.Options()
+        options.now = { [shard] in shard.now.withLock { $0 } }
+        options.fitsOnDemand = onDemand
+        let shards = FollowedShards()
+        shards.start([shard] + others)
+        return Cockpit(shards, options)
+    }
+
+    /// Advances the clock, lets the cockpit fit if that is due, and returns the number of customers in its fit.
+    private func customers(_ cockpit: Cockpit, afterHours hours: Int64) throws -> Int64? {
+        shard.now.withLock { $0 += hours * 3_600_000 }
+        cockpit.fitter.refresh()
+        return try cockpit.displayFit().fit?.customers
+    }
+
+    @Test func aPrivateFitIsRenewedDailyOrWhenItIsInadequate() throws {
+        try load(customers: 90)
+        let cockpit = cockpit()
+        #expect(try cockpit.displayFit().missingModelReason == "the cockpit has not finished its first fit")
+        #expect(try customers(cockpit, afterHours: 0) == 90)
+        #expect(try cockpit.displayFit().missingModelReason?.contains("the shop has 90") == true)
+        try load(customers: 110)
+        #expect(try customers(cockpit, afterHours: 1) == 110)
+        try load(customers: 120)
+        #expect(try customers(cockpit, afterHours: 23) == 110)
+        #expect(try customers(cockpit, afterHours: 1) == 120)
+        try load(customers: 240)
+        #expect(try customers(cockpit, afterHours: 1) == 240)
+    }
+
+    @Test func theServiceFitsInTheBackground() throws {
+        try load(customers: 110)
+        let cockpit = cockpit()
+        cockpit.fitPrivatelyIfDue()
+        try wait(for: "the private fit") { try cockpit.displayFit().fit?.model != nil }
+    }
+
+    @Test func theFitInForceReplacesThePrivateOne() throws {
+        try load(customers: 110)
+        let cockpit = cockpit(onDemand: true)
+        let display = try cockpit.displayFit()
+        var fit = try #require(display.fit)
+        #expect(display.isPrivate && display.missingModelReason == nil && display.rules.scorer != nil)
+        fit.customers = 7
+        try load(customers: 110, fit: fit)
+        #expect(try cockpit.displayFit().fit == fit && !cockpit.displayFit().isPrivate)
+    }
+
+    @Test func aFitNeedsEveryShard() throws {
+        let cockpit = cockpit(others: [try state(customers: 110)])
+        #expect(cockpit.handle(HTTPRequest("/v1/fit", post: [])).status == 503)
+        try load(customers: 110)
+        #expect(cockpit.handle(HTTPRequest("/v1/fit", post: [])).status == 200)
+        #expect(cockpit.handle(HTTPRequest("/v1/fit", ["horizon": "0d"], post: [])).status == 400)
+    }
+}
