@@ -50,8 +50,14 @@ rfmd demo --duration 10s > /test/demo.log 2>&1 || { cat /test/demo.log; false; }
 tail -n 3 /test/demo.log
 ok
 
-now="a wrong configuration ends the service, and no upgrade"
+now="an upgrade keeps a configuration that nobody has edited"
 cp /etc/rfmd/rfmd.yaml /test/example.yaml
+install /test/next.deb
+cmp /etc/rfmd/rfmd.yaml /test/example.yaml
+apt-get install -y -q --allow-downgrades /test/rfmd.deb > /test/apt.log 2>&1
+ok
+
+now="a wrong configuration ends the service, and no upgrade"
 echo "no: configuration" > /etc/rfmd/rfmd.yaml
 not systemctl start rfmd 2> /dev/null
 is "$(property ExecMainStatus)" 78

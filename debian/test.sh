@@ -25,7 +25,7 @@ cp debian/test-inside.sh "$root/test/inside.sh"
 # The next version, with another example configuration.
 dpkg-deb --raw-extract "$package" "$work/next"
 sed -i 's/^Version: .*/&.next/' "$work/next/DEBIAN/control"
-echo "# The next version's." >> "$work/next/etc/rfmd/rfmd.yaml"
+echo "# The next version's." >> "$work/next/usr/share/rfmd/rfmd.yaml"
 dpkg-deb --root-owner-group --build "$work/next" "$root/test/next.deb" > /dev/null
 
 cat > "$root/etc/systemd/system/test.service" <<'UNIT'
