@@ -10,8 +10,10 @@ import Testing
     private static let configuration = """
         kafka: { bootstrap: "localhost:9092" }
         inputs: [ { topic: shop.events } ]
+        scores: { recency: { cuts: [7, 30, 90, 180] }, frequency: { cuts: [1, 2, 4, 8] } }
         ladders:
           - name: size
+            grace: 30d
             rungs:
               - { name: big, when: "spend(30d) >= 200" }
               - { name: small }
@@ -25,6 +27,7 @@ import Testing
         {"type":"purchase","event_id":"e2","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-01-03T10:00:00Z","amount":"150"}
         {"type":"purchase","event_id":"e3","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-01-05T10:00:00Z","amount":"120"}
         {"type":"purchase","event_id":"e9","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-02-25T10:00:00Z","amount":"12"}
+        {"type":"purchase","event_id":"f1","customer_id":"c\\"1\\\\\\u000a客","occurred_at":"2026-02-26T10:00:00Z","amount":"300"}
         """
 
     /// Returns the events that `rfmd replay` emits for `input`.
@@ -68,7 +71,7 @@ import Testing
             Set(verdicts.map(\.schema)) == [
                 "rfm.tier.changed.v1", "rfm.lifecycle.changed.v1", "rfm.ladder.changed.v1",
                 "rfm.churn.warning.raised.v1",
-                "rfm.churn.warning.resolved.v1",
+                "rfm.churn.warning.resolved.v1", "rfm.downgrade.pending.v1", "rfm.downgrade.withdrawn.v1",
             ])
         let causes = Set(
             try lines.map { try #require(try EventSchemaTests.object($0).at("data", "cause", "kind") as? String) })
@@ -87,7 +90,7 @@ import Testing
 
     @Test func theExamplesOfTheDocumentationAreValid() throws {
         let examples = try EventSchemaTests.examples()
-        #expect(examples.count == 6)
+        #expect(examples.count == 7)
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
         for (example, verdict) in zip(examples, verdicts) { #expect(verdict.errors == [], "\(example)") }
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })
@@ -133,16 +136,32 @@ import Testing
             (["data", "values", "spend", "90d"], 80.0),
             (["data", "values", "spend", "90d"], "1e3"), (["data", "cause"], ["kind": "guess"]),
             (["data", "cause"], ["kind": "event"]),
-            (["data", "cause"], ["kind": "deadline", "due": "soon"]), (["data", "rule", "expression"], nil),
-            (["data", "rule", "expression"], ""),
+            (["data", "cause"], ["kind": "deadline", "due": "soon"]),
+            (["data", "scores"], NSNull()), (["data", "scores", "churn_risk"], 1.5),
+            (["data", "scores", "horizon"], nil),
+            (["data", "scores", "r_score"], 0), (["data", "scores", "expected_spend"], 80.0),
             (["data", "rules_version"], "3F9A12C07B55"), (["data", "decided_at"], nil),
         ]
+    }
+    private static var ruleMutations: [(path: [String], value: Any?)] {
+        [(["data", "rule", "expression"], nil), (["data", "rule", "expression"], "")]
+    }
+    private static var downgradeMutations: [(path: [String], value: Any?)] {
+        [
+            (["data", "ladder"], nil), (["data", "from"], NSNull()), (["data", "to"], nil), (["data", "episode"], "1"),
+            (["data", "effective_at"], nil), (["data", "effective_at"], "soon"),
+        ]
+    }
+    private static var preventionMutations: [(path: [String], value: Any?)] {
+        [(["data", "prevention"], nil), (["data", "prevention", "must_hold"], nil)]
+            + invalidConditions.map { (["data", "prevention", "conditions"], [$0]) }
     }
     private static var changeMutations: [(path: [String], value: Any?)] {
         [
             (["data", "from"], nil), (["data", "to"], NSNull()), (["data", "rule", "ladder"], "no such"),
             (["data", "rule", "rung"], nil), (["data", "distance"], nil), (["data", "distance"], NSNull()),
             (["data", "distance", "next"], nil), (["data", "distance", "previous"], nil),
+            (["data", "rank"], 0), (["data", "lost"], "no"), (["data", "neighbours", "up"], nil),
         ]
             + invalidConditions.map { condition in
                 (
@@ -176,13 +195,17 @@ import Testing
 
     @Test(arguments: [
         "rfm.tier.changed.v1", "rfm.lifecycle.changed.v1", "rfm.size.changed.v1", "rfm.churn.warning.raised.v1",
-        "rfm.churn.warning.resolved.v1",
+        "rfm.churn.warning.resolved.v1", "rfm.downgrade.pending.v1", "rfm.downgrade.withdrawn.v1",
     ])
     func mutatedEventsFailValidation(type: String) throws {
         let line = try #require(try EventSchemaTests.replay().first { $0.contains("\"type\":\"\(type)\"") })
         let event = try EventSchemaTests.object(line)
         let typeMutations =
-            type.contains("warning") ? EventSchemaTests.warningMutations : EventSchemaTests.changeMutations
+            switch type {
+            case "rfm.downgrade.pending.v1": Self.downgradeMutations + Self.preventionMutations
+            case "rfm.downgrade.withdrawn.v1": Self.downgradeMutations
+            default: Self.ruleMutations + (type.contains("warning") ? Self.warningMutations : Self.changeMutations)
+            }
         let mutated = (EventSchemaTests.commonMutations + typeMutations).map {
             (path: $0.path, event: event.replacing($0.path[...], $0.value))
         }
