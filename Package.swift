@@ -110,7 +110,7 @@ let package = Package(
             "Tools/Bench",
             [
                 "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport", "SnapshotStore",
-                "HTTPServer", "HTTPClient", "Cockpit",
+                "HTTPServer", "HTTPClient", "Cockpit", "Analysis",
             ]),
         library(
             "Tools/Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
@@ -178,7 +178,9 @@ let package = Package(
         tests("AnalysisTests", ["Analysis", "Engine", "Rules", "Model", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
         tests("WorkerTests", ["Bench", "Worker", "Codec", "Rules", "Model", "TestSupport"]),
-        tests("SettingsTests", ["CRDKafka", "Settings", "Daemon", "Codec", "Rules", "Model", "TestSupport"]),
+        tests(
+            "SettingsTests",
+            ["Analysis", "CRDKafka", "Settings", "Daemon", "Codec", "Engine", "Rules", "Model", "TestSupport"]),
         tests(
             "DaemonTests",
             [

@@ -5,7 +5,9 @@ import TestSupport
 import Testing
 
 @Suite struct AssetsTests {
-    @Test(arguments: [("Sources/Serve/Cockpit", "Page"), ("Sources/App/Settings", "Formats")])
+    @Test(arguments: [
+        ("Sources/Serve/Cockpit", "Page"), ("Sources/App/Settings", "Formats"), ("Sources/App/Settings", "Presets"),
+    ])
     func everyFileIsEmbeddedUnchanged(target: String, folder: String) throws {
         let directory = Repository.root.appending(path: "\(target)/\(folder)")
         let names = try FileManager.default.contentsOfDirectory(atPath: directory.path()).filter { !$0.hasPrefix(".") }

@@ -79,7 +79,10 @@ import Worker
     @Test(arguments: [
         ("EUR, rates: { USD: \"0.9\" }", "USD", "money.currency cannot change from EUR to USD"),
         ("workers: 1", "activity: { half_lives: [1d, 2d] }", "activity.half_lives cannot change"),
-        ("workers: 1", "warnings: [{ name: w, when: \"orders(200d) < 2\" }]", "needs a window longer than the 90 days"),
+        (
+            "workers: 1", "warnings: [{ name: w, when: \"orders(401d) < 2\" }]",
+            "needs a window longer than the 400 days"
+        ),
     ]) func incompatibleRulesVersionIsReported(old: String, new: String, reason: String) throws {
         let (before, next) = (try load([]), try load([(old, new)]))
         let problem = VersionCompatibility.problem(
@@ -88,5 +91,12 @@ import Worker
         #expect(
             VersionCompatibility.problem(of: (before.version, before.rules), after: (before.version, before.rules))
                 == nil)
+    }
+
+    @Test(arguments: ["warnings: [{ name: w, when: \"orders(400d) < 2\" }]", "preset: adaptive"])
+    func aWindowWithinTheRetentionIsCompatible(rules: String) throws {
+        let (before, next) = (try load([]), try load([("workers: 1", rules)]))
+        #expect(
+            VersionCompatibility.problem(of: (next.version, next.rules), after: (before.version, before.rules)) == nil)
     }
 }

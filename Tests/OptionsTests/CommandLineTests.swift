@@ -212,7 +212,8 @@ private func usageError(_ arguments: String...) -> String {
         #expect(try bashCompletions("help", "r") == ["run", "reload", "replay", "recount"])
         #expect(
             try bashCompletions("bench", "") == [
-                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "end-to-end", "latency",
+                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "fit", "end-to-end",
+                "latency",
                 "asked",
             ])
         #expect(try bashCompletions("dlq", "") == ["list", "show", "replay"])

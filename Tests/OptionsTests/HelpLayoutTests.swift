@@ -56,6 +56,6 @@ private func helpText(for name: String) throws -> String {
         #expect(try helpText(for: "demo").hasPrefix("Usage: rfmd demo [--duration TIME] [--stay] [--json]\n"))
         #expect(try helpText(for: "import").hasPrefix("Usage: rfmd import [OPTIONS] FILE...|-\n"))
         #expect(try helpText(for: "replay").hasPrefix("Usage: rfmd replay -c|--config FILE [OPTIONS] [FILE...|-]\n"))
-        #expect(try helpText(for: "bench").hasPrefix("Usage: rfmd bench [OPTIONS]\n           engine|decode|"))
+        #expect(try helpText(for: "bench").hasPrefix("Usage: rfmd bench [OPTIONS]\n       engine|decode|"))
     }
 }

@@ -17,7 +17,7 @@ package enum Help {
     }
 
     static func usageLine(_ command: CommandSpec) -> String {
-        wrapped("Usage: rfmd \(command.name) \(synopsis(command))", indent: "Usage: rfmd".count)
+        wrapped("Usage: rfmd \(command.name) \(synopsis(command))", indent: "Usage: ".count)
     }
 
     /// Returns the options and operands of a command as its usage line shows them. If they do not fit on one line, the

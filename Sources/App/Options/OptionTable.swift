@@ -138,7 +138,8 @@ package enum OptionTable {
             "demo", "run a demo with an embedded broker and simulated shoppers", group: .data,
             details: """
                 Needs only this binary. The embedded broker (librdkafka's mock cluster) has no real transactions, so \
-                the demo shows the data flow but not the exactly-once guarantee. On a terminal it then serves the \
+                the demo shows the data flow but not the exactly-once guarantee. It uses the preset adaptive, makes \
+                the first fit after 60 simulated days (6 s), and refits every 30. On a terminal it then serves the \
                 demo shop in the cockpit until Ctrl-C.
                 """,
             options: [
@@ -170,6 +171,12 @@ package enum OptionTable {
             details: """
                 Each format is a file in the mapping language (docs/mapping.md). To customise one, print it to a \
                 file, edit the file, and set it as the format of an input.
+                """, operands: "[NAME]", operandCount: 0...1),
+        CommandSpec(
+            "presets", "list the built-in ladders and warnings, or print one preset", group: .data,
+            details: """
+                Select presets with the key 'preset' of the configuration (docs/presets.md). To customise one, print \
+                it, paste it into the configuration, and edit it there.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
             "import", "convert a shop's order exports (CSV, TSV, XLSX) to events, and write or send them", group: .data,
@@ -377,7 +384,8 @@ package enum OptionTable {
                 snapshot, restore: the longest pause, the memory and the duration, under load.
                 deadlines: one timer per customer, all firing at the same time.
                 questions: how long the cockpit takes for a query over all customers.
-                end-to-end: the whole daemon, compared with a plain consumer.
+                fit: how long the cockpit takes for a fit, compared with a what-if query.
+                end-to-end: the whole daemon, compared with a plain consumer, and the preset adaptive with four-tier.
                 latency: from a record to its event, compared with a plain copy (needs a broker on this machine).
                 asked: the same as latency, while a cockpit is queried once a second.
 
@@ -393,8 +401,8 @@ package enum OptionTable {
                 Option("bootstrap", "HOST:PORT", help: "the broker for end-to-end, latency and asked"),
                 Option("rate", "N", fallback: "40000", help: "events per second, for latency and asked"),
                 Option("json", help: "print the results as JSON"),
-            ], operands: "engine|decode|workers|snapshot|restore|deadlines|questions|end-to-end|latency|asked...",
-            operandCount: 0...10),
+            ], operands: "engine|decode|workers|snapshot|restore|deadlines|questions|fit|end-to-end|latency|asked...",
+            operandCount: 0...11),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(
             "help", "list the commands, or explain one", group: .other, operands: "[COMMAND]", operandCount: 0...1),

@@ -1,4 +1,4 @@
-// The list of embedded files. Add a new file of the page or a new format here; AssetsTests fails until you do.
+// The list of embedded files. Add a new file of the page, format or preset here; AssetsTests fails until you do.
 //
 // C's #embed takes no measurable time to compile, and the build notices when a file changes. SwiftPM's `embedInCode`
 // writes a Swift array literal for each file, and those are very slow to compile.
@@ -125,11 +125,29 @@ static const rfmd_asset assets[] = {
     {"Formats/youzan.yaml", (const unsigned char[]){
 #embed "../../App/Settings/Formats/youzan.yaml"
     , 0}},
+    {"Presets/activity.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/activity.yaml"
+    , 0}},
     {"Presets/adaptive.yaml", (const unsigned char[]){
 #embed "../../App/Settings/Presets/adaptive.yaml"
     , 0}},
+    {"Presets/cn8.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/cn8.yaml"
+    , 0}},
+    {"Presets/education.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/education.yaml"
+    , 0}},
     {"Presets/four-tier.yaml", (const unsigned char[]){
 #embed "../../App/Settings/Presets/four-tier.yaml"
+    , 0}},
+    {"Presets/metal.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/metal.yaml"
+    , 0}},
+    {"Presets/shopify11.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/shopify11.yaml"
+    , 0}},
+    {"Presets/subscription.yaml", (const unsigned char[]){
+#embed "../../App/Settings/Presets/subscription.yaml"
     , 0}},
 };
 

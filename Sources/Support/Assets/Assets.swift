@@ -1,4 +1,4 @@
-// Gives access to the embedded files: the cockpit's page, its OpenAPI description and the ready formats.
+// Gives access to the embedded files: the cockpit's page, its OpenAPI description, the ready formats and the presets.
 import CAssets
 
 package enum Assets {

@@ -47,7 +47,8 @@ private func dispatch(_ arguments: [String]) -> Int32 {
 private func run(_ invocation: Invocation) -> Int32 {
     switch invocation.command {
     case "validate": return ValidateCommand.run(invocation)
-    case "formats": return FormatsCommand.run(invocation)
+    case "formats": return EmbeddedFilesCommand<ReadyFormats>.run(invocation)
+    case "presets": return EmbeddedFilesCommand<PresetFiles>.run(invocation)
     case "run": return RunCommand.run(invocation)
     case "reload": return ReloadCommand.run(invocation)
     case "status", "top": return StatusCommand.run(invocation)

@@ -54,6 +54,15 @@ extension ScoreSettings {
 }
 
 extension Configuration {
+    /// The preset `adaptive` on native events, with no brokers.
+    static var adaptive: Configuration {
+        let text = "kafka: { bootstrap: unused }\ninputs: [{ topic: events }]\npreset: adaptive\n"
+        guard let configuration = try? load(text: Array(text.utf8), file: "", isForKafka: false) else {
+            preconditionFailure("the built-in configuration is invalid")
+        }
+        return configuration
+    }
+
     /// The configured horizon of the churn model in days, or nil if each fit derives it.
     var fitHorizon: Int64? { settings.fit.horizon.map { Int64($0) } }
 }

@@ -411,9 +411,12 @@ private struct ConfigurationValidator {
         }
         reportDuplicates(settings.ladders.map(\.name), "ladder")
         reportDuplicates(settings.warnings.map(\.name), "warning")
-        if ladderCount > Limits.ladders, let last = settings.ladders.last {
+        // If the configuration adds no ladder, it names too many presets.
+        if ladderCount > Limits.ladders,
+            let last = settings.ladders.last.flatMap({ $0.name.location.file == 0 ? $0.name : settings.preset })
+        {
             add(
-                last.name.location, last.name.key,
+                last.location, last.key,
                 "there are \(ladderCount) ladders, including the preset's; at most \(Limits.ladders) are allowed")
         }
         if warningCount > Limits.warnings, let last = settings.warnings.last {
@@ -439,14 +442,22 @@ private struct ConfigurationValidator {
             switch problem {
             case .shape: preconditionFailure("Ruleset.problems does not check the shape of ladders")
             case .rung(let ladder, let rung, let problem):
-                if let when = settings.ladders[ladder].rungs[rung].when { add(when, problem) }
-            case .warning(let index, let problem): add(settings.warnings[index].when, problem)
+                guard let when = settings.ladders[ladder].rungs[rung].when else { continue }
+                add(when, problem, of: "ladder '\(ladders[ladder].name)'")
+            case .warning(let index, let problem):
+                add(settings.warnings[index].when, problem, of: "warning '\(warnings[index].name)'")
             }
         }
     }
 
-    private func add(_ when: Located<String>, _ problem: RuleProblem) {
-        add(when.location(atByte: problem.offset, of: when.value), when.key, problem.message)
+    /// A preset is valid on its own. If one of its rules is not, the configuration has changed something that it uses.
+    private func add(_ when: Located<String>, _ problem: RuleProblem, of owner: String) {
+        let advice =
+            ". This rule belongs to a preset. Either provide what it uses, or replace the \(owner) with your own of "
+            + "that name; 'rfmd presets NAME' prints a preset to copy from"
+        add(
+            when.location(atByte: problem.offset, of: when.value), when.key,
+            problem.message + (when.location.file == 0 ? "" : advice))
     }
 
     func emitFrom(_ settings: Settings) -> Int64? {

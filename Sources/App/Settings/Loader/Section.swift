@@ -95,10 +95,15 @@ struct Section {
     }
 
     /// Reports every key that was never looked up. `planned` lists the keys that are reserved for a later release.
-    func finish(planned: [String] = []) {
+    /// `advice` says what to write instead of a key whose purpose other keys serve.
+    func finish(planned: [String] = [], advice: [String: String] = [:]) {
         for name in orderedKeys where !knownKeys.contains(name) {
             if planned.contains(name) {
                 problems.add(locationOfKey(name), fullKey(name), "this version does not support it yet: remove it")
+                continue
+            }
+            if let advice = advice[name] {
+                problems.add(locationOfKey(name), fullKey(name), "there is no such key: \(advice)")
                 continue
             }
             let hint = Spelling.hint(name, among: knownKeys.sorted())

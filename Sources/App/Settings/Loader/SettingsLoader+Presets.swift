@@ -23,8 +23,9 @@ extension SettingsLoader {
     /// Returns the known presets that `preset` names. It is one name, or a list of them.
     private static func presetNames(_ root: inout Section) -> [Located<String>] {
         let names: [Located<String>]
-        if case .sequence? = root.node("preset")?.content {
-            names = root.items("preset").compactMap { root.text(of: $0, key: "preset") }
+        if let node = root.node("preset"), case .sequence(let items) = node.content {
+            if items.isEmpty { root.problems.add(node.location, "preset", "the list is empty: name a preset, or none") }
+            names = items.compactMap { root.text(of: $0, key: "preset") }
         } else {
             names = root.nonEmpty("preset").map { [$0] } ?? []
         }

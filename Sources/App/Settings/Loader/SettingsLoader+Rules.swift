@@ -186,7 +186,10 @@ extension SettingsLoader {
         }
         if problems.list.count == problemsBefore { checkRanks(rungs, path, problems) }
         let (grace, margin) = (section.duration("grace", in: 0...86_400_000 * 400), margin(&section))
-        section.finish()
+        section.finish(advice: [
+            "downgrade_grace": "use 'grace', as in grace: 30d",
+            "min_dwell": "to keep customers on a rung for longer, use 'grace' or 'margin'",
+        ])
         guard let name else { return nil }
         checkName(name, problems)
         return LadderSettings(name: name, rungs: rungs, grace: grace, margin: margin)

@@ -108,7 +108,12 @@ package enum SettingsLoader {
         settings.workers = root.integer("workers", in: 1...64) ?? 1
         settings.partitions = root.integer("partitions", in: 1...1_000)
         settings.emitFrom = emitFrom(&root)
-        root.finish(planned: ["tags", "alerts", "webhooks", "tests"])
+        root.finish(
+            planned: ["tags", "alerts", "webhooks", "tests"],
+            advice: [
+                "cut_points": "set 'cuts' under scores.recency, scores.frequency or scores.monetary",
+                "models": "'rfmd fit' makes the churn model, and the section 'fit' configures it",
+            ])
         return settings
     }
 

@@ -1,4 +1,4 @@
-# Four tiers and staged churn warnings that are fitted to the shop's own customers.
+# Four tiers, a lifecycle and staged churn warnings that are fitted to the shop's customers.
 # Until there is a fit, the fitted values are absent and the parts with !fitted apply.
 ladders:
   - name: tier

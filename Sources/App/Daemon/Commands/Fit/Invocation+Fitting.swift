@@ -14,11 +14,7 @@ extension Invocation {
         if let path = value("config") ?? (access(fallback, F_OK) == 0 || errno != ENOENT ? fallback : nil) {
             return try Configuration.required(path, isForKafka: false)
         }
-        let text = "kafka: { bootstrap: unused }\ninputs: [{ topic: events }]\npreset: adaptive\n"
-        guard let configuration = try? Configuration.load(text: Array(text.utf8), file: "", isForKafka: false) else {
-            preconditionFailure("the built-in configuration is invalid")
-        }
-        return configuration
+        return .adaptive
     }
 
     /// Returns the files to read, having checked that they are readable.

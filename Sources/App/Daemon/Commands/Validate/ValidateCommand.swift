@@ -3,6 +3,7 @@
 import Codec
 import Model
 import Options
+import Rules
 import Settings
 
 struct ValidateCommand {
@@ -31,7 +32,7 @@ struct ValidateCommand {
             printError("\(path):\(location.line):\(location.column): warning: \(key): \(message)\n")
         }
         if sample == nil && topic == nil {
-            printOut("\(path): ok\n\(KafkaRequirements(configuration).text)")
+            printOut("\(path): ok\n\(fitNote(configuration))\(KafkaRequirements(configuration).text)")
             return ExitCode.success
         }
         let topics = configuration.inputTopics
@@ -52,6 +53,19 @@ struct ValidateCommand {
             printError("rfmd validate: \(error.message)\n")
             return ExitCode.failure
         }
+    }
+
+    /// Returns a paragraph that says what the rules need from a fit, or an empty string if they need none.
+    private static func fitNote(_ configuration: Configuration) -> String {
+        let rules = configuration.rules
+        guard rules.needsFit else { return "" }
+        let needs = [
+            rules.needsModel ? "the churn model" : nil, rules.statistics.isEmpty ? nil : "population statistics",
+        ]
+        let text =
+            "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). Until there "
+            + "is one, comparisons with its values are false. Make it with 'rfmd fit --apply' (docs/presets.md)."
+        return "\n\(TextTable.wrapped(text, indent: 0))\n"
     }
 
     private static func usage(_ text: String) -> Int32 {

@@ -1,0 +1,19 @@
+// `rfmd formats` and `rfmd presets` list the built-in files, or print one so that it can be copied and customised.
+import Options
+import Settings
+
+enum EmbeddedFilesCommand<Files: EmbeddedFiles> {
+    static func run(_ invocation: Invocation) -> Int32 {
+        guard let name = invocation.operands.first else {
+            let width = Files.names.map(\.count).max() ?? 0
+            for name in Files.names { printOut("\(TextTable.padded(name, width))  \(Files.summary(name))\n") }
+            return ExitCode.success
+        }
+        guard let file = Files.file(name) else {
+            printError("rfmd \(invocation.command): '\(name)' is not one of \(Files.names.joined(separator: ", "))\n")
+            return ExitCode.usage
+        }
+        printOut(String(decoding: file, as: UTF8.self))
+        return ExitCode.success
+    }
+}

@@ -1,0 +1,42 @@
+// The YAML files that are embedded in the executable, and that a configuration selects by name.
+import Assets
+
+/// A folder of such files. The first line of each is a comment that summarises it.
+package protocol EmbeddedFiles {
+    static var folder: String { get }
+    /// Maps other names to the names of files.
+    static var aliases: [String: String] { get }
+}
+
+/// The mapping files for known shops and systems.
+package enum ReadyFormats: EmbeddedFiles {
+    package static let folder = "Formats"
+    /// RudderStack sends Segment's events.
+    package static let aliases = ["rudderstack": "segment"]
+}
+
+/// The files with ready ladders and warnings.
+package enum PresetFiles: EmbeddedFiles {
+    package static let folder = "Presets"
+    package static let aliases: [String: String] = [:]
+    /// The preset of a configuration that names none.
+    package static let standard = "four-tier"
+}
+
+private let suffix = ".yaml"
+
+extension EmbeddedFiles {
+    /// All names, in alphabetical order.
+    package static var names: [String] {
+        (Assets.names(in: folder).map { String($0.dropLast(suffix.count)) } + aliases.keys).sorted()
+    }
+
+    /// Returns the contents of a file, or nil if the name is unknown.
+    package static func file(_ name: String) -> [UInt8]? { Assets.file("\(folder)/\(aliases[name] ?? name)\(suffix)") }
+
+    /// Returns the first line of a file, without the comment sign.
+    package static func summary(_ name: String) -> String {
+        let line = (file(name) ?? []).prefix { $0 != 0x0A }
+        return String(decoding: line.drop { $0 == 0x23 || $0 == 0x20 }, as: UTF8.self)
+    }
+}

@@ -1,0 +1,3 @@
+kafka: { bootstrap: "localhost:9092" }
+inputs: [{ topic: shop.events }]
+preset: [adaptive, metall]

@@ -1,0 +1,127 @@
+// Tests the preset files, how they combine, and the settings for ranks, downgrades, scores and fits.
+import Codec
+import Foundation
+import Model
+import Rules
+import Settings
+import TestSupport
+import Testing
+
+@testable import Daemon
+
+@Suite struct PresetTests {
+    private static let minimal = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: shop.events } ]\n"
+
+    private func load(_ text: String) throws -> Configuration {
+        try Configuration.load(text: PresetTests.minimal + text, file: "test")
+    }
+
+    private func rfmd(_ arguments: String...) throws -> Command { try Command.run(try Repository.binary(), arguments) }
+
+    @Test func theDefaultPresetEqualsItsSwiftCopy() throws {
+        let version = try load("").version
+        #expect(version.ladders == Presets.fourTierLadders && version.warnings == Presets.fourTierWarnings)
+    }
+
+    /// Another digest would make every installation that upgrades decide all its customers again.
+    @Test(arguments: ["", "preset: four-tier", "preset: [four-tier]"])
+    func theDefaultRulesVersionIsThatOfTheFirstRelease(text: String) throws {
+        #expect(try load(text).version.digest.short == "1fd528ff3224")
+    }
+
+    @Test(arguments: PresetFiles.names)
+    func aPrintedPresetCanBePastedIntoAConfiguration(name: String) throws {
+        let named = try load("preset: \(name)")
+        #expect(try load("preset: none\n" + rfmd("presets", name).outputText).version.digest == named.version.digest)
+        #expect(named.validationWarnings.filter { $0.key.hasPrefix("ladders") }.map(\.message) == [])
+        for rung in named.version.ladders.flatMap(\.rungs) {
+            #expect(rung.labels.keys.sorted() == ["en", "zh"], "\(rung.name)")
+            #expect(rung.rank != nil || name == PresetFiles.standard, "\(rung.name)")
+        }
+    }
+
+    @Test func thePresetsAreListed() throws {
+        let lines = try rfmd("presets").outputText.split(separator: "\n")
+        #expect(
+            lines.map { $0.prefix { $0 != " " } } == [
+                "activity", "adaptive", "cn8", "education", "four-tier", "metal", "shopify11", "subscription",
+            ])
+        #expect(lines.allSatisfy { $0.hasSuffix(".") && !$0.contains("#") })
+        let unknown = try rfmd("presets", "gold")
+        #expect(unknown.status == 64 && unknown.errorText.hasPrefix("rfmd presets: 'gold' is not one of activity, "))
+    }
+
+    @Test func onlyTheTwoTierPresetsShareNames() throws {
+        let versions = try PresetFiles.names.filter { $0 != "four-tier" }.map { try load("preset: \($0)").version }
+        for names in [versions.flatMap(\.ladders).map(\.name), versions.flatMap(\.warnings).map(\.name)] {
+            #expect(Set(names).count == names.count, "\(names)")
+        }
+    }
+
+    @Test func aLaterDefinitionReplacesAnEarlierOneInItsPlace() throws {
+        let version = try load(
+            "preset: [metal, four-tier, adaptive]\nladders: [{ name: card, rungs: [{ name: mine }] }]"
+        ).version
+        #expect(version.ladders.map(\.name) == ["card", "tier", "lifecycle"])
+        #expect(version.ladders[0].rungs.map(\.name) == ["mine"] && version.ladders[0].grace == 0)
+        let adaptive = try load("preset: adaptive").version
+        #expect(Array(version.ladders[1...]) == adaptive.ladders && version.warnings == adaptive.warnings)
+    }
+
+    @Test func aLadderHasItsGraceMarginAndRanks() throws {
+        let ladder = try load(
+            """
+            preset: none
+            ladders:
+              - name: club
+                grace: 36h
+                margin: 1.125
+                rungs: [{ name: gone, when: recency > 90, rank: 2, lost: true }, { name: here, rank: 1 }]
+            """
+        ).version.ladders[0]
+        #expect(ladder.grace == 36 * 3_600_000 && ladder.margin == 1_125)
+        #expect(ladder.ranking == [1, 0] && ladder.isLost(0) && !ladder.isLost(1))
+    }
+
+    @Test func anEmptySectionTurnsScoresOn() throws {
+        let (without, with) = (try load("").rules, try load("scores: {}").rules)
+        #expect(without.scorer == nil && !without.needsFit)
+        #expect(with.scorer != nil && with.needsFit)
+    }
+
+    @Test func scoresWithCutPointsNeedNoFit() throws {
+        let rules = try load(
+            """
+            scores:
+              window: 180d
+              recency: { cuts: [14, 30, 90, 180], weight: 2 }
+              frequency: { cuts: [1, 1, 4, 8] }
+              monetary: { cuts: [49.99, 100, 250, 1000], weight: 0 }
+            """
+        ).rules
+        #expect(!rules.needsFit && rules.windows.contains(180))
+        #expect(rules.scores.dimensions.map(\.weight) == [2, 1, 0])
+        #expect(rules.scores.frequency.cuts == [1, 1, 4, 8])
+        #expect(rules.scores.monetary.cuts == [4_999, 10_000, 25_000, 100_000])
+    }
+
+    /// The section says how fits are made, which changes no decision.
+    @Test func theFitSectionIsNotPartOfTheRulesVersion() throws {
+        let configuration = try load("fit: { horizon: 13w, every: 7d, max_moved: 5 % }")
+        let fit = configuration.settings.fit
+        #expect(fit.horizon == 91 && fit.interval == 7 * 86_400_000 && fit.maxMoved == 5)
+        #expect(try configuration.version.digest == load("").version.digest)
+    }
+
+    @Test(arguments: [
+        ("adaptive", "the churn model and population statistics"), ("metal", "population statistics"),
+        ("four-tier", nil), ("activity", nil),
+    ])
+    func validateSaysWhatTheRulesNeedFromAFit(preset: String, need: String?) throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write(PresetTests.minimal + "preset: \(preset)", to: "rfmd.yaml")
+        let text = try rfmd("validate", path).outputText.replacing("\n", with: " ")
+        #expect(text.contains("rfmd.yaml: ok"))
+        #expect(text.firstMatch(of: /need a fit, because they use ([a-z ]+)\./).map { String($0.1) } == need)
+    }
+}
