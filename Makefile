@@ -59,7 +59,10 @@ profile: packages-test
 	python3 Benchmarks/profile/records.py 300000 > $(COUNTED)/records.ndjson
 	export LLVM_PROFILE_FILE="$(CURDIR)/$(COUNTED)/%p.profraw"; \
 	    $(COUNTED)/release/rfmd bench --customers 50000 --events 1000000 engine decode workers snapshot restore deadlines end-to-end && \
-	    $(COUNTED)/release/rfmd replay --config Benchmarks/profile/rfmd.yaml $(COUNTED)/records.ndjson > $(COUNTED)/replayed.ndjson
+	    $(COUNTED)/release/rfmd replay --config Benchmarks/profile/rfmd.yaml $(COUNTED)/records.ndjson > $(COUNTED)/replayed.ndjson && \
+	    $(COUNTED)/release/rfmd fit --config Benchmarks/profile/adaptive.yaml --output $(COUNTED)/fit.yaml $(COUNTED)/records.ndjson && \
+	    $(COUNTED)/release/rfmd replay --config Benchmarks/profile/adaptive.yaml --fit $(COUNTED)/fit.yaml $(COUNTED)/records.ndjson \
+	        > $(COUNTED)/replayed.ndjson
 	$(PROFDATA) merge --sparse --text $(COUNTED)/*.profraw -o $(COUNTED)/all.proftext
 	python3 Benchmarks/profile/hot.py 10000 < $(COUNTED)/all.proftext > $(COUNTED)/hot.proftext
 	mv $(COUNTED)/hot.proftext $(PROFILE)

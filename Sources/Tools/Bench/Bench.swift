@@ -1,8 +1,9 @@
 // Lists the benchmarks of `rfmd bench` and runs the selected ones in order.
+import Codec
 
 package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
-        case engine, decode, workers, snapshot, restore, deadlines, questions
+        case engine, decode, workers, snapshot, restore, deadlines, questions, fit
         case endToEnd = "end-to-end"
         case latency, asked
 
@@ -14,10 +15,12 @@ package struct Bench {
     private let events: Int
     private let bootstrap: String?
     private let rate: Int
+    private let adaptive: Version
 
     /// If `bootstrap` is nil, benchmarks that need a broker start one from `KAFKA_HOME`. `rate` is the input rate of
-    /// the latency benchmarks, in events per second.
-    package init(customers: Int, events: Int, bootstrap: String?, rate: Int) {
+    /// the latency benchmarks, in events per second. `adaptive` has the rules of that preset, on native events.
+    package init(customers: Int, events: Int, bootstrap: String?, rate: Int, adaptive: Version) {
+        self.adaptive = adaptive
         self.bootstrap = bootstrap
         self.rate = rate
         self.customers = customers
@@ -49,9 +52,12 @@ package struct Bench {
                 .measure(writing: parts.contains(.snapshot), restoring: parts.contains(.restore))
         case .deadlines: return try DeadlineBench(customers: customers).measure()
         case .questions: return try QueryBench(customers: customers, events: events).measure()
+        case .fit:
+            // With more than a year of orders, the fitter has as many past cuts to learn from as in an established shop.
+            return try QueryBench(customers: customers, events: events, orderDays: 330).measureFit(of: adaptive)
         case .endToEnd:
             return try EndToEndBench(customers: customers, events: events, try BenchBroker(bootstrap: bootstrap))
-                .measure()
+                .measure(adaptive: adaptive)
         case .latency, .asked:
             return try LatencyBench(
                 rate: rate, events: events, queriesCockpit: part == .asked, try BenchBroker(bootstrap: bootstrap)

@@ -24,7 +24,9 @@ enum BenchCommand {
             let hasBroker = bootstrap != nil || getenv("KAFKA_HOME") != nil
             parts = Bench.Part.allCases.filter { hasBroker || !$0.needsBroker }
         }
-        let bench = Bench(customers: customers, events: events, bootstrap: bootstrap, rate: rate)
+        let bench = Bench(
+            customers: customers, events: events, bootstrap: bootstrap, rate: rate,
+            adaptive: Configuration.adaptive.version)
         var measurements: [BenchMeasurement] = []
         let isJSON = invocation.flags.contains("json")
         do throws(Bench.Problem) {

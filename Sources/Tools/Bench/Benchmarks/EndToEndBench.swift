@@ -1,4 +1,5 @@
 // Measures the whole daemon against a real broker as it processes a prefilled topic exactly once.
+import Codec
 import Glibc
 
 struct EndToEndBench {
@@ -17,14 +18,20 @@ struct EndToEndBench {
         self.broker = broker
     }
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
-        try measure("end_to_end", compression: "none") + measure("end_to_end_lz4", compression: "lz4")
+    private var workload: Workload { Workload(customers: customers, mixed: events) }
+
+    func measure(adaptive: Version) throws(BenchFailure) -> [BenchMeasurement] {
+        try measure("end_to_end", compression: "none", fit: WorkloadFit(workload, events: events, adaptive))
+            + measure("end_to_end_lz4", compression: "lz4", fit: nil)
     }
 
-    private func measure(_ name: String, compression: String) throws(BenchFailure) -> [BenchMeasurement] {
+    /// With a fit, it also measures the preset `adaptive`.
+    private func measure(_ name: String, compression: String, fit: WorkloadFit?) throws(BenchFailure)
+        -> [BenchMeasurement]
+    {
         let topic = try BenchDaemon.makeTopic(broker)
         let load = try KafkaLoad(
-            Workload(customers: customers, mixed: events), to: topic, partitions: BenchDaemon.partitions,
+            workload, to: topic, partitions: BenchDaemon.partitions,
             broker.bootstrap, compression: compression)
         for number in 0..<events { try load.write(number) }
         try load.flush()
@@ -34,17 +41,18 @@ struct EndToEndBench {
         _ = try runDaemon(topic, as: "\(topic)-warm")
         _ = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
         var raw = (wall: Double.infinity, cpu: Double.infinity)
-        var daemon = RunStats()
+        var (daemon, adaptive) = (RunStats(), RunStats())
         for repetition in 1...EndToEndBench.repetitions {
             let read = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
             raw = (min(raw.wall, read.wall), min(raw.cpu, read.cpu))
             daemon.keepBest(of: try runDaemon(topic, as: "\(topic)-\(repetition)"))
+            if let fit { adaptive.keepBest(of: try runDaemon(topic, as: "\(topic)-adaptive-\(repetition)", fit: fit)) }
         }
         guard daemon.rate > 0 else {
             throw BenchFailure(message: "\(events) events fit in one commit: raise --events to measure a rate")
         }
         let count = Double(events)
-        return [
+        let measurements = [
             BenchMeasurement(
                 "\(name)_rate", daemon.rate, "events/s", over: count / raw.wall, "a raw consumer of the same topic"),
             BenchMeasurement(
@@ -53,6 +61,14 @@ struct EndToEndBench {
             ),
             BenchMeasurement("\(name)_changes", daemon.changes / count, "events out/event in"),
             BenchMeasurement("\(name)_memory", Double(daemon.peakBytes) / 1e6, "MB"),
+        ]
+        if fit == nil { return measurements }
+        return measurements + [
+            BenchMeasurement("\(name)_adaptive_rate", adaptive.rate, "events/s", over: daemon.rate, "four-tier"),
+            BenchMeasurement(
+                "\(name)_adaptive_cpu", adaptive.cpuSeconds / count * 1e6, "us/event",
+                over: daemon.cpuSeconds / count * 1e6, "four-tier"),
+            BenchMeasurement("\(name)_adaptive_changes", adaptive.changes / count, "events out/event in"),
         ]
     }
 
@@ -75,8 +91,8 @@ struct EndToEndBench {
         }
     }
 
-    private func runDaemon(_ topic: String, as name: String) throws(BenchFailure) -> RunStats {
-        let daemon = try BenchDaemon(topic, as: name, broker)
+    private func runDaemon(_ topic: String, as name: String, fit: WorkloadFit? = nil) throws(BenchFailure) -> RunStats {
+        let daemon = try BenchDaemon(topic, as: name, fit: fit, broker)
         var (first, start) = (0, 0.0)
         let deadline = Machine.seconds() + 600
         while true {

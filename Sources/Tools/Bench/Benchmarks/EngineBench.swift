@@ -55,8 +55,8 @@ struct EngineBench {
 
     /// Returns an engine that has applied the whole workload and then gone `silentDays` days without input. Customer
     /// ids are numbered from `first`.
-    static func filled(customers: Int, events: Int, from first: Int, silentDays: Int64) -> Engine {
-        var bench = EngineBench(customers: customers, events: events)
+    static func filled(_ workload: Workload, from first: Int, silentDays: Int64) -> Engine {
+        var bench = EngineBench(workload)
         bench.batch.firstCustomer = first
         _ = bench.apply(0..<bench.workload.count)
         let end = (bench.engine.clock ?? 0) + silentDays * CivilTime.millisecondsPerDay
@@ -67,12 +67,12 @@ struct EngineBench {
     }
 
     private static func run(customers: Int, events: Int) -> Run {
-        var bench = EngineBench(customers: customers, events: events)
+        var bench = EngineBench(Workload(customers: customers, mixed: events))
         return bench.run()
     }
 
-    private init(customers: Int, events: Int) {
-        workload = Workload(customers: customers, mixed: events)
+    private init(_ workload: Workload) {
+        self.workload = workload
         do throws(RulesetProblem) {
             engine = Engine(rules: try WorkerRun.version.ruleset(), hashKey: 0x5EED)
         } catch { preconditionFailure("the preset rules are invalid: \(error)") }

@@ -15,12 +15,14 @@ struct QueryBench {
     private let customers: Int
     private let stateBytes: Int
 
-    init(customers: Int, events: Int) {
+    init(customers: Int, events: Int, orderDays: Int64 = 60) {
         self.customers = customers
         let count = min(customers, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
         let engines = (0..<count).map { number in
             let (from, to) = (customers * number / count, customers * (number + 1) / count)
-            return EngineBench.filled(customers: to - from, events: events / count, from: from, silentDays: 60)
+            var workload = Workload(customers: to - from, mixed: events / count)
+            (workload.orderDays, workload.mixedDay) = (orderDays, orderDays)
+            return EngineBench.filled(workload, from: from, silentDays: 60)
         }
         stateBytes = engines.reduce(0) { $0 + $1.stateBytes }
         shards.start(engines.enumerated().map { StaticShard($1, WorkerRun.version, index: Int32($0)) })
@@ -39,10 +41,6 @@ struct QueryBench {
     func measure() throws(BenchFailure) -> [BenchMeasurement] {
         let read = QueryBench.readTime(bytes: stateBytes)
         let baselineDescription = "reading the same amount of memory once on one core"
-        var rules = WorkerRun.version
-        for ladder in rules.ladders.indices where rules.ladders[ladder].name == "tier" {
-            rules.ladders[ladder].rungs[0].rule = "orders(90d) >= 4 && average_order(90d) >= 80"
-        }
         return [
             BenchMeasurement("question_customers", Double(customers), "customers"),
             BenchMeasurement(
@@ -68,12 +66,29 @@ struct QueryBench {
                 // The first request computes the aggregates for all views, and they are cached afterwards.
                 try responseTime(HTTPRequest("/v1/overview")), "s", over: read, baselineDescription),
             BenchMeasurement(
-                "question_whatif_time", try fastest { _ in HTTPRequest("/v1/whatif", post: rules.encoded) }, "s",
+                "question_whatif_time", try whatIfTime(), "s",
                 over: read, baselineDescription),
-            BenchMeasurement(
-                "question_fit_time", try fastest { _ in HTTPRequest("/v1/fit", post: []) }, "s", over: read,
-                baselineDescription),
         ]
+    }
+
+    /// Measures a fit for the ladders and warnings of `preset`, including its preview of who would move.
+    func measureFit(of preset: Version) throws(BenchFailure) -> [BenchMeasurement] {
+        var rules = WorkerRun.version
+        (rules.ladders, rules.warnings) = (preset.ladders, preset.warnings)
+        return [
+            BenchMeasurement("fit_customers", Double(customers), "customers"),
+            BenchMeasurement(
+                "fit_time", try fastest { _ in HTTPRequest("/v1/fit", post: rules.encoded) }, "s",
+                over: try whatIfTime(), "a what-if query on the same customers"),
+        ]
+    }
+
+    private func whatIfTime() throws(BenchFailure) -> Double {
+        var rules = WorkerRun.version
+        for ladder in rules.ladders.indices where rules.ladders[ladder].name == "tier" {
+            rules.ladders[ladder].rungs[0].rule = "orders(90d) >= 4 && average_order(90d) >= 80"
+        }
+        return try fastest { _ in HTTPRequest("/v1/whatif", post: rules.encoded) }
     }
 
     /// Returns the time of the fastest of three requests. The requests should differ, because results are cached for a

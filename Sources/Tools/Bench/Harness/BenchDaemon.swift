@@ -15,12 +15,15 @@ final class BenchDaemon {
     private let offsets: GroupOffsets
 
     /// Starts a daemon with one worker that processes `topic` exactly once. `name` is its consumer group and the prefix
-    /// of its output topics, and defaults to the topic's name.
-    init(_ topic: String, as name: String? = nil, _ broker: BenchBroker) throws(BenchFailure) {
+    /// of its output topics, and defaults to the topic's name. With a fit it uses the preset `adaptive`, and
+    /// otherwise `four-tier`.
+    init(_ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, _ broker: BenchBroker) throws(BenchFailure) {
         let name = name ?? topic
         configuration = "\(broker.folder.path)/\(name).yaml"
         socket = "\(broker.folder.path)/\(name).socket"
-        try BenchBroker.write(BenchDaemon.yaml(topic, name, broker, socket), to: configuration)
+        try fit?.publish(to: "\(name).versions", group: name, broker)
+        let preset = "preset: \(fit == nil ? "four-tier" : "adaptive")\n"
+        try BenchBroker.write(BenchDaemon.yaml(topic, name, broker, socket) + preset, to: configuration)
         log = "\(broker.folder.path)/\(name).log"
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
         offsets = try GroupOffsets(
@@ -77,7 +80,7 @@ final class BenchDaemon {
     }
 
     private static func yaml(_ topic: String, _ name: String, _ broker: BenchBroker, _ socket: String) -> String {
-        let outputs = ["tier", "lifecycle", "warnings", "dead_letters", "journal", "versions"]
+        let outputs = ["tier", "lifecycle", "warnings", "downgrades", "dead_letters", "journal", "versions"]
             .map { "\($0): \(name).\($0)" }.joined(separator: ", ")
         return """
             instance: bench

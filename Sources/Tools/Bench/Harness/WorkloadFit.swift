@@ -1,0 +1,54 @@
+// Makes a fit from a benchmark's own workload, and publishes it for a daemon that is yet to start.
+import Analysis
+import Codec
+import Engine
+import KafkaTransport
+import Model
+import Rules
+import Worker
+
+struct WorkloadFit {
+    private let record: FitRecord
+
+    /// Fits the rules of `version` on the first `events` records of the workload.
+    init(_ workload: Workload, events: Int, _ version: Version) {
+        let rules = version.ruleset(with: nil)
+        let engine = Engine(rules: rules, hashKey: Genesis.fixedHashKey)
+        let (applier, writer) = (RecordApplier(engine: engine, version: version), RecordWriter())
+        let bytes = UnsafeMutableRawPointer.allocate(byteCount: Workload.recordBytes, alignment: 64)
+        defer { bytes.deallocate() }
+        for number in 0..<events {
+            let event = workload.event(number)
+            guard event.isPurchase else { continue }
+            writer.write(event, number: number, to: bytes)
+            _ = applier.applyStandalone(
+                UnsafeRawBufferPointer(start: bytes, count: Workload.recordBytes),
+                RecordContext(input: 0, key: nil, timestamp: event.time, wallTime: event.time), isKeyed: false)
+            engine.effects.removeAll()
+            engine.effectCount = 0
+        }
+        repeat { engine.finishSlice(advancingTo: nil) } while !engine.isSettled
+        let fit = Fit([engine], rules: rules, currency: version.money.currency)
+        record = FitRecord(fit, publishedAt: fit.asOf)
+    }
+
+    /// Creates the versions topic of a consumer group, with the fit as its only record.
+    func publish(to topic: String, group: String, _ broker: BenchBroker) throws(BenchFailure) {
+        let client = ClientOptions(bootstrap: broker.bootstrap, group: group, instance: "bench")
+        let value = ByteBuffer()
+        value.append(contentsOf: record.encoded)
+        defer { withExtendedLifetime(value) {} }
+        do throws(TransportFailure) {
+            let admin = try KafkaAdmin(client)
+            defer { admin.close() }
+            let settings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact")]
+            try admin.create([TopicSpecification(name: topic, partitions: 1, configuration: settings)])
+            let producer = try PlainProducer(client, name: "bench-fit")
+            defer { producer.close() }
+            try producer.send(
+                to: TopicPartition(topic: topic, partition: 0), key: Array(record.key(group: group).utf8),
+                value: value.bytes, header: nil, timestamp: nil)
+            try producer.flush()
+        } catch { throw BenchFailure(message: "publishing the fit: \(error.text)") }
+    }
+}
