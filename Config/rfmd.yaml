@@ -20,10 +20,11 @@ time:
 money:
   currency: USD
   rates: { EUR: "1.08" }             # the value of 1 EUR in the base currency
-preset: four-tier
-ladders: []                          # added to the preset's ladders; one with the same name replaces the preset's
-warnings:
-  - { name: overdue, severity: medium, when: "orders_total >= 3 && typical_gap >= 1d && since_order > 14d && since_order > 3 * typical_gap", cooldown: 7d }
+preset: adaptive                     # tiers and warnings fitted to your customers; see docs/presets.md
+# ladders: []                        # added to the preset's ladders; one with the same name replaces the preset's
+# warnings:
+#   - { name: gone_quiet, severity: low, when: "activity_trend < 0.5 && recency >= 14", cooldown: 7d }
+# fit: { every: 30d, max_moved: 20% }   # how often to refit, and how many customers a refit may move
 activity: { half_lives: [7d, 28d] }
 outputs:
   topics: { tier: rfm.tier-changes, lifecycle: rfm.lifecycle-changes, warnings: rfm.churn-warnings }

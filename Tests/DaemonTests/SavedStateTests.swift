@@ -33,7 +33,12 @@ import Testing
         let explanation = try rfmd("explain", "--state", state, "ann")
         #expect(explanation.status == 0 && explanation.outputText.hasPrefix("ann: "), "\(explanation)")
         let whatIf = try rfmd("whatif", "--state", state, SavedStateTests.configuration)
-        #expect(whatIf.outputText == "0 of 2 customers would move, and 0 events would be sent\n", "\(whatIf)")
+        let expected = """
+            these rules need a fit, and none is in force: 'rfmd fit' shows who one would move
+            0 of 2 customers would move, and 0 events would be sent
+
+            """
+        #expect(whatIf.outputText == expected, "\(whatIf)")
         // The commands leave no other files behind.
         #expect(
             try FileManager.default.contentsOfDirectory(atPath: folder.url.path).sorted() == [

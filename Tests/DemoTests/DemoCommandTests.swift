@@ -15,12 +15,12 @@ import Testing
         #expect(summary["warnings", default: 0] > 0)
     }
 
-    /// With `--stay`, the cockpit shows the demo's shop, including its history.
+    /// With `--stay`, the cockpit shows the demo's shop, including its history. The shop is old enough for a fit.
     @Test func demoShowsItsShopInTheCockpit() throws {
         let folder = try TemporaryFolder()
         let log = folder.url("log")
         let demo = try BackgroundProcess(
-            Repository.binary(), ["demo", "--duration", "5s", "--stay"], environment: [:], log: log)
+            Repository.binary(), ["demo", "--duration", "9s", "--stay"], environment: [:], log: log)
         defer { demo.signal(SIGKILL) }
         var link = ""
         try wait(for: "the cockpit's link", seconds: 90) {
@@ -28,6 +28,11 @@ import Testing
             link = text.firstMatch(of: #/http://127\.0\.0\.1:\d+/enter\?token=\w+/#).map { String($0.0) } ?? ""
             return !link.isEmpty
         }
+        let output = try String(contentsOf: log, encoding: .utf8)
+        #expect(output.contains(#/fitted on \d+ customers: churn_risk looks \d+ days ahead/#), "\(output)")
+        // Only a daemon that has taken up the fit emits a risk.
+        #expect(output.contains(#/: warning \w+, \w+, risk \d+ %/#), "\(output)")
+        #expect(output.contains(#/downgrades +[1-9]\d* announced/#), "\(output)")
         let script = """
             import http.client, json, sys, time, urllib.parse
             link = urllib.parse.urlparse(sys.argv[1])

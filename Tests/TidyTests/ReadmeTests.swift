@@ -12,18 +12,19 @@ import Testing
             .replacing("--state state.ndjson", with: "--state \(folder.url("state.ndjson").path)")
         let result = try Command.run("bash", ["-c", "cd \(Repository.root.path) && \(command)"])
         #expect(result.status == 0, "\(result.errorText)")
-        // The README describes this run: twelve events of three customers cause fifteen changes, and time alone
-        // causes seven of them.
+        // The README describes this run: twelve events of three customers cause nineteen events, and time alone
+        // causes eleven of them.
         #expect(
             result.errorText.contains("{\"consumed\":12,\"accepted\":9,\"duplicates\":1,\"rejected\":1,\"skipped\":1,"))
         #expect(result.errorText.contains("\"reason\":\"unknown_currency\""))
         let changes = result.outputText.split(separator: "\n")
-        #expect(changes.count == 15)
-        #expect(changes.filter { $0.contains("\"cause\":{\"kind\":\"deadline\"") }.count == 7)
+        #expect(changes.count == 19)
+        #expect(changes.filter { $0.contains("\"cause\":{\"kind\":\"deadline\"") }.count == 11)
         let ann = changes.filter { $0.contains("\"subject\":\"ann\"") }.compactMap {
             $0.firstMatch(of: /"(?:to|warning)":"(\w+)"/).map { String($0.1) }
         }
-        #expect(ann.suffix(6) == ["high_value", "slipping", "overdue", "ordinary", "lost", "dormant"])
+        #expect(
+            ann.suffix(8) == ["high_value", "slipping", "dormant", "overdue", "leaving", "lost", "lost", "churned"])
         let state = try String(contentsOf: folder.url("state.ndjson"), encoding: .utf8)
         #expect(state.split(separator: "\n").count == 2, "eve must be absent, because none of her events is accepted")
     }

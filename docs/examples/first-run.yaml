@@ -4,4 +4,5 @@ kafka: { bootstrap: "${BOOTSTRAP:-localhost:9092}" }
 inputs: [ { topic: shop.events } ]
 time: { clock: event }               # only events advance the clock; the default is real time
 money: { currency: USD, rates: { EUR: "1.08" } }
+preset: adaptive
 snapshots: { folder: rfmd-state }

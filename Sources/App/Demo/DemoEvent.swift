@@ -2,7 +2,7 @@
 import Model
 
 struct DemoEvent {
-    enum Kind { case tier, lifecycle, raised, resolved, other }
+    enum Kind { case tier, lifecycle, raised, resolved, pending, withdrawn, other }
 
     let kind: Kind
     /// The line to print, or nil for an uninteresting event such as the first rung of a new customer.
@@ -10,10 +10,11 @@ struct DemoEvent {
 
     /// Parses `value`, which is a CloudEvent in structured mode.
     init(_ value: UnsafeRawBufferPointer) {
-        func text(_ name: StaticString) -> String? { DemoEvent.text(name, in: value) }
+        func text(_ name: String) -> String? { DemoEvent.text(name, in: value) }
         let customer = text("customer_id") ?? "?"
         let day = text("decided_at")?.prefix(10) ?? "?"
-        let cause = text("event_id") == nil ? "caused by a timer" : "caused by an event"
+        let cause =
+            "caused by " + (text("event_id") != nil ? "an event" : text("version") != nil ? "a new fit" : "a timer")
         func change(_ ladder: String) -> String? {
             guard let from = text("from"), let to = text("to") else { return nil }
             return "\(day)  \(customer): \(ladder) \(from) -> \(to)  (\(cause))"
@@ -22,30 +23,43 @@ struct DemoEvent {
         case "rfm.tier.changed.v1": (kind, line) = (.tier, change("tier"))
         case "rfm.lifecycle.changed.v1": (kind, line) = (.lifecycle, change("lifecycle"))
         case "rfm.churn.warning.raised.v1":
+            let risk = DemoEvent.number("churn_risk", in: value).map { ", risk \(Int(($0 * 100).rounded())) %" } ?? ""
             (kind, line) = (
                 .raised,
-                "\(day)  \(customer): warning \(text("warning") ?? "?"), \(text("severity") ?? "?")  (\(cause))"
+                "\(day)  \(customer): warning \(text("warning") ?? "?"), \(text("severity") ?? "?")\(risk)  (\(cause))"
             )
         case "rfm.churn.warning.resolved.v1":
             (kind, line) = (.resolved, "\(day)  \(customer): warning \(text("warning") ?? "?") resolved  (\(cause))")
+        case "rfm.downgrade.pending.v1":
+            let move = "\(text("from") ?? "?") -> \(text("to") ?? "?")"
+            let date = text("effective_at")?.prefix(10) ?? "?"
+            (kind, line) = (.pending, "\(day)  \(customer): \(move) is due on \(date)  (\(cause))")
+        case "rfm.downgrade.withdrawn.v1":
+            (kind, line) = (.withdrawn, "\(day)  \(customer): the downgrade is withdrawn  (\(cause))")
         default: (kind, line) = (.other, nil)
         }
     }
 
-    /// Returns the value of the first string member called `name`. Quotes inside a JSON string are always escaped, so
-    /// the search pattern can match only at the start of a member. Escapes are not decoded, which keeps the output on
+    /// Returns the value of the first string member called `name`. Escapes are not decoded, which keeps the output on
     /// one line.
-    private static func text(_ name: StaticString, in value: UnsafeRawBufferPointer) -> String? {
-        let pattern =
-            [0x22] + UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount) + Array("\":\"".utf8)
+    private static func text(_ name: String, in value: UnsafeRawBufferPointer) -> String? {
+        guard let start = end(of: "\"\(name)\":\"", in: value) else { return nil }
+        var end = start
+        while end < value.count, value[end] != 0x22 { end += value[end] == 0x5C ? 2 : 1 }
+        return String(decoding: value[start..<min(end, value.count)], as: UTF8.self)
+    }
+
+    /// Returns the value of the first member called `name`, if it is a number and another member follows it.
+    private static func number(_ name: String, in value: UnsafeRawBufferPointer) -> Double? {
+        guard let start = end(of: "\"\(name)\":", in: value) else { return nil }
+        return Double(String(decoding: value[start...].prefix { $0 != 0x2C }, as: UTF8.self))
+    }
+
+    /// Returns the index after the first occurrence of `key`. Quotes inside a JSON string are always escaped, so a
+    /// quoted name with its colon can match only at the start of a member.
+    private static func end(of key: String, in value: UnsafeRawBufferPointer) -> Int? {
+        let pattern = Array(key.utf8)
         guard value.count > pattern.count else { return nil }
-        for index in 0..<(value.count - pattern.count) where value[index..<index + pattern.count].elementsEqual(pattern)
-        {
-            let start = index + pattern.count
-            var end = start
-            while end < value.count, value[end] != 0x22 { end += value[end] == 0x5C ? 2 : 1 }
-            return String(decoding: value[start..<min(end, value.count)], as: UTF8.self)
-        }
-        return nil
+        return (pattern.count..<value.count).first { value[$0 - pattern.count..<$0].elementsEqual(pattern) }
     }
 }

@@ -27,9 +27,8 @@ package final class DemoShop {
     package var sent: DemoSentCounts { producer.sent }
     package var changes: DemoChanges { watcher.changes }
 
-    /// Starts the broker and creates all topics. `duration` is in milliseconds. `watched` lists the topics of tier
-    /// changes, lifecycle changes and warnings. `others` lists the other topics that rfmd writes, with their partition
-    /// counts.
+    /// Starts the broker and creates all topics. `duration` is in milliseconds. `watched` lists the topics of
+    /// rfmd's events. `others` lists the other topics that rfmd writes, with their partition counts.
     package init(
         duration: Int64, partitions: Int32 = 4, inputTopic: String, watched: [String],
         others: [(name: String, partitions: Int32)],
@@ -59,13 +58,17 @@ package final class DemoShop {
     }
 
     /// Sends one simulated day every `dayMilliseconds` and watches the output in between, until the duration is over or
-    /// `isCancelled` returns true. Calls `show` with each line to print. All records have been delivered when it
-    /// returns.
-    package func run(isCancelled: () -> Bool, show: (String) -> Void) throws(DemoFailure) {
+    /// `isCancelled` returns true. Calls `show` with each line to print, and `afterDay` with each day's records.
+    /// All records have been delivered when it returns.
+    package func run(
+        isCancelled: () -> Bool, show: (String) -> Void, afterDay: ([DemoRecord]) -> Void = { _ in }
+    ) throws(DemoFailure) {
         let startedAt = Clock.milliseconds
         var days: Int64 = 0
         while !isCancelled() && days * DemoShop.dayMilliseconds < duration {
-            try producer.send(generator.nextDay())
+            let records = generator.nextDay()
+            try producer.send(records)
+            afterDay(records)
             days += 1
             watch(milliseconds: startedAt + days * DemoShop.dayMilliseconds - Clock.milliseconds, show: show)
         }

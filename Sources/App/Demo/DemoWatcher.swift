@@ -7,6 +7,8 @@ package struct DemoChanges: Equatable, Sendable {
     package var lifecycleChanges = 0
     package var warningsRaised = 0
     package var warningsResolved = 0
+    package var downgradesPending = 0
+    package var downgradesWithdrawn = 0
 
     package init() {}
 }
@@ -64,6 +66,8 @@ package final class DemoWatcher {
         case .lifecycle: changes.lifecycleChanges += 1
         case .raised: changes.warningsRaised += 1
         case .resolved: changes.warningsResolved += 1
+        case .pending: changes.downgradesPending += 1
+        case .withdrawn: changes.downgradesWithdrawn += 1
         case .other: break
         }
     }

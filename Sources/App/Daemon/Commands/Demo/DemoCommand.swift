@@ -83,7 +83,7 @@ final class DemoCommand {
         // The demo's snapshots are not worth keeping.
         let folder: ScratchFolder
         do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw Failure(text: error.text) }
-        let ladders = Presets.fourTierLadders
+        let ladders = Configuration.adaptive.version.ladders
         let outputs = OutputTopics([:], ladders: ladders.map(\.name))
         let shop: DemoShop
         do throws(DemoFailure) {
@@ -104,7 +104,7 @@ final class DemoCommand {
             service.close()
             withExtendedLifetime(folder) {}
         }
-        let lag = try feed(shop, service, client, outputs)
+        let lag = try feed(shop, service, configuration, client)
         let showsCockpit = staysOpen && !stopRequested
         if showsCockpit {
             try summarize(shop, service, lag)
@@ -126,6 +126,7 @@ final class DemoCommand {
             kafka: { bootstrap: "\(client.bootstrap)", group: \(client.group) }
             inputs: [ { topic: \(DemoCommand.input) } ]
             time: { clock: event }
+            preset: adaptive
             snapshots: { folder: "\(folder)", every: 5s }
             cockpit: { listen: "127.0.0.1:0", socket: "\(folder)/socket", folder: "\(folder)/cockpit" }
             """
@@ -153,7 +154,7 @@ final class DemoCommand {
     }
 
     /// Sends the shoppers' events and waits until rfmd has processed them all. Returns the remaining lag.
-    private func feed(_ shop: DemoShop, _ service: Service, _ client: ClientOptions, _ outputs: OutputTopics)
+    private func feed(_ shop: DemoShop, _ service: Service, _ configuration: Configuration, _ client: ClientOptions)
         throws(Failure) -> Int64
     {
         let isStarted = try watch(shop, for: DemoCommand.startMilliseconds) {
@@ -163,9 +164,16 @@ final class DemoCommand {
             throw Failure(
                 text: "rfmd did not become ready in \(DemoCommand.startMilliseconds / 1_000) s: \(phases(service))")
         }
+        let fitter = DemoFitter(configuration)
+        var fitFailure: CommandFailure?
         do throws(DemoFailure) {
-            try shop.run(isCancelled: { service.hasFailed || isCancelled() }, show: show)
+            try shop.run(
+                isCancelled: { service.hasFailed || fitFailure != nil || isCancelled() }, show: show,
+                afterDay: { records in
+                    do throws(CommandFailure) { try fitter.endDay(records).map(show) } catch { fitFailure = error }
+                })
         } catch { throw Failure(text: error.description) }
+        if let fitFailure { throw Failure(text: fitFailure.message) }
         if shop.sent.events == 0 { return 0 }
         let reader: PartitionReader
         do throws(TransportFailure) { reader = try PartitionReader(client, name: "demo-lag") } catch {
@@ -174,7 +182,7 @@ final class DemoCommand {
         defer { reader.close() }
         var lag: Int64 = 0
         _ = try watch(shop, for: stopRequested ? 1_000 : DemoCommand.catchUpMilliseconds) { () throws(Failure) in
-            do throws(TransportFailure) { lag = try DemoCommand.lag(reader, shop, outputs) } catch {
+            do throws(TransportFailure) { lag = try DemoCommand.lag(reader, shop, configuration.outputs) } catch {
                 throw Failure(text: error.text)
             }
             return lag == 0 || service.hasFailed || (!stopRequested && isCancelled())
@@ -233,6 +241,7 @@ final class DemoCommand {
                 tier changes  \(changes.tierChanges)
                 lifecycle     \(changes.lifecycleChanges)
                 warnings      \(warnings) raised, \(changes.warningsResolved) resolved
+                downgrades    \(changes.downgradesPending) announced, \(changes.downgradesWithdrawn) prevented in time
                 lag           \(lag)
 
                 """)

@@ -1,0 +1,43 @@
+// Fits on the demo's shoppers as time passes and publishes the fits, as rfmd-fit.timer does for a real shop.
+import Analysis
+import Codec
+import Demo
+import Engine
+import Model
+import Rules
+import Settings
+import Worker
+
+final class DemoFitter {
+    private let configuration: Configuration
+    /// A copy of the shop's state. A real fit would get it from the cockpit.
+    private let engine: Engine
+    private let applier: RecordApplier
+    private var days: Int64 = 0
+
+    init(_ configuration: Configuration) {
+        self.configuration = configuration
+        engine = Engine(rules: configuration.rules, hashKey: Genesis.fixedHashKey)
+        applier = RecordApplier(engine: engine, version: configuration.version)
+    }
+
+    /// Applies the records of the next day. If a fit is due, it publishes one and returns a line about it.
+    func endDay(_ records: [DemoRecord]) throws(CommandFailure) -> String? {
+        for record in records {
+            let context = RecordContext(input: 0, key: nil, timestamp: record.occurredAt, wallTime: record.occurredAt)
+            _ = record.value.withUnsafeBytes { applier.applyStandalone($0, context, isKeyed: false) }
+        }
+        repeat { engine.finishSlice(advancingTo: nil) } while !engine.isSettled
+        engine.effects.removeAll()
+        engine.effectCount = 0
+        days += 1
+        let sinceFirstFit = (days - 1 - ChurnModel.minHistoryDays) * CivilTime.millisecondsPerDay
+        guard sinceFirstFit >= 0, sinceFirstFit % configuration.settings.fit.interval == 0 else { return nil }
+        let fit = Fit([engine], rules: configuration.rules, currency: configuration.version.money.currency)
+        try FitTopic(configuration)?.publish(fit)
+        let model =
+            fit.model.map { "churn_risk looks \($0.horizon) days ahead" }
+            ?? "no churn model, because \(fit.missingModelReason ?? "")"
+        return "\(CivilTime.text(fit.asOf).prefix(10))  fitted on \(fit.customers) customers: \(model)"
+    }
+}
