@@ -25,7 +25,7 @@ import Testing
             #expect(
                 text.contains("| `\(name)`") || text.contains("| `\(name)("), "docs/rules.md does not name '\(name)'")
         }
-        let lines = text.split(separator: "\n")
+        let lines = text.replacing(/```yaml\n[^`]*```/, with: "").split(separator: "\n")
         var examples: [String] = []
         for line in lines {
             if line.hasPrefix("    ") { examples.append(String(line)) }
@@ -77,6 +77,7 @@ import Testing
             ("money.", minimal + "money: { zzz: 1 }\n"),
             ("activity.", minimal + "activity: { zzz: 1 }\n"), ("outputs.", minimal + "outputs: { zzz: 1 }\n"),
             ("snapshots.", minimal + "snapshots: { zzz: 1 }\n"), ("limits.", minimal + "limits: { zzz: 1 }\n"),
+            ("scores.", minimal + "scores: { zzz: 1 }\n"), ("fit.", minimal + "fit: { zzz: 1 }\n"),
         ]
         var documented = 0
         for (section, text) in sections {
@@ -90,6 +91,7 @@ import Testing
         let nested = [
             ("inputs[].kind", "kafka: { bootstrap: b }\ninputs: [ { topic: t, kind: { zzz: 1 } } ]\n"),
             ("inputs[].fields", "kafka: { bootstrap: b }\ninputs: [ { topic: t, fields: { zzz: 1 } } ]\n"),
+            ("scores.recency", minimal + "scores: { recency: { zzz: 1 } }\n"),
             ("ladders[]", minimal + "ladders: [ { name: a, zzz: 1, rungs: [ { name: b } ] } ]\n"),
             ("ladders[]", minimal + "ladders: [ { name: a, rungs: [ \(rung) ] } ]\n"),
             ("warnings[]", minimal + "warnings: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
