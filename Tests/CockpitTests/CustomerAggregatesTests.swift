@@ -13,6 +13,7 @@ import Testing
         for _ in 0..<40 {
             let orders = (0..<Int(random.next() % 7)).map { _ in today - Int64(random.next() % 200) }.sorted()
             customers.append(orders)
+            for day in orders { days.add(1, day: day, isCounted: true) }
             days.addBuyer(orders)
         }
         for (index, period) in CustomerAggregates.periods.enumerated() {
@@ -26,6 +27,19 @@ import Testing
                 #expect(entry.repeaters == counts.count { $0 > 1 }, "\(period) days until \(entry.day)")
             }
         }
+    }
+
+    @Test func daysReachBackAsFarAsAllOrdersAreKnown() {
+        var days = OrderDays(today: 1_000, count: 400)
+        #expect(days.first == 911)
+        days.add(70, day: 700, isCounted: true)
+        days.add(80, day: 800, isCounted: true)
+        #expect(days.first == 700 && days.revenueByDay[700] == 70)
+        var limited = OrderDays(today: 1_000, count: 400)
+        limited.addRolledUp(day: 750)
+        days.add(limited)
+        #expect(days.first == 751 && days.revenueByDay[700] == nil && days.revenueByDay[800] == 80)
+        #expect(days.buyerCounts(0).first?.day == 757)
     }
 
     @Test func bucketsHoldTheAmountsBetweenTheirBounds() {

@@ -88,7 +88,7 @@ import Testing
                 customerIDs.count == count && customerIDs == customerIDs.sorted { $0.lexicographicallyPrecedes($1) })
         }
         let lost = now.filter { $0.value == "lost" && before[$0.key] != nil && before[$0.key] != "lost" }.count
-        #expect(try store.arrivals(on: "tier", at: "lost", after: after, until: .max) == lost)
+        #expect(try store.arrivals(on: "tier", at: ["lost"], after: after, until: .max) == lost)
         let left = before.filter { $0.value == "best" && now[$0.key] != "best" }.count
         #expect(try store.departures(on: "tier", from: "best", after: after, until: .max) == left)
     }

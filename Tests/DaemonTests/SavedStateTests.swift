@@ -28,7 +28,11 @@ import Testing
         let (state, text) = (try saveState("all.snapshot"), try saveState("all.ndjson"))
         let lines = try String(contentsOfFile: text, encoding: .utf8)
         #expect(lines.split(separator: "\n").count == 2)
-        #expect(try rfmd("query", "--state", state, "--json", "--sort", "customer_id").outputText == lines)
+        // A query adds the scores of a private fit.
+        let queried = try rfmd("query", "--state", state, "--json", "--sort", "customer_id").outputText
+        #expect(queried != lines && queried.replacing(/,"scores":\{[^}]*\}/, with: "") == lines)
+        let risky = try rfmd("query", "--state", state, "--csv", "churn_risk > 0.5")
+        #expect(risky.status == 0 && risky.errorText.contains("the model needs 100 customers"), "\(risky)")
         #expect(try rfmd("query", "--state", state, "--count", "orders(45d) >= 1").outputText == "1\n")
         let explanation = try rfmd("explain", "--state", state, "ann")
         #expect(explanation.status == 0 && explanation.outputText.hasPrefix("ann: "), "\(explanation)")

@@ -6,6 +6,7 @@ import typing
 from customers import LADDERS, NOW, WARNINGS, day_of, instant
 from drafts import preview, rules
 from past import BEGINS, Past
+from risks import FIT, meaning, without_model
 from rules import DAY, WINDOWED
 from running import operations
 from shop import Answer, Query, Refused, Shop, one, paged, row, rule_of, table
@@ -23,6 +24,11 @@ FEATURES = {
     "typical_gap": "duration",
     "activity": "clicks",
     "activity_trend": "ratio",
+    **dict.fromkeys(("churn_risk", "base_risk", "p_alive"), "ratio"),
+    "expected_orders": "orders",
+    "expected_spend": "money",
+    **dict.fromkeys(("r_score", "f_score", "m_score", "value_score"), "points"),
+    "today": "date",
 }
 
 
@@ -45,19 +51,28 @@ def shared(state: str) -> Answer:
         "as_of": instant(NOW),
         "rules_version": "0a1b2c3d4e5f",
         "shards": {"all": 6, "answering": 4 if state == "partial" else 6, "stale": [2] if state == "stale" else []},
+        "fit": FIT,
+        "incomplete_customers": 0,
     }
 
 
 def names() -> Answer:
     """What the configuration calls things."""
     ladders = [
-        {"name": name, "rungs": [{"name": rung, "labels": labels, "rule": rule} for rung, labels, rule in rungs]}
+        {
+            "name": name,
+            "ranks_declared": False,
+            "grace": 0,
+            "margin": 1,
+            "rungs": [{"name": rung, "labels": labels, "rule": rule, **meaning(name, rung)} for rung, labels, rule in rungs],
+        }
         for name, rungs in LADDERS.items()
     ]
     return {
         "ladders": ladders,
         "warnings": [{"name": name, "severity": severity, "rule": rule} for name, (severity, rule) in WARNINGS.items()],
         "features": [{"name": name, "unit": unit, "window": name in WINDOWED} for name, unit in FEATURES.items()],
+        "score_window": 365,
         "zone": "Asia/Shanghai",
         "currency": "CNY",
         "currency_digits": 2,
@@ -137,7 +152,8 @@ def answer(path: str, query: Query, told: Answer | None, name: str | None, state
         return table([row(c) for c in shop(state).found(query)])
     if path not in ANSWERS:
         raise Refused(404, "not found")
-    return {**shared(state), **ANSWERS[path](query, state)}
+    whole = {**shared(state), **ANSWERS[path](query, state)}
+    return without_model(whole) if state in ("young", "bare") else whole
 
 
 def bare(told: Answer) -> Answer:
@@ -161,6 +177,6 @@ def rich(told: typing.Any, key: str = "") -> typing.Any:
         return {k: v if k in same else rich(v, k) for k, v in told.items()}
     if isinstance(told, list):
         return [rich(x, key) for x in told]
-    if key in ("spend", "value", "previous", "series", "average_order", "value_at_risk", "sum", "90d") and told:
+    if key in ("spend", "value", "previous", "series", "average_order", "value_at_risk", "yearly_spend", "sum", "90d") and told:
         return f"{float(told) * 1000:.2f}" if isinstance(told, str) else told * 1000
     return told

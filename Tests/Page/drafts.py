@@ -3,8 +3,14 @@
 import collections
 
 from customers import LADDERS, NOW, RUNGS, WARNINGS, Customer, instant
+from risks import meaning
 from rules import DAY, Problem, Rule
 from shop import Answer, Refused, Shop
+
+
+def yearly_spend(customers: list[Customer]) -> float:
+    """What they spent in the last 365 days."""
+    return round(sum(c.today.number("spend", 365) or 0 for c in customers), 2)
 
 
 def rules(shop: Shop) -> Answer:
@@ -14,6 +20,7 @@ def rules(shop: Shop) -> Answer:
     return {
         "version": "0a1b2c3d4e5f",
         "since": instant(NOW - 66 * DAY),
+        "needs_fit": False,
         "history": [
             {"version": "0a1b2c3d4e5f", "at": instant(NOW - 66 * DAY), "customers": 214},
             {"version": "7e21f0a95c3d", "at": instant(NOW - 140 * DAY), "customers": 0},
@@ -21,9 +28,13 @@ def rules(shop: Shop) -> Answer:
         "ladders": [
             {
                 "name": ladder,
+                "grace": 0,
+                "margin": 1,
                 "rungs": [
                     {
                         "rung": name,
+                        **meaning(ladder, name),
+                        "yearly_spend": yearly_spend([c for c in shop.customers if c.today.rung(ladder) == name]),
                         "expression": rule,
                         "customers": sizes[ladder][name],
                         "where": f'{ladder} == "{name}"',
@@ -98,6 +109,7 @@ def preview(shop: Shop, draft: Answer) -> Answer:
                 "from": come,
                 "to": to,
                 "customers": len(names),
+                "yearly_spend": yearly_spend([shop.by_name[name] for name in names]),
                 "where": f'{ladder} == "{come}" && {selecting(ladder, to, draft)}',
                 "sample": names[:5],
             }

@@ -8,6 +8,7 @@ import statistics
 import typing
 
 from customers import LADDERS, MIDNIGHT, NOW, WARNINGS, ZONE, Customer, Moment, instant
+from risks import meaning
 from rules import DAY
 from shop import Answer, Query, Refused, Shop, risk
 
@@ -138,6 +139,7 @@ class Past:
         there = [customer for customer in self.shop.customers if customer.today.rung(ladder) == name]
         return {
             "rung": name,
+            **meaning(ladder, name),
             "customers": len(there),
             "customers_before": self.sizes(ladder, before)[name] if self.knows("changes", before) else None,
             "spend": round(sum(self.spent(customer, days) for customer in there), 2),
@@ -202,6 +204,7 @@ class Past:
             rungs.append(
                 {
                     "rung": name,
+                    **meaning(ladder, name),
                     "customers": len(there),
                     "spend": round(sum(orders), 2),
                     "average_order": round(statistics.mean(orders), 2) if orders else None,

@@ -4,7 +4,8 @@ import csv
 import io
 import typing
 
-from customers import LADDERS, NOW, RAISED, RUNGS, WARNINGS, Customer, Moment, day_of, instant, invented
+from customers import LADDERS, NOW, RAISED, RUNGS, WARNINGS, Customer, Moment, instant, invented
+from risks import churn_risk, risk_over_time, scores
 from rules import DAY, Problem, Rule
 
 Answer = dict[str, typing.Any]
@@ -45,6 +46,7 @@ def row(customer: Customer) -> Answer:
         "last_event": instant(max([order.at for order in orders] + customer.clicks)),
         "last_order": instant(customer.kept[-1].at) if customer.kept else None,
         "warnings": now.warnings,
+        "scores": scores(customer),
     }
 
 
@@ -81,6 +83,7 @@ def one(customer: Customer) -> Answer:
             {
                 "ladder": ladder,
                 "rung": now.rung(ladder),
+                "pending_downgrade": None,
                 "rungs": [{"rung": name, **told(rule)} for name, rule in rungs],
             }
             for ladder, rungs in RUNGS.items()
@@ -95,6 +98,7 @@ def one(customer: Customer) -> Answer:
             }
             for name, rule in RAISED.items()
         ],
+        "risk_over_time": risk_over_time(customer),
         "ahead": customer.ahead,
         "orders_kept": [
             {"at": instant(o.at), "amount": f"{o.amount:.2f}", "refunded": o.refunded}
@@ -139,6 +143,7 @@ class Shop:
         falling = "falling" if isFirst and isSoon else ""
         reason = next((name for name in ("overdue", "slipping") if name in now.warnings), falling)
         trend, gap, value = now.number("activity_trend"), now.number("typical_gap"), risk(now)
+        spend = now.number("spend", 365) or 0
         if not reason:
             return None
         return {
@@ -150,7 +155,8 @@ class Shop:
             "typical_gap_days": gap and round(gap / DAY, 1),
             "activity_trend": trend and round(trend, 6),
             "soon": isSoon,
-            "urgent": bool(move and day_of(move[0] - 1) - day_of(NOW) <= 1),
+            "yearly_spend": f"{spend:.2f}",
+            "risk_weighted_spend": f"{spend * (churn_risk(now) or 0):.2f}",
             "done": None,
         }
 
@@ -193,14 +199,19 @@ class Shop:
             return float(r["value_at_risk"] or 0)
 
         isByDue = query.get("sort") == "due"  # pylint: disable=invalid-name
-        rows.sort(key=lambda r: (r["due"] or "9") if isByDue else (not r["urgent"], not r["soon"], -value(r)))
+        rows.sort(key=lambda r: (r["due"] or "9") if isByDue else -float(r["risk_weighted_spend"]))
 
         def total(of: typing.Iterable[Answer]) -> Answer:
-            values = [value(r) for r in of]
-            return {"customers": len(values), "value_at_risk": round(sum(values), 2)}
+            part = list(of)
+            return {
+                "customers": len(part),
+                "value_at_risk": round(sum(map(value, part)), 2),
+                "yearly_spend": round(sum(float(r["yearly_spend"]) for r in part), 2),
+            }
 
-        reasons = {name: total(r for r in waiting if r["reason"] == name) for name in ["falling", *WARNINGS]}
+        reasons = {name: total(r for r in waiting if r["reason"] == name) for name in ["falling", *WARNINGS, "large_risk"]}
         return {
+            "sorted_by": "due" if isByDue else "risk_weighted_spend",
             "all": total(waiting),
             "shown": total(rows),
             "due_this_week": total(r for r in waiting if r["soon"]),

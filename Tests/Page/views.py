@@ -21,6 +21,7 @@ from playwright.sync_api import Error, sync_playwright
 import see_figures
 import see_frame
 import see_lists
+import see_risks
 import see_rules
 import server
 from visit import Failed, Place, Visit, expect
@@ -67,7 +68,7 @@ def all_looks(isOwn: bool) -> Looks:  # pylint: disable=invalid-name
     for language, themes in {"en-US": ("light", "dark"), "zh-CN": ("dark", "light")}.items():
         for device, theme in zip(WIDTHS, (themes[0], themes[1], themes[0])):
             found[f"see_all-{language}-{theme}-{device}"] = functools.partial(all_views, language, theme, device)
-    for module in (see_frame, see_lists, see_figures, see_rules):
+    for module in (see_frame, see_lists, see_figures, see_rules, see_risks):
         for name, item in vars(module).items():
             if name.startswith(("see_", "own_")):
                 found |= item if isinstance(item, dict) else {name: item}

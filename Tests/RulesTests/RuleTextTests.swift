@@ -8,12 +8,22 @@ import Testing
         let parts = RuleText(rule).parts
         let text = parts.map { part in
             switch part {
-            case .text(let text), .number(let text), .duration(let text): text
+            case .text(let text), .number(let text), .duration(let text), .date(let text), .percentile(let text): text
             }
         }
         #expect(text.joined() == rule)
         #expect(
             parts.contains(.number("100.50")) && parts.contains(.duration("90d")) && !parts.contains(.duration("7d")))
+    }
+
+    @Test func datesAndPercentilesAreNotThresholds() {
+        let parts = RuleText("today >= 2026-11-15 && today<'12-24' && 9-1 > percentile(orders(30d), 80)").parts
+        #expect(
+            parts == [
+                .text("today >= "), .date("2026-11-15"), .text(" && today<'"), .date("12-24"), .text("' && "),
+                .number("9"), .text("-"), .number("1"), .text(" > percentile(orders("), .duration("30d"), .text("), "),
+                .percentile("80"), .text(")"),
+            ])
     }
 
     @Test(arguments: [

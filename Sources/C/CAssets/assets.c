@@ -35,6 +35,9 @@ static const rfmd_asset assets[] = {
     {"Page/figures.css", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/figures.css"
     , 0}},
+    {"Page/fit.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/fit.js"
+    , 0}},
     {"Page/follow-up.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/follow-up.js"
     , 0}},
@@ -56,11 +59,17 @@ static const rfmd_asset assets[] = {
     {"Page/overview.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/overview.js"
     , 0}},
+    {"Page/risk.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/risk.js"
+    , 0}},
     {"Page/rules.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/rules.js"
     , 0}},
     {"Page/states.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/states.js"
+    , 0}},
+    {"Page/terms.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/terms.js"
     , 0}},
     {"Page/tiers.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/tiers.js"

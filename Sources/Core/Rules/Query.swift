@@ -103,6 +103,13 @@ package final class Query: Sendable {
         }
     }
 
+    /// True if the filter, the order or the sum reads the churn model, a score or a statistic.
+    package var readsFit: Bool { reads.contains { $0.model || $0.scores || !$0.statistics.isEmpty } }
+
+    package var readsModel: Bool { reads.contains(where: \.model) }
+
+    private var reads: [RuleReads] { [condition, order?.rule, sum?.rule].compactMap { $0?.reads } }
+
     package var constants: RuleConstants { shared.constants }
 
     package func matches(_ features: Features) -> Bool { condition?.holds(features, shared.constants) ?? true }

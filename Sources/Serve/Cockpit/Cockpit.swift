@@ -68,7 +68,8 @@ package final class Cockpit: Sendable {
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
         fitter = Fitter(shards, options)
         let historyHolder = HistoryHolder()
-        aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule) { aggregates in
+        aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule, fitter: fitter) {
+            aggregates in
             historyHolder.history.withLock { $0 }?.save(aggregates)
         }
         self.historyHolder = historyHolder

@@ -144,36 +144,39 @@ extension HistoryStore {
         }
     }
 
-    /// Returns how many customers are on `rung` at `until` and were on another rung at `after`.
+    /// Returns how many customers are on one of `rungs` at `until` and were on none of them at `after`.
     package func arrivals(
-        on ladder: String, at rung: String, after: Int64, until: Int64
+        on ladder: String, at rungs: [String], after: Int64, until: Int64
     ) throws(DatabaseFailure) -> Int {
-        try crossings(on: ladder, of: rung, after: after, until: until, sign: 1)
+        try crossings(on: ladder, of: rungs, after: after, until: until, sign: 1)
     }
 
     /// Returns how many customers were on `rung` at `after` and are on another rung at `until`.
     package func departures(
         on ladder: String, from rung: String, after: Int64, until: Int64
     ) throws(DatabaseFailure) -> Int {
-        try crossings(on: ladder, of: rung, after: after, until: until, sign: -1)
+        try crossings(on: ladder, of: [rung], after: after, until: until, sign: -1)
     }
 
-    /// Counts the customers whose entries to `rung` minus their exits from it equal `sign`. Entries and exits
+    /// Counts the customers whose entries to `rungs` minus their exits from them equal `sign`. Entries and exits
     /// alternate, so 1 means a net arrival and -1 a net departure. New customers are excluded, because they were on no
     /// rung before.
     private func crossings(
-        on ladder: String, of rung: String, after: Int64, until: Int64, sign: Int64
+        on ladder: String, of rungs: [String], after: Int64, until: Int64, sign: Int64
     ) throws(DatabaseFailure) -> Int {
         try state.withLock { state throws(DatabaseFailure) in
-            let (subject, rungID) = (try state.id(of: ladder), try state.id(of: rung))
+            let subject = try state.id(of: ladder)
+            var ids: [String] = []
+            for rung in rungs { ids.append(String(try state.id(of: rung))) }
+            let inRungs = "IN (\(ids.joined(separator: ", ")))"
             let count = try state.database.number(
                 """
                 SELECT count(*) FROM (SELECT customer FROM changes
-                WHERE at > ?1 AND at <= ?2 AND kind = 0 AND subject = ?3 AND ("from" = ?4 OR "to" = ?4)
+                WHERE at > ?1 AND at <= ?2 AND kind = 0 AND subject = ?3 AND ("from" \(inRungs) OR "to" \(inRungs))
                 AND customer NOT IN (SELECT customer FROM changes
                     WHERE at > ?1 AND at <= ?2 AND kind = 0 AND subject = ?3 AND "from" = 0)
-                GROUP BY customer HAVING sum(("to" = ?4) - ("from" = ?4)) = ?5)
-                """, .number(after), .number(until), .number(subject), .number(rungID), .number(sign))
+                GROUP BY customer HAVING sum(("to" \(inRungs)) - ("from" \(inRungs))) = ?4)
+                """, .number(after), .number(until), .number(subject), .number(sign))
             return Int(count ?? 0)
         }
     }

@@ -148,17 +148,29 @@ extension WebClient {
         package init(text: String) { self.text = text }
     }
 
-    /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime.
+    /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime. It also
+    /// returns the values of all response headers with the name `header`.
     package static func response(
-        to url: String, post body: [UInt8]? = nil, _ options: Options, clock: () -> Int64
-    ) throws(Failure) -> (status: Int, body: [UInt8]) {
+        to url: String, post body: [UInt8]? = nil, header: String? = nil, _ options: Options, clock: () -> Int64
+    ) throws(Failure) -> (status: Int, body: [UInt8], headerValues: [String]) {
         let client = WebClient(options)
         client.start(url, post: body)
         // The request's own timeout expires a second before this wait does.
         switch client.wait(Int64(options.timeoutMilliseconds) + 1_000, clock: clock) {
-        case .response(let status, let body): return (status, body.array)
+        case .response(let status, let body): return (status, body.array, header.map(client.values(ofHeader:)) ?? [])
         case .failure(let text): throw Failure(text: text)
         case .pending: throw Failure(text: "the request timed out")
         }
+    }
+
+    private func values(ofHeader name: String) -> [String] {
+        var values: [String] = []
+        var header: UnsafeMutablePointer<curl_header>?
+        while curl_easy_header(easyHandle, name, values.count, UInt32(CURLH_HEADER), -1, &header) == CURLHE_OK,
+            let value = header?.pointee.value
+        {
+            values.append(String(cString: value))
+        }
+        return values
     }
 }

@@ -101,8 +101,10 @@ final class ShopWithCockpit {
         return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
     }
 
+    /// Returns the cockpit's customers without the scores of its private fit, which a replay does not have.
     func queriedState() throws -> [String] {
-        try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n").map { String($0) }
+        let lines = try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n")
+        return lines.map { String($0.replacing(/,"scores":\{[^}]*\}/, with: "")) }
     }
 
     /// Returns the `as_of` time of the cockpit's result for a customer, or nil if the customer is unknown.

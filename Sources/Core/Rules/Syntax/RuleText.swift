@@ -7,7 +7,14 @@ package struct RuleText: Sendable, Equatable {
         case number(String)
         /// A duration such as 90d.
         case duration(String)
+        /// A date that `today` is compared with, such as 2026-11-15 or 11-15, without quotes.
+        case date(String)
+        /// The second argument of `percentile`. It selects a statistic, and is not a threshold itself.
+        case percentile(String)
     }
+
+    /// The names of the values that come from the fit and are the same for all customers.
+    package static let fitValueNames = Parser.shopValueNames
 
     /// The pieces of the rule. Joined together, they give its full text.
     package let parts: [Part]
@@ -25,19 +32,37 @@ package struct RuleText: Sendable, Equatable {
         }
         var (parts, position): ([Part], Int) = ([], 0)
         func piece(_ range: Range<Int>) -> String { String(decoding: bytes[range], as: UTF8.self) }
-        for token in tokens {
+        for (index, token) in tokens.enumerated() where token.range.lowerBound >= position {
             let part: Part
-            switch token.kind {
-            case .number: part = .number(piece(token.range))
-            case .duration: part = .duration(piece(token.range))
-            default: continue
+            var range = token.range
+            if index >= 2, tokens[index - 2].kind == .name("today"), case .symbol = tokens[index - 1].kind,
+                let date = RuleText.date(in: bytes, at: token)
+            {
+                (range, part) = (date, .date(piece(date)))
+            } else if case .number = token.kind {
+                // Only `percentile` takes a second argument.
+                part =
+                    index > 0 && tokens[index - 1].kind == .symbol(",")
+                    ? .percentile(piece(range)) : .number(piece(range))
+            } else if case .duration = token.kind {
+                part = .duration(piece(range))
+            } else {
+                continue
             }
-            if token.range.lowerBound > position { parts.append(.text(piece(position..<token.range.lowerBound))) }
+            if range.lowerBound > position { parts.append(.text(piece(position..<range.lowerBound))) }
             parts.append(part)
-            position = token.range.upperBound
+            position = range.upperBound
         }
         if position < bytes.count { parts.append(.text(piece(position..<bytes.count))) }
         (self.parts, self.tokens, self.bytes) = (parts, tokens, bytes)
+    }
+
+    /// Returns the range of the date that starts at `token`. The lexer splits an unquoted date into several tokens.
+    private static func date(in bytes: [UInt8], at token: (kind: Token.Kind, range: Range<Int>)) -> Range<Int>? {
+        var start = token.range.lowerBound
+        if case .text = token.kind { start += 1 }
+        let date = bytes[start...].prefix { "0123456789-".utf8.contains($0) }
+        return CalendarDate(String(decoding: date, as: UTF8.self)) == nil ? nil : date.indices
     }
 
     /// The names that the rule uses, such as features and ladders.

@@ -8,8 +8,9 @@ extension Cockpit {
     func customer(_ id: String, _ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let isText = request.parameters["as"] == "text"
         let result = ResultBox()
+        let display = try displayFit()
         let metadata = shards.query { shard in
-            guard let details = CustomerDetails(Array(id.utf8), shard) else { return }
+            guard let details = CustomerDetails(Array(id.utf8), shard, display) else { return }
             let json = JSONWriter()
             if !isText { json.object { details.write(to: json) } }
             let bytes = isText ? Array(details.text().utf8) : json.out.array

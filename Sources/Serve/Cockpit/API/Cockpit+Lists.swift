@@ -19,7 +19,7 @@ extension Cockpit {
         let cacheKey = "\(format) \(query) \(movement.map { "\($0)" } ?? "")"
         let list = try customerListCache.value(cacheKey, requiresFresh: page.number == 1) { () throws(Problem) in
             try CustomerSearch(
-                query, of: try candidates(movement), format, limit: Cockpit.maxPagedRows,
+                query, of: try candidates(movement), try displayFit(), format, limit: Cockpit.maxPagedRows,
                 isDisconnected: request.isDisconnected
             ).run(shards)
         }
@@ -34,20 +34,23 @@ extension Cockpit {
             reportExport(request, principal, rows: count)
             if count > list.rows.count && count <= Cockpit.maxSortedRows {
                 let search = CustomerSearch(
-                    query, of: try candidates(movement), format, limit: count, isDisconnected: request.isDisconnected)
-                return exportResponse(format, list.header, try search.run(shards).rows, request, "customers")
+                    query, of: try candidates(movement), list.caveats.display, format, limit: count,
+                    isDisconnected: request.isDisconnected)
+                return exportResponse(
+                    format, list.header, try search.run(shards).rows, list.caveats, request, "customers")
             }
             if count > list.rows.count {
                 let stream = CustomerStream(
-                    shards, query, of: try candidates(movement), format, header: list.header)
+                    shards, query, of: try candidates(movement), list.caveats.display, format, header: list.header)
                 return HTTPResponse(
                     200, .parts { stream.nextPart() }, type: format.contentType,
-                    headers: Cockpit.headers(format, "customers"))
+                    headers: Cockpit.headers(format, "customers") + list.caveats.headers)
             }
-            return exportResponse(format, list.header, list.rows, request, "customers")
+            return exportResponse(format, list.header, list.rows, list.caveats, request, "customers")
         }
         return json { json in
             list.metadata.write(to: json)
+            list.caveats.write(to: json)
             json.number("total", Int64(list.total))
             json.decimal("sum", list.sum, digits: list.sumDigits)
             page.write(total: list.total, list.rows, to: json)
@@ -94,23 +97,28 @@ extension Cockpit {
         let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1) {
             () throws(Problem) in
             try FollowUpSearch(
-                query, options.followUpRule, format, limit: Cockpit.maxPagedRows, marks: followUpStore?.marks ?? [:],
+                query, options.followUpRule, try displayFit(), format, limit: Cockpit.maxPagedRows,
+                marks: followUpStore?.marks ?? [:],
                 isDisconnected: request.isDisconnected
             ).run(shards)
         }
         if format != .json {
             reportExport(request, principal, rows: list.shown.customers)
-            return exportResponse(format, list.header, list.rows, request, "follow-up")
+            return exportResponse(format, list.header, list.rows, list.caveats, request, "follow-up")
         }
         let effect = followUpEffect()
         func write(_ name: String, _ sum: FollowUpSum, to json: JSONWriter) {
             json.object(name) {
                 json.number("customers", Int64(sum.customers))
                 json.decimal("value_at_risk", sum.value, digits: list.exponent)
+                json.decimal("yearly_spend", sum.yearlySpend, digits: list.exponent)
             }
         }
         return json { json in
             list.metadata.write(to: json)
+            list.caveats.write(to: json)
+            let byValue = list.caveats.display.model == nil ? "yearly_spend" : "risk_weighted_spend"
+            json.string("sorted_by", query.sortsByDue ? "due" : byValue)
             write("all", list.all, to: json)
             write("shown", list.shown, to: json)
             write("due_this_week", list.dueThisWeek, to: json)
@@ -132,12 +140,13 @@ extension Cockpit {
 
     /// Returns a table or NDJSON response with all of the given rows, or with the first `limit` rows.
     private func exportResponse(
-        _ format: RowFormat, _ header: [UInt8], _ rows: [[UInt8]], _ request: HTTPRequest, _ name: String
+        _ format: RowFormat, _ header: [UInt8], _ rows: [[UInt8]], _ caveats: Caveats, _ request: HTTPRequest,
+        _ name: String
     ) -> HTTPResponse {
         let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
         return HTTPResponse(
             200, .whole(header + rows.prefix(limit).joined()), type: format.contentType,
-            headers: Cockpit.headers(format, name))
+            headers: Cockpit.headers(format, name) + caveats.headers)
     }
 
     private static func headers(_ format: RowFormat, _ name: String) -> [(name: String, value: String)] {
@@ -148,15 +157,16 @@ extension Cockpit {
     func count(_ request: HTTPRequest, isText: Bool) throws(Problem) -> HTTPResponse {
         let query = CustomerQuery(request.parameters)
         let list = try CustomerSearch(
-            query, of: try candidates(try MovementQuery(request.parameters)), .json, limit: 0,
+            query, of: try candidates(try MovementQuery(request.parameters)), try displayFit(), .json, limit: 0,
             isDisconnected: request.isDisconnected
         ).run(shards)
         if isText {
             let sum = list.sum.map { "\t\(JSONWriter.decimal($0, digits: list.sumDigits))" } ?? ""
-            return HTTPResponse(200, "\(list.total)\(sum)\n")
+            return HTTPResponse(200, "\(list.total)\(sum)\n", headers: list.caveats.headers)
         }
         return json { json in
             list.metadata.write(to: json)
+            list.caveats.write(to: json)
             json.number("total", Int64(list.total))
             json.decimal("sum", list.sum, digits: list.sumDigits)
         }

@@ -171,22 +171,30 @@ extension Cockpit {
 
     func rules() throws(Problem) -> HTTPResponse {
         let aggregates = try aggregatesCache.current()
+        let display = try displayFit()
         let report = RulesReport(aggregates: aggregates, version: try version())
         let history = history
         let versions = try readHistory { () throws(DatabaseFailure) in try history?.store.versions() ?? [] }
         return json { json in
             aggregates.metadata.write(to: json)
+            display.write(to: json)
             report.write(versions, to: json)
         }
     }
 
     func preview(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let draft = try RuleDraft(request.body, of: try version())
-        let search = WhatIfSearch(try draft.rules(), isDisconnected: request.isDisconnected)
+        let active = try fitter.shards.activeRules()
+        let draft = try RuleDraft(request.body, of: active.version)
+        var (rules, fit): (Ruleset, PreviewFit?) = (try draft.rules(), nil)
+        // While the running rules still wait for their first fit, so does a draft. The moves that a fit would cause
+        // would otherwise hide those of the edit.
+        if active.version.fit != nil || !active.rules.needsFit { (rules, fit) = try fitted((draft.version, rules)) }
+        let search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
         return json { json in
             metadata.write(to: json)
-            search.write(to: json, includesConditions: true)
+            search.write(to: json, includesConditions: true, usesFitInForce: fit?.isPrivate == false)
+            fit?.write(to: json)
             json.string("configuration", draft.configuration)
         }
     }

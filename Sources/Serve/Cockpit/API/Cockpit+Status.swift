@@ -18,7 +18,10 @@ extension Cockpit {
                 for ladder in version.ladders {
                     json.object {
                         json.string("name", ladder.name)
-                        json.array("rungs") { for rung in ladder.rungs { Cockpit.write(rung, to: json) } }
+                        ladder.writeSettings(to: json)
+                        json.array("rungs") {
+                            for rung in ladder.rungs.indices { Cockpit.write(rung: rung, of: ladder, to: json) }
+                        }
                     }
                 }
             }
@@ -41,6 +44,9 @@ extension Cockpit {
                     }
                 }
             }
+            json.array("fit_values") { for name in RuleText.fitValueNames { json.string(nil, name) } }
+            json.array("statistics") { for statistic in rules.statistics { json.string(nil, statistic.name) } }
+            json.number("score_window", Int64(rules.scores.window))
             json.string("zone", version.zone.name)
             json.string("currency", version.money.currency)
             json.number("currency_digits", Int64(version.money.exponent))
@@ -53,9 +59,11 @@ extension Cockpit {
         let version = Mutex<(Version, Ruleset)?>(nil)
     }
 
-    private static func write(_ rung: LadderSource.Rung, to json: JSONWriter) {
+    private static func write(rung index: Int, of ladder: LadderSource, to json: JSONWriter) {
+        let rung = ladder.rungs[index]
         json.object {
             json.string("name", rung.name)
+            ladder.writeMeaning(of: index, to: json)
             json.object("labels") {
                 for (language, label) in rung.labels.sorted(by: { $0.key < $1.key }) { json.string(language, label) }
             }

@@ -98,10 +98,7 @@ package final class HistoryQueries: Sendable {
         }
         let first = rewritesAllDays ? Int64.min : aggregates.today - 1
         let days = aggregates.days
-        var revenueByDay: [Int64: Int64] = [:]
-        for (index, value) in days.revenue.enumerated() where days.first + Int64(index) >= first {
-            revenueByDay[days.first + Int64(index)] = value
-        }
+        let revenueByDay = days.revenueByDay.filter { $0.key >= first }
         try store.setDailyValues(HistoryQueries.revenueKey(aggregates.currency), revenueByDay)
         try store.setDailyValues(
             HistoryQueries.atRiskKey(aggregates.currency),
@@ -157,29 +154,11 @@ package final class HistoryQueries: Sendable {
 
     // MARK: Arrivals and departures
 
-    /// Returns the rung for lost customers, if the rules have a rung called `lost` or `churned`.
-    static func lostRung(_ aggregates: CustomerAggregates) -> (ladder: String, rung: String)? {
-        for name in ["lost", "churned"] {
-            for ladder in aggregates.rules.ladders where ladder.source.rungs.contains(where: { $0.name == name }) {
-                return (ladder.source.name, name)
-            }
-        }
-        return nil
+    static func arrivalsKey(_ target: LostRungs, _ period: Int) -> String {
+        "to \(target.ladder)/\(target.names.joined(separator: ",")) \(period)d"
     }
 
-    /// Returns the first rung of the first ladder.
-    static func topRung(_ aggregates: CustomerAggregates) -> (ladder: String, rung: String)? {
-        guard let ladder = aggregates.rules.ladders.first?.source, let rung = ladder.rungs.first else { return nil }
-        return (ladder.name, rung.name)
-    }
-
-    static func arrivalsKey(_ target: (ladder: String, rung: String), _ period: Int) -> String {
-        "to \(target.ladder)/\(target.rung) \(period)d"
-    }
-
-    static func departuresKey(_ origin: (ladder: String, rung: String)) -> String {
-        "from \(origin.ladder)/\(origin.rung) 7d"
-    }
+    static func departuresKey(_ origin: TopRung) -> String { "from \(origin.ladder)/\(origin.name) 7d" }
 
     /// The number of weeks that charts cover.
     static let weeks: Int64 = 12
@@ -204,18 +183,18 @@ package final class HistoryQueries: Sendable {
                 try store.setDailyValues(name, [day: Int64(value)])
             }
         }
-        if let lostRung = HistoryQueries.lostRung(aggregates) {
+        if let lost = LostRungs(aggregates.rules) {
             for period in CustomerAggregates.periods {
-                try fill(HistoryQueries.arrivalsKey(lostRung, period), lostRung.ladder, period: Int64(period)) {
+                try fill(HistoryQueries.arrivalsKey(lost, period), lost.ladder, period: Int64(period)) {
                     (after, until) throws(DatabaseFailure) in
-                    try store.arrivals(on: lostRung.ladder, at: lostRung.rung, after: after, until: until)
+                    try store.arrivals(on: lost.ladder, at: lost.names, after: after, until: until)
                 }
             }
         }
-        if let topRung = HistoryQueries.topRung(aggregates) {
+        if let topRung = TopRung(aggregates.rules) {
             try fill(HistoryQueries.departuresKey(topRung), topRung.ladder, period: 7) {
                 (after, until) throws(DatabaseFailure) in
-                try store.departures(on: topRung.ladder, from: topRung.rung, after: after, until: until)
+                try store.departures(on: topRung.ladder, from: topRung.name, after: after, until: until)
             }
         }
     }

@@ -38,7 +38,10 @@ final class OutputEventParser {
         if let warning = data.text("warning") {
             (change.kind, change.subject) = (type.hasSuffix(".resolved.v1") ? .resolved : .raised, warning)
         } else {
-            guard let ladder = rule.text("ladder"), let to = data.text("to") else { return nil }
+            // A pending downgrade has the same fields as a rung change, but the customer has not moved.
+            guard type.hasSuffix(".changed.v1"), let ladder = rule.text("ladder"), let to = data.text("to") else {
+                return nil
+            }
             (change.subject, change.from, change.to) = (ladder, data.text("from"), to)
         }
         return (change, batch)

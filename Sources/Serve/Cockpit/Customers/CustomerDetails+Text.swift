@@ -25,21 +25,25 @@ extension CustomerDetails {
                 "usually \(JSONWriter.decimal(Int128(gap * 10 / CivilTime.millisecondsPerDay), digits: 1)) days between orders; expected spend in 90 days: \(money(metrics.valueAtRisk ?? 0))"
             )
         }
+        lines += scoreLines() + caveats.sentences
         for (ladderIndex, ladder) in rules.ladders.enumerated() {
             lines += ["", ladder.source.name]
             let actual = features.rungStringIDs[ladderIndex]
             for (rungIndex, rung) in ladder.source.rungs.enumerated() {
                 let mark = actual >= 0 && rules.texts[Int(actual)] == rung.name ? "*" : " "
                 lines.append("\(mark) \(rung.name)\(rung.rule.map { ": \($0)" } ?? ": everybody else")")
-                lines += conditions(ladder.rule(of: rungIndex), features)
+                if let rule = ladder.rule(of: rungIndex) {
+                    lines += conditions(rule.code, rule.conditionTexts, features)
+                }
             }
+            lines += delayLines(on: ladderIndex, features)
         }
         if !rules.warnings.isEmpty { lines += ["", "warnings"] }
         for (warning, since) in zip(rules.warnings, reader.raiseTimes(of: ordinal)) {
             lines.append(
                 "\(since == nil ? " " : "*") \(warning.source.name)\(since.map { ", since \(day($0))" } ?? ""): \(warning.source.rule)"
             )
-            lines += conditions(warning.compiled, features)
+            lines += conditions(warning.compiled.code, warning.compiled.conditionTexts, features)
         }
         lines += ["", "if this customer stays inactive"]
         let upcoming = upcomingChanges()
@@ -51,12 +55,56 @@ extension CustomerDetails {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    private func conditions(_ rule: CompiledRule?, _ features: Features) -> [String] {
-        guard let rule else { return [] }
-        return zip(rule.conditions, rule.conditionTexts).map { condition, text in
-            let measured = condition.measure(rule.code, features, rules.constants)
-            let actual = format(measured.value, condition.unit)
-            let threshold = condition.dependsOnCustomer ? " against \(format(measured.threshold, condition.unit))" : ""
+    private func scoreLines() -> [String] {
+        let features = scored.scores.features(ordinal)
+        func percent(_ score: Score) -> String { "\(((features.score(score) ?? 0) + 5_000) / 10_000) %" }
+        var lines: [String] = []
+        if features.score(.churnRisk) != nil, let horizon = features.score(.horizon) {
+            let orders = JSONWriter.decimal(
+                Int128(((features.score(.expectedOrders) ?? 0) + 5_000) / 10_000), digits: 2)
+            lines += [
+                "risk of no order within \(horizon) days: \(percent(.churnRisk)), and \(percent(.baseRisk)) on the day of the last order",
+                "p_alive \(percent(.pAlive)), expected_orders \(orders), expected_spend \(money(features.score(.expectedSpend) ?? 0))",
+            ]
+        }
+        let scores = [Score.recency, .frequency, .monetary, .value].compactMap { score in
+            features.score(score).map { "\(score.name) \($0)" }
+        }
+        if !scores.isEmpty { lines.append(scores.joined(separator: ", ")) }
+        if !lines.isEmpty, let origin = caveats.display.origin { lines.append(origin) }
+        return lines
+    }
+
+    /// Returns the lines that say why the customer keeps a rung although the rules select a lower one.
+    private func delayLines(on ladderIndex: Int, _ features: Features) -> [String] {
+        if let downgrade = PendingDowngrade(ordinal, on: ladderIndex, reader, features) {
+            let outcome = downgrade.mustHold ? "holds again" : "stops holding"
+            return [
+                "  a downgrade to \(downgrade.to) is pending for \(day(downgrade.effectiveAt)), unless the rule of \(downgrade.prevention.name) \(outcome):"
+            ] + conditions(downgrade.code, downgrade.conditionTexts, features, isLoosened: downgrade.mustHold)
+        }
+        let ladder = rules.ladders[ladderIndex]
+        let selected = ladder.code.stringID(ofRung: ladder.code.decide(features, rules.constants).rung)
+        if ladder.source.margin == LadderSource.noMargin || selected == features.rungStringIDs[ladderIndex] {
+            return []
+        }
+        return [
+            "  the margin of \(JSONWriter.decimal(Int128(ladder.source.margin), digits: 3)) keeps the customer on their rung"
+        ]
+    }
+
+    private func conditions(_ code: RuleCode, _ texts: [String], _ features: Features, isLoosened: Bool = false)
+        -> [String]
+    {
+        zip(code.conditions, texts).map { condition, text in
+            let measured = condition.measure(code, features, rules.constants)
+            let names = RuleText(text).names
+            let actual = names.contains("today") ? day(features.time) : format(measured.value, condition.unit)
+            // The text does not show a threshold that comes from the fit, or one that a margin has loosened.
+            let hidesThreshold =
+                condition.dependsOnCustomer || !names.isDisjoint(with: RuleText.fitValueNames)
+                || isLoosened && condition.unit != .text && !names.contains("today")
+            let threshold = hidesThreshold ? " against \(format(measured.threshold, condition.unit))" : ""
             return "    \(measured.holds ? "yes" : "no ")  \(text), actual \(actual)\(threshold)"
         }
     }

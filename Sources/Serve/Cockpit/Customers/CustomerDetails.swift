@@ -57,25 +57,33 @@ struct CustomerDetails {
     private static let horizon: Int64 = 1_100 * CivilTime.millisecondsPerDay
 
     let shard: ShardView
-    let reader: CustomerReader
+    let scored: ScoredReader
     let ordinal: Int
+    let caveats: Caveats
 
+    /// The reader for the rules in force, which made the decisions that are explained here.
+    var reader: CustomerReader { scored.decisions }
     var rules: Ruleset { reader.query.rules }
 
     /// Returns nil if the shard does not have the customer.
-    init?(_ id: [UInt8], _ shard: ShardView) {
+    init?(_ id: [UInt8], _ shard: ShardView, _ display: DisplayFit) {
         guard let query = try? Query(.init(values: CustomerMetrics.values), against: shard.engine.rules) else {
             return nil
         }
-        let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
-        guard let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }) else { return nil }
-        (self.shard, self.reader, self.ordinal) = (shard, reader, ordinal)
+        let scored = ScoredReader(shard, display, query)
+        guard let ordinal = id.withUnsafeBytes({ scored.decisions.ordinal(of: $0) }) else { return nil }
+        (self.shard, self.scored, self.ordinal) = (shard, scored, ordinal)
+        caveats = Caveats(
+            display, readsModel: true, incompleteCustomers: scored.scores.hasIncompleteWindow(ordinal) ? 1 : 0)
     }
 
     func write(to json: JSONWriter) {
         let row = ByteBuffer(capacity: 1_024)
-        reader.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, to: row) }
+        scored.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, to: row) }
         json.members(row.array.dropFirst())
+        caveats.write(to: json)
+        let curve = caveats.display.model.flatMap { RiskCurve(ordinal, scored.scores, $0) }
+        if let curve { curve.write(to: json) } else { json.string(RiskCurve.key, nil) }
         let features = reader.features(ordinal)
         json.object("average_order") {
             for (index, days) in rules.windows.enumerated().sorted(by: { $0.element < $1.element }) {
@@ -108,13 +116,29 @@ struct CustomerDetails {
             json.string("ladder", ladder.source.name)
             let rungStringID = features.rungStringIDs[ladderIndex]
             json.string("rung", rungStringID < 0 ? nil : rules.texts[Int(rungStringID)])
+            write(PendingDowngrade(ordinal, on: ladderIndex, reader, features), features, to: json)
             json.array("rungs") {
                 for (index, rung) in ladder.source.rungs.enumerated() {
                     json.object {
                         json.string("rung", rung.name)
+                        ladder.source.writeMeaning(of: index, to: json)
                         write(rung.rule, ladder.rule(of: index), features, to: json)
                     }
                 }
+            }
+        }
+    }
+
+    private func write(_ downgrade: PendingDowngrade?, _ features: Features, to json: JSONWriter) {
+        guard let downgrade else { return json.string("pending_downgrade", nil) }
+        json.object("pending_downgrade") {
+            json.timestamp("effective_at", downgrade.effectiveAt)
+            json.string("to", downgrade.to)
+            json.object("prevention") {
+                json.string("rung", downgrade.prevention.name)
+                json.string("expression", downgrade.prevention.rule)
+                json.bool("must_hold", downgrade.mustHold)
+                json.array("conditions") { write(downgrade.code, downgrade.conditionTexts, features, to: json) }
             }
         }
     }
@@ -123,17 +147,18 @@ struct CustomerDetails {
     private func write(_ text: String?, _ rule: CompiledRule?, _ features: Features, to json: JSONWriter) {
         json.string("rule", text)
         json.bool("holds", rule?.holds(features, rules.constants) ?? true)
-        json.array("conditions") {
-            guard let rule else { return }
-            for (condition, text) in zip(rule.conditions, rule.conditionTexts) {
-                let measured = condition.measure(rule.code, features, rules.constants)
-                json.object {
-                    json.string("condition", text)
-                    write("value", measured.value, condition.unit, to: json)
-                    write("threshold", measured.threshold, condition.unit, to: json)
-                    json.string("unit", condition.unit.name)
-                    json.bool("holds", measured.holds)
-                }
+        json.array("conditions") { if let rule { write(rule.code, rule.conditionTexts, features, to: json) } }
+    }
+
+    private func write(_ code: RuleCode, _ conditionTexts: [String], _ features: Features, to json: JSONWriter) {
+        for (condition, text) in zip(code.conditions, conditionTexts) {
+            let measured = condition.measure(code, features, rules.constants)
+            json.object {
+                json.string("condition", text)
+                write("value", measured.value, condition.unit, to: json)
+                write("threshold", measured.threshold, condition.unit, to: json)
+                json.string("unit", condition.unit.name)
+                json.bool("holds", measured.holds)
             }
         }
     }
@@ -178,6 +203,8 @@ struct CustomerDetails {
         while changes.count < CustomerDetails.maxChanges, simulation.advanceToNextChange(before: end) {
             var effects = ByteReader(simulation.effects.bytes)
             while effects.remaining > 0, let effect = try? effects.readEffect() {
+                // A grace period moves nobody until it ends, and its end is a rung change.
+                if effect.kind == .downgradePending || effect.kind == .downgradeWithdrawn { continue }
                 changes.append(
                     Change(
                         at: effect.decidedAt, name: text(effect.name), from: effect.from.map(text), to: text(effect.to),

@@ -8,6 +8,7 @@ import Worker
 /// A query result from which pages are served.
 struct CustomerList: Sendable {
     var metadata: QueryMetadata
+    var caveats: Caveats
     var total = 0
     var sum: Int128?
     /// The number of decimal places in the sum.
@@ -24,10 +25,13 @@ final class CustomerSearch: @unchecked Sendable {
     private let isDisconnected: @Sendable () -> Bool
     private let ranking: Ranking
     private let candidates: Candidates
+    private let display: DisplayFit
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var total = 0
     private var sum: Int128 = 0
+    private var incompleteCustomers = 0
+    private var header: [UInt8] = []
     private var problem: Problem?
     /// The query as compiled for one of the shards. It is the same for all shards, except while a new rules version is
     /// taking effect.
@@ -35,12 +39,13 @@ final class CustomerSearch: @unchecked Sendable {
 
     /// Creates a search that keeps the rows of the first `limit` customers.
     init(
-        _ criteria: CustomerQuery, of candidates: Candidates, _ format: RowFormat, limit: Int,
+        _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit, _ format: RowFormat, limit: Int,
         isDisconnected: @escaping @Sendable () -> Bool
     ) {
         (self.criteria, self.candidates, self.format, self.limit, self.isDisconnected) = (
             criteria, candidates, format, limit, isDisconnected
         )
+        self.display = display
         ranking = Ranking(limit: limit, criteria.sortsByID && criteria.isDescending ? .descending : .ascending)
     }
 
@@ -52,59 +57,57 @@ final class CustomerSearch: @unchecked Sendable {
         return try lock.withLock { () -> Result<CustomerList, Problem> in
             if let problem { return .failure(problem) }
             guard let query else { return .failure(.noShardsAvailable(shards)) }
-            var list = CustomerList(metadata: metadata, total: total)
+            let caveats = Caveats(display, readsModel: query.readsModel, incompleteCustomers: incompleteCustomers)
+            var list = CustomerList(metadata: metadata, caveats: caveats, total: total)
             if let value = query.sum {
                 list.sum = sum
                 list.sumDigits = value.digits(query.rules)
             }
             list.rows = ranking.rows.map(\.text)
-            list.header = RowWriter(format, query.rules).header()
+            list.header = header
             return .success(list)
         }.get()
     }
 
-    private func query(for rules: Ruleset) -> Query? {
-        lock.withLock {
-            if problem != nil { return nil }
-            if let query, query.rules === rules { return query }
-            do throws(Problem) {
-                let compiled = try criteria.compiled(for: rules)
-                query = compiled
-                return compiled
-            } catch {
-                problem = error
-                return nil
-            }
-        }
-    }
-
     /// Scans one shard. It runs on the thread of the shard's follower.
     private func search(_ shard: ShardView) {
-        guard let query = query(for: shard.engine.rules) else { return }
+        let query: Query
+        do throws(Problem) { query = try criteria.compiled(for: shard, display) } catch {
+            return lock.withLock { problem = error }
+        }
+        let scored = ScoredReader(shard, display)
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
-        var (matchCount, sum) = (0, Int128(0))
+        var (matchCount, incompleteCount, sum) = (0, 0, Int128(0))
         var top = ShardRanking(reader, limit: limit, ranking.idOrder, cutoff: ranking.cutoff)
         for index in 0..<candidates.count(reader) {
             if index % CustomerSearch.checkInterval == CustomerSearch.checkInterval - 1 && isDisconnected() { return }
             guard let ordinal = candidates.ordinal(index, reader) else { continue }
             if criteria.idSubstring != nil && !reader.withID(ordinal, criteria.matches) { continue }
             let features = reader.features(ordinal)
-            guard query.matches(features) else { continue }
+            let matches = query.matches(features)
+            // Missing orders can also be the reason why a customer does not match. A row's scores have their own window.
+            if reader.hasIncompleteWindow(ordinal) || matches && limit > 0 && scored.scores.hasIncompleteWindow(ordinal)
+            {
+                incompleteCount += 1
+            }
+            guard matches else { continue }
             matchCount += 1
             if let value = query.sum?.measure(features, query.constants) { sum += Int128(value) }
             if limit > 0 { top.add(ordinal, key: criteria.sortKey(query, features)) }
         }
-        let writer = RowWriter(format, query.rules)
+        let writer = RowWriter(format, scored)
         let out = ByteBuffer(capacity: 1_024)
         let rows = top.finish().map { key, ordinal in
             out.removeAll()
-            reader.withCustomer(ordinal) { writer.append($0, to: out) }
+            writer.append(ordinal, to: out)
             return Ranking.Row(key: key, id: reader.withID(ordinal) { [UInt8]($0) }, text: out.array)
         }
         ranking.merge(rows)
         lock.withLock {
             total += matchCount
             self.sum += sum
+            incompleteCustomers += incompleteCount
+            (self.query, header) = (query, writer.header())
         }
     }
 }

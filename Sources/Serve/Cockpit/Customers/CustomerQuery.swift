@@ -3,6 +3,7 @@ import Engine
 import HTTPServer
 import Model
 import Rules
+import Worker
 
 struct CustomerQuery: Sendable, Hashable {
     var source = Query.Source()
@@ -37,8 +38,15 @@ struct CustomerQuery: Sendable, Hashable {
 
     private static func lowercased(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
 
+    /// Compiles the query for one shard. It uses a private fit only if it reads one, because scoring slows a scan.
+    func compiled(for shard: ShardView, _ display: DisplayFit) throws(Problem) -> Query {
+        let rules = display.rules(for: shard)
+        let query = try compiled(for: rules)
+        return query.readsFit || rules === shard.engine.rules ? query : try compiled(for: shard.engine.rules)
+    }
+
     /// Compiles the query. Throws if the query is not valid for these rules.
-    func compiled(for rules: Ruleset) throws(Problem) -> Query {
+    private func compiled(for rules: Ruleset) throws(Problem) -> Query {
         do throws(Query.Problem) { return try Query(source, against: rules) } catch {
             let parameter = ["condition": "where", "order": "sort"][error.part.rawValue] ?? error.part.rawValue
             let prefixLength = parameter == "sort" && isDescending ? 1 : 0

@@ -10,6 +10,7 @@ final class CustomerStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let criteria: CustomerQuery
     private let candidates: Candidates
+    private let display: DisplayFit
     private let format: RowFormat
     /// Whether the client will consume the events afterwards. Such a client needs to know which warnings no event will
     /// resolve.
@@ -23,10 +24,10 @@ final class CustomerStream: @unchecked Sendable {
     private static let chunkSize = 50_000
 
     init(
-        _ shards: FollowedShards, _ criteria: CustomerQuery, of candidates: Candidates, _ format: RowFormat,
-        header: [UInt8], isInitialLoad: Bool = false
+        _ shards: FollowedShards, _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit,
+        _ format: RowFormat, header: [UInt8], isInitialLoad: Bool = false
     ) {
-        self.isInitialLoad = isInitialLoad
+        (self.display, self.isInitialLoad) = (display, isInitialLoad)
         (self.shards, self.criteria, self.candidates, self.format) = (shards, criteria, candidates, format)
         self.header = header.isEmpty ? nil : header
         remainingShards = shards.status.flatMap(\.shards).map(\.index).sorted()
@@ -58,9 +59,9 @@ final class CustomerStream: @unchecked Sendable {
     }
 
     private func write(_ shard: ShardView, from: Int, to chunk: Chunk) {
-        guard let query = try? criteria.compiled(for: shard.engine.rules) else { return }
+        guard let query = try? criteria.compiled(for: shard, display) else { return }
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
-        let writer = RowWriter(format, query.rules)
+        let writer = RowWriter(format, ScoredReader(shard, display))
         let out = ByteBuffer(capacity: 1 << 16)
         let count = candidates.count(reader)
         let end = min(count, from + CustomerStream.chunkSize)
@@ -72,7 +73,7 @@ final class CustomerStream: @unchecked Sendable {
             let fields = { (json: JSONWriter) in
                 json.array("muted_warnings") { for name in muted { json.string(nil, name) } }
             }
-            reader.withCustomer(ordinal) { writer.append($0, to: out, fields: muted.isEmpty ? nil : fields) }
+            writer.append(ordinal, to: out, fields: muted.isEmpty ? nil : fields)
         }
         chunk.isLast = end == count
         chunk.bytes = out.array

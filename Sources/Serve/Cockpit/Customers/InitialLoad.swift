@@ -43,10 +43,16 @@ struct InitialLoad {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)
-        let metadata = shards.query { _ in }
+        // Events would never update the scores of a private fit, so the rows have none.
+        let (everyone, display) = (
+            CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isPrivate: false)
+        )
+        let count = try CustomerSearch(everyone, of: .all, display, .json, limit: 0, isDisconnected: isDisconnected)
+            .run(shards)
         let header = JSONWriter()
         header.object {
-            metadata.write(to: header)
+            count.metadata.write(to: header)
+            header.number("incomplete_customers", Int64(count.caveats.incompleteCustomers))
             header.object("next_offsets") {
                 for (topic, offsets) in endOffsets.events {
                     header.array(topic) { for offset in offsets { header.number(nil, offset) } }
@@ -54,8 +60,9 @@ struct InitialLoad {
             }
         }
         let stream = CustomerStream(
-            shards, CustomerQuery([:]), of: .all, .ndjson, header: header.out.array + [0x0A], isInitialLoad: true)
-        return HTTPResponse(200, .parts { stream.nextPart() }, type: RowFormat.ndjson.contentType)
+            shards, everyone, of: .all, display, .ndjson, header: header.out.array + [0x0A], isInitialLoad: true)
+        return HTTPResponse(
+            200, .parts { stream.nextPart() }, type: RowFormat.ndjson.contentType, headers: count.caveats.headers)
     }
 
     private func wait(for journal: [Int64]) throws(Problem) {

@@ -19,17 +19,24 @@ enum RowFormat: String, Sendable {
     }
 }
 
-/// Writes customer rows for one rules version.
+/// Writes the rows of one shard's customers. It is only valid while that shard is being queried.
 struct RowWriter {
     private let format: RowFormat
+    private let reader: ScoredReader
     private let rules: Ruleset
     private let line: StateLine
     private let cells: CellWriter
+    /// The scores that have a column. A terminal has no room for all of them.
+    private let scores: [Score]
+    /// The names of the ladders that can have a pending downgrade.
+    private let laddersWithGrace: [String]
 
-    init(_ format: RowFormat, _ rules: Ruleset) {
-        (self.format, self.rules) = (format, rules)
+    init(_ format: RowFormat, _ reader: ScoredReader) {
+        (self.format, self.reader, rules) = (format, reader, reader.decisions.query.rules)
         line = StateLine(rules)
         cells = CellWriter(isForSpreadsheet: format == .csv, zone: rules.zone)
+        scores = format == .table ? [.churnRisk, .recency, .frequency, .monetary] : Score.allCases
+        laddersWithGrace = rules.ladders.map(\.source).filter { $0.grace > 0 }.map(\.name)
     }
 
     /// The windows in display order, shortest first.
@@ -37,15 +44,17 @@ struct RowWriter {
         rules.windows.enumerated().map { ($0.offset, $0.element) }.sorted { $0.days < $1.days }
     }
 
-    /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id.
-    func header(_ extraColumns: [String] = []) -> [UInt8] {
+    /// Returns the header row, which is empty for formats that have none. `extraColumns` follow the id, and `lastColumns`
+    /// end the row.
+    func header(_ extraColumns: [String] = [], last lastColumns: [String] = []) -> [UInt8] {
         guard format == .csv || format == .table else { return [] }
-        let names =
+        var names =
             ["customer_id"] + extraColumns + rules.ladders.map(\.source.name) + [
                 "recency", "orders_total", "spend_total",
             ]
             + windows.flatMap { ["orders_\($0.days)d", "spend_\($0.days)d"] }
             + ["first_seen", "last_order", "last_event", "warnings"]
+        names += scores.map(\.name) + laddersWithGrace.map { "\($0)_downgrade_at" } + lastColumns
         let out = ByteBuffer(capacity: 512)
         // Without a byte order mark, Excel assumes the Windows code page instead of UTF-8.
         if format == .csv { out.append(contentsOf: [0xEF, 0xBB, 0xBF]) }
@@ -53,10 +62,17 @@ struct RowWriter {
         return out.array
     }
 
-    /// Appends a customer's row. `fields` adds members to a JSON row, and `cells` adds cells to a table row.
+    /// Appends a customer's row. `fields` adds members to a JSON row, and the cells add to a table row as in `header`.
     func append(
-        _ customer: CustomerView, to out: ByteBuffer, fields: ((JSONWriter) -> Void)? = nil,
-        cells extraCells: [CellWriter.Cell] = []
+        _ ordinal: Int, to out: ByteBuffer, fields: ((JSONWriter) -> Void)? = nil,
+        cells extraCells: [CellWriter.Cell] = [], last lastCells: [CellWriter.Cell] = []
+    ) {
+        reader.withCustomer(ordinal) { append($0, to: out, fields, extraCells, lastCells) }
+    }
+
+    private func append(
+        _ customer: CustomerView, to out: ByteBuffer, _ fields: ((JSONWriter) -> Void)?,
+        _ extraCells: [CellWriter.Cell], _ lastCells: [CellWriter.Cell]
     ) {
         switch format {
         case .json, .ndjson:
@@ -81,7 +97,19 @@ struct RowWriter {
             }
             row += [.timestamp(customer.firstSeen), .timestamp(customer.lastOrder), .timestamp(customer.lastEvent)]
             row.append(.text(customer.warnings.joined(separator: " ")))
-            cells.append(row, to: out)
+            row += scores.map { cell($0, of: customer) }
+            row += laddersWithGrace.map { name in .timestamp(customer.pendingDowngrades.first { $0.ladder == name }?.at)
+            }
+            cells.append(row + lastCells, to: out)
+        }
+    }
+
+    private func cell(_ score: Score, of customer: CustomerView) -> CellWriter.Cell {
+        let value = customer.scores.isEmpty ? nil : customer.scores[Int(score.rawValue)]
+        switch score.unit {
+        case .millionths: return format == .table ? .money(value.map { ($0 + 5_000) / 10_000 }, 2) : .money(value, 6)
+        case .minorUnits: return .money(value, rules.currencyExponent)
+        case .whole: return .number(value)
         }
     }
 }

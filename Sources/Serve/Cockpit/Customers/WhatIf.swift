@@ -22,6 +22,9 @@ final class WhatIfSearch: @unchecked Sendable {
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var moves: [Move: Int] = [:]
+    /// What the customers of each move spent in the last year, in minor units.
+    private var yearlySpend: [Move: Int128] = [:]
+    private var incompleteCustomers = 0
     private var samples: [Move: [[UInt8]]] = [:]
     private var customers = 0
     private var moved = 0
@@ -55,17 +58,20 @@ final class WhatIfSearch: @unchecked Sendable {
         }
         let texts = query.rules.texts
         var (shardMoves, shardSamples): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
-        var (movedCount, eventCount) = (0, 0)
+        var (movedCount, eventCount, incompleteCount) = (0, 0, 0)
+        var shardSpend: [Move: Int128] = [:]
         for ordinal in 0..<reader.customerCount {
             if ordinal % 8_192 == 8_191 && isDisconnected() { return }
             let change = reader.change(of: ordinal)
             eventCount += change.warnings
             var hasMoved = false
+            if reader.hasIncompleteWindow(ordinal) { incompleteCount += 1 }
             for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.after {
                 // If the new rules lack the customer's current rung, use its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
                 shardMoves[move, default: 0] += 1
+                shardSpend[move, default: 0] += Int128(reader.yearlySpend(of: ordinal))
                 if shardMoves[move, default: 0] <= WhatIfSearch.maxSamples {
                     shardSamples[move, default: []].append(reader.withID(ordinal) { [UInt8]($0) })
                 }
@@ -76,6 +82,8 @@ final class WhatIfSearch: @unchecked Sendable {
         }
         lock.withLock {
             moves.merge(shardMoves) { $0 + $1 }
+            yearlySpend.merge(shardSpend) { $0 + $1 }
+            incompleteCustomers += incompleteCount
             samples.merge(shardSamples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
             customers += reader.customerCount
             moved += movedCount
@@ -100,14 +108,17 @@ final class WhatIfSearch: @unchecked Sendable {
     }
 
     /// Writes the result. If `includesConditions` is true, each move includes a rule that selects its customers. That
-    /// is only valid if the new rules have the same time zone and money settings as the current ones.
-    func write(to json: JSONWriter, includesConditions: Bool = false) {
+    /// is only valid if the new rules have the same time zone and money settings as the current ones. Rules that read
+    /// a fit also need `usesFitInForce`, because a query would read another one.
+    func write(to json: JSONWriter, includesConditions: Bool = false, usesFitInForce: Bool = false) {
         let (customers, moved, events, samples) = lock.withLock {
             (self.customers, self.moved, self.events, self.samples)
         }
         json.number("customers", Int64(customers))
         json.number("moved", Int64(moved))
         json.number("events", Int64(events))
+        let (yearlySpend, incompleteCustomers) = lock.withLock { (self.yearlySpend, self.incompleteCustomers) }
+        json.number("incomplete_customers", Int64(incompleteCustomers))
         json.array("moves") {
             for (move, count) in sortedMoves {
                 json.object {
@@ -115,7 +126,10 @@ final class WhatIfSearch: @unchecked Sendable {
                     json.string("from", move.before)
                     json.string("to", move.after)
                     json.number("customers", Int64(count))
-                    if includesConditions { json.string("where", condition(move)) }
+                    json.decimal("yearly_spend", yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
+                    if includesConditions {
+                        json.string("where", usesFitInForce || !query.rules.needsFit ? condition(move) : nil)
+                    }
                     json.array("sample") {
                         for id in samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
                     }
@@ -125,8 +139,10 @@ final class WhatIfSearch: @unchecked Sendable {
     }
 
     /// Returns a rule that selects the customers of a move. Returns nil if one of the rules involved refers to a
-    /// ladder, because the customer's rung on that ladder may change too.
+    /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays
+    /// downgrades, which its rules do not express.
     private func condition(_ move: Move) -> String? {
+        if query.rules.ladders[move.ladder].code.delaysDowngrades { return nil }
         let ladder = query.rules.ladders[move.ladder].source
         guard let index = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
         let ladders = Set(query.rules.ladders.map(\.source.name))
@@ -149,6 +165,19 @@ final class WhatIfSearch: @unchecked Sendable {
             let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
         }
-        return lines.joined() + "\(moved) of \(customers) customers would move, and \(events) events would be sent\n"
+        let caveat =
+            Caveats.sentence(incompleteCustomers: lock.withLock { incompleteCustomers }).map { $0 + "\n" } ?? ""
+        return lines.joined() + caveat
+            + "\(moved) of \(customers) customers would move, and \(events) events would be sent\n"
+    }
+}
+
+extension CustomerReader {
+    /// Returns what a customer spent in the last year in minor units, whichever windows the query has.
+    fileprivate func yearlySpend(of ordinal: Int) -> Int64 {
+        let today = query.rules.zone.day(of: timestamp)
+        var spend: Int64 = 0
+        forEachOrder(of: ordinal) { day, net, _ in if today - day < YearlySpend.days { spend += net } }
+        return spend
     }
 }

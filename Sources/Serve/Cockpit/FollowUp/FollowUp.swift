@@ -1,4 +1,4 @@
-// Builds the follow-up list: customers who have an open warning, or who will leave the top rung within a week.
+// Builds the follow-up list, with the largest product of churn risk and yearly spend first.
 import Codec
 import Engine
 import HTTPServer
@@ -8,11 +8,11 @@ import Rules
 import Worker
 
 struct FollowUpQuery: Sendable, Hashable {
-    /// `falling` or the name of a warning. If nil, any reason matches.
+    /// `falling`, `large_risk` or the name of a warning. If nil, any reason matches.
     var reason: String?
     /// Whether to include only customers who move to another rung within seven days.
     var isDueThisWeek: Bool
-    /// Whether to sort by the time of the move instead of by revenue at risk.
+    /// Whether to sort by the time of the move instead of by risk and spend.
     var sortsByDue: Bool
 
     init(_ parameters: [String: String]) throws(Problem) {
@@ -30,15 +30,23 @@ struct FollowUpQuery: Sendable, Hashable {
     }
 }
 
-/// A number of customers, and the amount that they are likely to spend in 90 days.
+/// A number of customers, what they would spend in 90 days at their usual rate, and what they spent in the last year.
 struct FollowUpSum: Sendable {
     var customers = 0
-    /// In minor units.
+    /// Both amounts are in minor units.
     var value: Int128 = 0
+    var yearlySpend: Int128 = 0
+
+    init() {}
+
+    init(_ entry: FollowUpEntry) {
+        (customers, value, yearlySpend) = (1, Int128(entry.valueAtRisk), Int128(entry.spend.amount))
+    }
 
     mutating func add(_ other: FollowUpSum) {
         customers += other.customers
         value += other.value
+        yearlySpend += other.yearlySpend
     }
 }
 
@@ -47,10 +55,11 @@ struct FollowUpList: Sendable {
     static let done = "done"
 
     var metadata: QueryMetadata
+    var caveats: Caveats
     var all = FollowUpSum()
     var shown = FollowUpSum()
     var dueThisWeek = FollowUpSum()
-    /// The totals by reason. `falling` comes first, followed by the warnings in configuration order.
+    /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `done`.
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
     var rows: [[UInt8]] = []
@@ -61,6 +70,7 @@ struct FollowUpList: Sendable {
 final class FollowUpSearch: @unchecked Sendable {
     private let criteria: FollowUpQuery
     private let condition: String?
+    private let display: DisplayFit
     private let format: RowFormat
     private let isDisconnected: @Sendable () -> Bool
     private let ranking: Ranking
@@ -74,12 +84,12 @@ final class FollowUpSearch: @unchecked Sendable {
     /// Creates a search. `condition` is the rule that decides who may appear on the list. If it is nil, the default
     /// rule applies.
     init(
-        _ criteria: FollowUpQuery, _ condition: String?, _ format: RowFormat, limit: Int,
+        _ criteria: FollowUpQuery, _ condition: String?, _ display: DisplayFit, _ format: RowFormat, limit: Int,
         marks: [[UInt8]: [FollowUpMark]],
         isDisconnected: @escaping @Sendable () -> Bool
     ) {
         (self.criteria, self.condition, self.format) = (criteria, condition, format)
-        (self.marks, self.isDisconnected) = (marks, isDisconnected)
+        (self.display, self.marks, self.isDisconnected) = (display, marks, isDisconnected)
         ranking = Ranking(limit: limit)
     }
 
@@ -96,30 +106,31 @@ final class FollowUpSearch: @unchecked Sendable {
 
     /// Scans one shard. It runs on the thread of the shard's follower.
     private func search(_ shard: ShardView) {
-        let query: Query
-        do throws(Problem) { query = try FollowUpEntries.query(condition, to: shard.engine.rules) } catch {
+        let entries: FollowUpEntries
+        do throws(Problem) { entries = try FollowUpEntries(shard, condition, display) } catch {
             return lock.withLock { failure = error }
         }
-        let rules = query.rules
-        let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
-        let entries = FollowUpEntries(reader)
+        let reader = entries.reader
+        let writer = RowWriter(format, ScoredReader(shard, display))
         let names = entries.reasons + [FollowUpList.done]
         if let reason = criteria.reason, !names.contains(reason) {
             let problem = Problem.invalidParameter("reason", reason, "expected one of \(names.joined(separator: ", "))")
             return lock.withLock { failure = problem }
         }
-        var partial = FollowUpList(metadata: QueryMetadata(shardCount: 0), exponent: rules.currencyExponent)
+        var partial = FollowUpList(
+            metadata: QueryMetadata(shardCount: 0), caveats: Caveats(display, readsModel: true),
+            exponent: reader.query.rules.currencyExponent)
         partial.reasons = names.map { ($0, FollowUpSum()) }
-        partial.header = RowWriter(format, rules).header(FollowUpSearch.columns)
+        partial.header = writer.header(FollowUpSearch.columns, last: FollowUpSearch.lastColumns)
         var top = ShardRanking(reader, limit: ranking.limit, .ascending, cutoff: ranking.cutoff)
         for ordinal in 0..<reader.customerCount {
             if ordinal % 8_192 == 8_191 && isDisconnected() { return }
+            if entries.hasIncompleteWindow(ordinal) { partial.caveats.incompleteCustomers += 1 }
             let features = reader.features(ordinal)
             guard let entry = entries.entry(ordinal, features, usesFullHorizon: criteria.sortsByDue) else { continue }
-            let contribution = FollowUpSum(customers: 1, value: Int128(entry.valueAtRisk))
-            let isDone = mark(ordinal, entry, reader) != nil
-            let urgency = entries.urgency(entry)
-            let isSoon = urgency != .later
+            let contribution = FollowUpSum(entry)
+            let isDone = mark(ordinal, entry, entries) != nil
+            let isSoon = entries.isDueThisWeek(entry)
             partial.reasons[isDone ? names.count - 1 : entry.reason].sum.add(contribution)
             if !isDone {
                 partial.all.add(contribution)
@@ -129,23 +140,23 @@ final class FollowUpSearch: @unchecked Sendable {
             if let reason = criteria.reason, !isDone, names[entry.reason] != reason { continue }
             if criteria.isDueThisWeek && !isSoon { continue }
             partial.shown.add(contribution)
-            top.add(ordinal, key: sortKey(entry, urgency))
+            top.add(ordinal, key: criteria.sortsByDue ? entry.due?.at ?? .max : -entry.spend.priority)
         }
         ranking.merge(
             top.finish().compactMap { sortKey, ordinal in
                 guard let entry = entries.entry(ordinal, reader.features(ordinal)) else { return nil }
                 return Ranking.Row(
                     key: sortKey, id: reader.withID(ordinal) { [UInt8]($0) },
-                    text: rowBytes(of: ordinal, entry, names[entry.reason], reader))
+                    text: rowBytes(of: ordinal, entry, entries, writer))
             })
         add(partial)
     }
 
     /// Returns the customer's follow-up mark for this reason and episode, or nil if there is none.
-    private func mark(_ ordinal: Int, _ entry: FollowUpEntry, _ reader: CustomerReader) -> FollowUpMark? {
+    private func mark(_ ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries) -> FollowUpMark? {
         if marks.isEmpty { return nil }
-        return marks[reader.withID(ordinal) { [UInt8]($0) }]?.first {
-            $0.reason == FollowUpEntries.name(entry.reason, reader.query.rules) && $0.episode == entry.episode
+        return marks[entries.reader.withID(ordinal) { [UInt8]($0) }]?.first {
+            $0.reason == entries.reasons[entry.reason] && $0.episode == entry.episode
         }
     }
 
@@ -155,6 +166,7 @@ final class FollowUpSearch: @unchecked Sendable {
                 list = partial
                 return
             }
+            list.caveats.incompleteCustomers += partial.caveats.incompleteCustomers
             list.all.add(partial.all)
             list.shown.add(partial.shown)
             list.dueThisWeek.add(partial.dueThisWeek)
@@ -165,49 +177,37 @@ final class FollowUpSearch: @unchecked Sendable {
         }
     }
 
-    /// Returns the sort key. By default, customers whose last day is today or tomorrow come first, followed by those
-    /// who move within seven days. Each group is sorted by revenue at risk.
-    private func sortKey(_ entry: FollowUpEntry, _ urgency: FollowUpEntries.Urgency) -> Int64 {
-        if criteria.sortsByDue { return entry.due?.at ?? .max }
-        let value = min(max(0, entry.valueAtRisk), 1 << 60)
-        switch urgency {
-        case .now: return -(1 << 62) - value
-        case .soon: return -(1 << 61) - value
-        case .later: return -value
-        }
-    }
-
     private static let columns = ["reason", "due", "then", "value_at_risk", "typical_gap_days", "act_by"]
+    private static let lastColumns = ["yearly_spend", "risk_weighted_spend"]
 
-    private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ reason: String, _ reader: CustomerReader)
+    private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries, _ writer: RowWriter)
         -> [UInt8]
     {
-        let rules = reader.query.rules
+        let (reader, reason) = (entries.reader, entries.reasons[entry.reason])
+        let (rules, exponent) = (reader.query.rules, reader.query.rules.currencyExponent)
         let nextRung = entry.due.map { rules.ladders[0].source.rungs[$0.rung].name }
         let metrics = CustomerMetrics(reader.features(ordinal), reader.query)
         let out = ByteBuffer(capacity: 1_024)
-        reader.withCustomer(ordinal) { customer in
-            RowWriter(format, rules).append(
-                customer, to: out,
-                fields: { [self] json in
-                    json.string("reason", reason)
-                    json.timestamp("due", entry.due?.at)
-                    json.string("then", nextRung)
-                    metrics.write(to: json, exponent: rules.currencyExponent)
-                    guard let mark = mark(ordinal, entry, reader) else { return json.string("done", nil) }
-                    json.object("done") {
-                        json.string("by", mark.by)
-                        json.timestamp("at", mark.at)
-                    }
-                },
-                cells: [
-                    .text(reason), .timestamp(entry.due?.at), .text(nextRung ?? ""),
-                    .money(metrics.valueAtRisk, rules.currencyExponent),
-                    .money(metrics.typicalGapTenths, 1),
-                    // The last day on which an order would keep the customer on their rung.
-                    .text(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
-                ])
-        }
+        writer.append(
+            ordinal, to: out,
+            fields: { [self] json in
+                json.string("reason", reason)
+                json.timestamp("due", entry.due?.at)
+                json.string("then", nextRung)
+                metrics.write(to: json, exponent: exponent)
+                entry.spend.write(to: json, exponent: exponent)
+                guard let mark = mark(ordinal, entry, entries) else { return json.string("done", nil) }
+                json.object("done") {
+                    json.string("by", mark.by)
+                    json.timestamp("at", mark.at)
+                }
+            },
+            cells: [
+                .text(reason), .timestamp(entry.due?.at), .text(nextRung ?? ""), .money(metrics.valueAtRisk, exponent),
+                .money(metrics.typicalGapTenths, 1),
+                // The last day on which an order would keep the customer on their rung.
+                .text(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
+            ], last: [.money(entry.spend.amount, exponent), .money(entry.spend.riskWeighted, exponent)])
         return out.array
     }
 }

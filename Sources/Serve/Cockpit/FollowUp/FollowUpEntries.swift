@@ -2,95 +2,149 @@
 import Engine
 import Model
 import Rules
+import Worker
 
 struct FollowUpEntry {
     /// An index into the list of reasons.
     var reason: Int
     /// Distinguishes this occurrence of the reason from earlier ones. It is the time in milliseconds at which the
-    /// warning was raised, or at which the customer would leave the top rung.
+    /// warning was raised, at which the customer would leave the top rung, or at which they last ordered.
     var episode: Int64
+    /// The customer's next downgrade on the first ladder.
     var due: (at: Int64, rung: Int)?
     /// In minor units.
     var valueAtRisk: Int64
+    var spend: YearlySpend
+}
+
+/// What a customer spent in the last year, and its product with their churn risk. Amounts are in minor units.
+struct YearlySpend {
+    static let days: Int64 = 365
+
+    let amount: Int64
+    /// It is nil without a churn model.
+    let riskWeighted: Int64?
+
+    /// `risk` is in millionths.
+    init(_ amount: Int64, risk: Int64?) {
+        self.amount = amount
+        riskWeighted = risk.map { Int64((Int128(amount) * Int128($0) + 500_000) / 1_000_000) }
+    }
+
+    /// The value by which the follow-up list is sorted.
+    var priority: Int64 { riskWeighted ?? amount }
+
+    func write(to json: JSONWriter, exponent: Int) {
+        json.money("yearly_spend", amount, exponent: exponent)
+        json.money("risk_weighted_spend", riskWeighted, exponent: exponent)
+    }
 }
 
 /// Computes the follow-up entries of one shard. It is only valid while that shard is being queried.
 struct FollowUpEntries {
-    /// The reason for customers who will leave the top rung within a week.
-    static let falling = "falling"
-    static let week: Int64 = 7 * CivilTime.millisecondsPerDay
+    private static let week: Int64 = 7 * CivilTime.millisecondsPerDay
     /// How far ahead to look for a customer's next move, in milliseconds.
     private static let horizon: Int64 = 180 * CivilTime.millisecondsPerDay
+    /// A risk is large if the risk-weighted spend equals at least this many of the shop's average purchases.
+    private static let largeRiskPurchases = 2.0
 
+    /// `falling` is for customers who will leave the top rung within a week. The warnings follow in configuration
+    /// order. `large_risk` is for customers without another reason, whom the rules would otherwise overlook.
     let reasons: [String]
-    private let reader: CustomerReader
-    private let now: Int64
+    /// The reader for the rules in force. Its query has the values of `CustomerMetrics`.
+    let reader: CustomerReader
+    /// The reader for the display fit. Its query has the list's condition, and the yearly spend as its value.
+    private let scored: CustomerReader
     /// The indices of the warnings, most severe first.
     private let warnings: [Int]
+    /// The string id of the top rung.
+    private let topRung: Int32?
+    /// The ladder and the string ids of the rungs whose customers are listed only with a large risk.
+    private let excluded: (ladder: Int, rungs: [Int32])?
+    /// The smallest risk-weighted spend that is a large risk, in minor units.
+    private let largeRisk: Int64
 
-    /// Returns the default rule, which excludes customers who ordered recently or are already lost.
-    private static func defaultCondition(_ rules: Ruleset) -> String {
-        let hasLost = rules.ladders.first?.source.rungs.contains { $0.name == "lost" } ?? false
-        let tier = rules.ladders.first?.source.name ?? ""
-        return "recency >= 7" + (hasLost ? " && \(tier) != \"lost\"" : "")
-    }
-
-    /// Compiles the query that the `CustomerReader` must use. `condition` is the rule that decides who may appear on
-    /// the list. If it is nil, the default rule applies.
-    static func query(_ condition: String?, to rules: Ruleset) throws(Problem) -> Query {
-        let source = Query.Source(
-            condition: condition ?? defaultCondition(rules), values: CustomerMetrics.values)
-        do throws(Query.Problem) { return try Query(source, against: rules) } catch {
+    /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes customers who
+    /// ordered in the last week, and lost customers unless their risk is large.
+    init(_ shard: ShardView, _ condition: String?, _ display: DisplayFit) throws(Problem) {
+        let rules = shard.engine.rules
+        do throws(Query.Problem) {
+            let source = Query.Source(condition: condition ?? "recency >= 7", values: ["spend(\(YearlySpend.days)d)"])
+            scored = CustomerReader(shard, try Query(source, against: display.rules(for: shard)))
+            reader = CustomerReader(shard, try Query(.init(values: CustomerMetrics.values), against: rules))
+        } catch {
             throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
         }
-    }
-
-    static func name(_ reason: Int, _ rules: Ruleset) -> String {
-        reason == 0 ? falling : rules.warnings[reason - 1].source.name
-    }
-
-    init(_ reader: CustomerReader) {
-        let rules = reader.query.rules
-        (self.reader, now) = (reader, reader.timestamp)
-        reasons = (0...rules.warnings.count).map { FollowUpEntries.name($0, rules) }
+        reasons = ["falling"] + rules.warnings.map(\.source.name) + ["large_risk"]
         warnings = rules.warnings.indices.sorted { rules.warnings[$0].rank > rules.warnings[$1].rank }
+        topRung = TopRung(rules).map { rules.ladders[0].code.stringID(ofRung: $0.index) }
+        excluded = (condition == nil ? LostRungs(rules) : nil).map { lost in
+            let ladder = rules.ladders[lost.index]
+            return (lost.index, ladder.source.rungs.indices.filter(ladder.source.isLost).map(ladder.code.stringID))
+        }
+        let minorUnits = (0..<rules.currencyExponent).reduce(1.0) { units, _ in units * 10 }
+        largeRisk =
+            display.model.map { Int64(min(FollowUpEntries.largeRiskPurchases * $0.meanSpend * minorUnits + 1, 0x1p62)) }
+            ?? .max
     }
 
-    /// Returns the customer's entry, or nil if they are not on the list. `features` must be the reader's most recent
-    /// result, for this customer.
+    func hasIncompleteWindow(_ ordinal: Int) -> Bool { scored.hasIncompleteWindow(ordinal) }
+
+    /// Returns the customer's entry, or nil if they are not on the list. `features` must be the most recent result of
+    /// `reader`, for this customer.
     ///
     /// A caller that only counts can set `usesFullHorizon` to false to look just one week ahead. `due` is then nil for
     /// customers who move later.
     func entry(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool = true) -> FollowUpEntry? {
-        guard features.ordersTotal > 0, let ladder = reader.query.rules.ladders.first else { return nil }
-        let isOnTopRung = features.rungStringIDs[0] == ladder.code.stringID(ofRung: 0)
-        let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
+        guard features.ordersTotal > 0 else { return nil }
+        let weekEnd = reader.timestamp + FollowUpEntries.week
         // The customer's timer is set to their earliest change of any kind.
-        let changesSoon = (reader.due(ordinal) ?? .max) < now + FollowUpEntries.week
-        guard warning != nil || isOnTopRung && changesSoon, reader.query.matches(features) else { return nil }
-        let value = CustomerMetrics.valueAtRisk(features) ?? 0
-        let end = now + (usesFullHorizon ? FollowUpEntries.horizon : FollowUpEntries.week)
-        let due = usesFullHorizon || changesSoon ? reader.nextRungChange(of: ordinal, on: 0, before: end) : nil
-        if let warning {
-            let episode = reader.raiseTime(of: ordinal, warning: warning) ?? 0
-            return FollowUpEntry(reason: 1 + warning, episode: episode, due: due, valueAtRisk: value)
+        let changesSoon = (reader.due(ordinal) ?? .max) < weekEnd
+        let mayFall = changesSoon && features.rungStringIDs[0] == topRung
+        let warning = warnings.first { features.openWarnings & 1 << UInt32($0) != 0 }
+        let isExcluded = excluded.map { $0.rungs.contains(features.rungStringIDs[$0.ladder]) } ?? false
+        // The total spend bounds the risk-weighted spend, which spares most customers an evaluation of the model.
+        guard (warning != nil || mayFall) && !isExcluded || features.spendTotal >= largeRisk,
+            let spend = yearlySpend(ifEligible: ordinal)
+        else { return nil }
+        let isLargeRisk = spend.riskWeighted ?? 0 >= largeRisk
+        guard (warning != nil || mayFall) && !isExcluded || isLargeRisk else { return nil }
+
+        var entry = FollowUpEntry(
+            reason: reasons.count - 1, episode: features.lastOrder,
+            valueAtRisk: CustomerMetrics.valueAtRisk(features) ?? 0, spend: spend)
+        if usesFullHorizon || changesSoon {
+            let end = usesFullHorizon ? reader.timestamp + FollowUpEntries.horizon : weekEnd
+            entry.due = nextDowngrade(ordinal, from: features.rungStringIDs[0], before: end)
         }
-        guard let due, due.at < now + FollowUpEntries.week else { return nil }
-        return FollowUpEntry(reason: 0, episode: due.at, due: due, valueAtRisk: value)
+        if let warning {
+            (entry.reason, entry.episode) = (1 + warning, reader.raiseTime(of: ordinal, warning: warning) ?? 0)
+        } else if mayFall, let due = entry.due, due.at < weekEnd {
+            (entry.reason, entry.episode) = (0, due.at)
+        } else if !isLargeRisk {
+            return nil
+        }
+        return entry
     }
 
-    enum Urgency {
-        /// The last day on which an order would keep the customer on their rung is today or tomorrow.
-        case now
-        /// The customer moves within a week.
-        case soon
-        case later
+    func isDueThisWeek(_ entry: FollowUpEntry) -> Bool {
+        entry.due?.at ?? .max < reader.timestamp + FollowUpEntries.week
     }
 
-    func urgency(_ entry: FollowUpEntry) -> Urgency {
-        guard let due = entry.due?.at, due < now + FollowUpEntries.week else { return .later }
-        let zone = reader.query.rules.zone
-        return zone.day(of: due - 1) <= zone.day(of: now) + 1 ? .now : .soon
+    /// Returns the customer's yearly spend, or nil if they do not meet the list's condition.
+    private func yearlySpend(ifEligible ordinal: Int) -> YearlySpend? {
+        let (features, query) = (scored.features(ordinal), scored.query)
+        guard query.matches(features) else { return nil }
+        return YearlySpend(query.values[0].measure(features, query.constants) ?? 0, risk: features.score(.churnRisk))
+    }
+
+    /// Returns the customer's next move on the first ladder if it is a downgrade. Time alone can also raise a rank.
+    private func nextDowngrade(_ ordinal: Int, from stringID: Int32, before end: Int64) -> (at: Int64, rung: Int)? {
+        guard let code = reader.query.rules.ladders.first?.code,
+            let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == stringID }),
+            let move = reader.nextRungChange(of: ordinal, on: 0, before: end)
+        else { return nil }
+        return code.isDowngrade(from: current, to: move.rung) ? move : nil
     }
 }
 

@@ -50,13 +50,13 @@ extension Cockpit {
 
     private func reason(of customer: [UInt8]) throws(Problem) -> (name: String, episode: Int64)? {
         let result = ReasonBox()
+        let display = try displayFit()
         let metadata = shards.query { [condition = options.followUpRule] shard in
-            guard let query = try? FollowUpEntries.query(condition, to: shard.engine.rules) else { return }
-            let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
-            guard let ordinal = customer.withUnsafeBytes({ reader.ordinal(of: $0) }),
-                let entry = FollowUpEntries(reader).entry(ordinal, reader.features(ordinal))
+            guard let entries = try? FollowUpEntries(shard, condition, display),
+                let ordinal = customer.withUnsafeBytes({ entries.reader.ordinal(of: $0) }),
+                let entry = entries.entry(ordinal, entries.reader.features(ordinal))
             else { return }
-            result.reason.withLock { $0 = (FollowUpEntries.name(entry.reason, query.rules), entry.episode) }
+            result.reason.withLock { $0 = (entries.reasons[entry.reason], entry.episode) }
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
         return result.reason.withLock { $0 }

@@ -34,7 +34,7 @@ const explain = (...words) => ({
   onpointermove: e => tip(e.clientX, e.clientY, ...words),
   onpointerleave: () => tip(),
 });
-const path = points => points.map(([x, y], i) => `${i ? 'L' : 'M'}${x.toFixed(1)} ${y.toFixed(1)}`).join('');
+export const path = points => points.map(([x, y], i) => `${i ? 'L' : 'M'}${x.toFixed(1)} ${y.toFixed(1)}`).join('');
 // Lines through what is known: a gap stays one.
 const lines = points =>
   points

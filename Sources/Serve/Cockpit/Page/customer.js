@@ -31,6 +31,7 @@ import {
 import { plot, text, wide } from './charts.js';
 import { begun, changes } from './changes.js';
 import { bars } from './why.js';
+import { riskCard, scoresCard } from './risk.js';
 
 // The orders behind him, and the rungs ahead if he stays silent.
 function life(c, ladder) {
@@ -114,7 +115,7 @@ function life(c, ladder) {
 }
 
 // The rung he is on, or for him who meets no rule, that; and what the next better one takes.
-function why(stand, isFirst) {
+function why(stand, isFirst, fit) {
   const own = stand.rungs.find(r => r.rung === stand.rung),
     order = ordered(stand.ladder),
     better = order
@@ -122,12 +123,37 @@ function why(stand, isFirst) {
       .reverse()
       .map(name => stand.rungs.find(r => r.rung === name))
       .find(r => r?.rule && r.conditions.length);
+  const { margin } = names.ladders.find(l => l.name === stand.ladder) ?? {},
+    delay = stand.pending_downgrade
+      ? t('why.grace')
+      : own && !own.holds && margin > 1
+        ? t('why.margin', { x: num(margin, 3) })
+        : null;
   return [
-    own?.conditions.length ? bars(own.rule, own.conditions) : h('p', { class: 'quiet-text' }, t('why.rest')),
+    delay && h('p', { class: 'small' }, delay),
+    own?.rule ? bars(own.rule, own.conditions, fit) : delay ? null : h('p', { class: 'quiet-text' }, t('why.rest')),
     isFirst && better
-      ? [h('h3', {}, t('to.rise', { tier: rungName(stand.ladder, better.rung) })), bars(better.rule, better.conditions)]
+      ? [
+          h('h3', {}, t('to.rise', { tier: rungName(stand.ladder, better.rung) })),
+          bars(better.rule, better.conditions, fit),
+        ]
       : null,
   ];
+}
+
+// A downgrade that waits for its grace period to end, and what would prevent it.
+function pending({ ladder, pending_downgrade: downgrade }, c) {
+  if (!downgrade) return null;
+  const { rung, expression, must_hold: mustHold, conditions } = downgrade.prevention,
+    words = { tier: rungName(ladder, rung), day: lastDay(downgrade.effective_at, c.as_of) };
+  return card(
+    {
+      kind: `pending ${mustHold ? '' : 'raised'}`,
+      title: t('pending', { to: rungName(ladder, downgrade.to), day: dayNear(downgrade.effective_at, c.as_of) }),
+    },
+    h('p', {}, t(mustHold ? 'pending.hold' : 'pending.stop', words)),
+    bars(expression, conditions, c.fit),
+  );
 }
 
 function orders(c) {
@@ -160,6 +186,8 @@ function title(c, ladder) {
   if (!ladder) return h('bdi', {}, c.customer_id);
   const next = fall(c, ladder),
     tier = h('span', { class: `name ${colour(ladder, c[ladder])}` }, rungName(ladder, c[ladder]));
+  // There is no downgrade to rule out for a customer on the worst rung.
+  if (ordered(ladder).at(-1) === c[ladder]) return tier;
   return next
     ? rich('customer.falls', { tier, day: dayNear(next.at, c.as_of), to: rungName(ladder, next.to) })
     : rich('customer.stands', { tier });
@@ -209,8 +237,8 @@ function facts(c) {
 function next(c, ladder) {
   const row = (at, words, ...more) => h('li', {}, h('time', {}, at), h('div', {}, words), more),
     first = fall(c, ladder),
-    risk = c.value_at_risk === null ? t('next.order') : t('next.risk', { x: money(c.value_at_risk) }),
-    act = () => row(lastDay(first.at, c.as_of), [h('b', {}, t('next.act')), h('p', {}, risk)]);
+    risk = +c.value_at_risk ? t('next.risk', { x: money(c.value_at_risk) }) : null,
+    act = () => row(lastDay(first.at, c.as_of), [h('b', {}, t('next.act')), risk && h('p', {}, risk)]);
   const rows = c.ahead.flatMap(x => {
     const then = row(dayNear(x.at, c.as_of), happening(x));
     if (x !== first) return [then];
@@ -250,23 +278,28 @@ export default {
           title: t('why.warned', { warning: warningName(a.warning) }),
           note: a.since && t('since', { day: dayNear(a.since, c.as_of) }),
         },
-        bars(a.rule, a.conditions),
+        bars(a.rule, a.conditions, c.fit),
       );
     const fold = o =>
       h(
         'details',
         {},
         h('summary', {}, icon('right', 12), `${ladderName(o.ladder)}: `, h('b', {}, rungName(o.ladder, o.rung))),
-        why(o, false),
+        why(o, false, c.fit),
       );
     const left = [
+      riskCard(c),
       card({ title: t('next'), note: t('next.note') }, next(c, ladder)),
       ladder && c.orders_total ? card({ title: t('life'), note: t('life.note') }, life(c, ladder)) : null,
       c.orders_kept.length ? card({ title: t('orders.kept'), note: t('orders.kept.note') }, orders(c)) : null,
       c.past ? changes(c.past, c.as_of, { title: t('happened'), note: begun(c.past.since), isOne: true }) : null,
     ];
     const right = [
-      first ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true)) : null,
+      c.ladders.map(stand => pending(stand, c)),
+      scoresCard(c),
+      first
+        ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c.fit))
+        : null,
       c.alerts.filter(a => a.active).map(warned),
       others.length ? card({ title: t('other.ladders') }, others.map(fold)) : null,
     ];

@@ -1,7 +1,24 @@
 // Which customers are it? Found by what they did, or by a rule.
 import { address, names, ask, url, href, change, filter, may, number, typed, days, Refusal } from './api.js';
-import { h, t, icon, table, pages, person, rung, rungName, ladderName, warningName, num, money, ago } from './ui.js';
+import {
+  h,
+  t,
+  icon,
+  table,
+  pages,
+  person,
+  rung,
+  rungName,
+  ladderName,
+  warningName,
+  ordered,
+  num,
+  money,
+  ago,
+} from './ui.js';
 import { fault } from './meaning.js';
+import { noModel } from './fit.js';
+import { riskText } from './risk.js';
 
 // Who moved, as the daemon is asked for it; and the same in words.
 const NOT_MOVED = { moved: null, on: null, from: null, to: null };
@@ -16,6 +33,8 @@ function move(q) {
 }
 
 const usual = () => `-spend(${days()}d)`;
+
+const rfm = ({ scores: x }) => ((x?.value_score ?? null) === null ? null : `${x.r_score} ${x.f_score} ${x.m_score}`);
 
 const select = (key, label, all, options, value) =>
   h(
@@ -79,7 +98,7 @@ function ruleField(q, refusal) {
     spellcheck: 'false',
     autocapitalize: 'off',
     value: q.rule ?? '',
-    placeholder: 'tier == "high_value" && recency > 40',
+    placeholder: 'churn_risk >= 0.5 && orders_total >= 3',
     'aria-invalid': refusal ? 'true' : null,
     'aria-describedby': refusal ? 'rule-problem' : null,
   });
@@ -141,7 +160,7 @@ function filters(q, refusal) {
           `in.${l.name}`,
           ladderName(l.name),
           t('all'),
-          l.rungs.map(r => [r.name, rungName(l.name, r.name)]),
+          ordered(l.name).map(name => [name, rungName(l.name, name)]),
           q[`in.${l.name}`],
         ),
       ),
@@ -279,6 +298,18 @@ export default {
                   class: 'hide-s hide-m',
                   cell: r => money(r.spend_total),
                 },
+                x.fit.no_model
+                  ? null
+                  : {
+                      head: t('risk'),
+                      num: true,
+                      sort: '-churn_risk',
+                      class: 'hide-s',
+                      cell: r => (r.recency === null ? '–' : riskText(r.scores.churn_risk)),
+                    },
+                x.rows.some(r => rfm(r))
+                  ? { head: 'R F M', num: true, sort: '-value_score', class: 'hide-s hide-m', cell: rfm }
+                  : null,
                 {
                   head: t('warning'),
                   class: 'hide-s hide-m',
@@ -306,6 +337,7 @@ export default {
             ),
         pages('customers', q, x),
       ),
+      x.fit.no_model && h('p', { class: 'foot' }, noModel(x.fit)),
     );
   },
 };

@@ -21,8 +21,9 @@ import {
   note,
   dayNumber,
   lastDay,
-  DAY,
 } from './ui.js';
+import { noModel } from './fit.js';
+import { riskText } from './risk.js';
 
 // A sentence made of what is known of the customer, not of the rule's text.
 export function reason(row) {
@@ -30,16 +31,25 @@ export function reason(row) {
     n = row.recency;
   if (row.reason === 'falling' && row.due)
     return t('reason.falling', { tier: rungName(ladder.name, row[ladder.name]), day: day(row.due) });
-  if (row.reason === 'overdue' && row.typical_gap_days !== null && n !== null)
-    return t('reason.overdue', { gap: t('n.days', { n: Math.max(1, Math.round(row.typical_gap_days)) }), n });
-  if (row.reason === 'slipping' && row.activity_trend !== null && row.activity_trend < 1 && n !== null)
+  const rule = names.warnings.find(w => w.name === row.reason)?.rule ?? '';
+  if (/\bactivity_trend\b/.test(rule) && row.activity_trend !== null && row.activity_trend < 1)
     return row.activity_trend < 0.01
       ? t('reason.gone', { n })
       : t('reason.slipping', { x: pct(1 - row.activity_trend), n });
-  return n === null
-    ? t('reason.silent', { warning: warningName(row.reason) })
-    : t('reason.other', { warning: warningName(row.reason), n });
+  // A warning about anything but silence is named, because the customer's rhythm would not explain it.
+  if (rule && !/\b(recency|since_order|churn_risk|p_alive)\b/.test(rule))
+    return t('reason.other', { warning: warningName(row.reason), n });
+  if (row.typical_gap_days === null) return t('reason.once', { n });
+  if (row.typical_gap_days < 1) return t('reason.burst', { n });
+  const gap = t('n.days', { n: Math.round(row.typical_gap_days) });
+  return t(row.reason === 'large_risk' && n <= row.typical_gap_days ? 'reason.large' : 'reason.overdue', { gap, n });
 }
+
+const hasRisk = row => row.risk_weighted_spend !== null;
+// The two factors by which the list is sorted.
+export const stake = row => (hasRisk(row) ? `${riskText(row.scores.churn_risk)} × ` : '') + money(row.yearly_spend);
+const riskBefore = row =>
+  hasRisk(row) ? h('small', {}, t('risk.before', { x: riskText(row.scores.base_risk) })) : null;
 
 // Takes somebody off the list for all colleagues, or puts him back.
 async function tick(id, isDone) {
@@ -81,11 +91,9 @@ function effect({ days, done, others }) {
   });
 }
 
-const isSoon = (due, now) => due && Date.parse(due) - Date.parse(now) <= 7 * DAY;
 const isUrgent = (due, now) => due && dayNumber(Date.parse(due) - 1) - dayNumber(now) <= 1;
 export const deadline = (row, now) =>
   row.due ? h('span', { class: isUrgent(row.due, now) ? 'soon' : null }, lastDay(row.due, now)) : '–';
-const group = (row, now) => t(`group.${isUrgent(row.due, now) ? 'now' : isSoon(row.due, now) ? 'week' : 'later'}`);
 
 const elsewhere = id =>
   outside(id) &&
@@ -114,13 +122,12 @@ function headline(x, q) {
       'header',
       {},
       h('h1', {}, t('follow.some', { n: x.shown.customers })),
-      h('p', { class: 'lead' }, t('follow.some.note', { x: money(x.shown.value_at_risk) })),
+      h('p', { class: 'lead' }, t('follow.some.note', { x: money(x.shown.yearly_spend) })),
     );
-  const more = week.customers > 1 ? 'follow.first' : 'follow.first.only';
   return h(
     'header',
     {},
-    h('h1', {}, rich(more, { id: person(first.customer_id), n: week.customers })),
+    h('h1', {}, rich('follow.first', { id: person(first.customer_id), n: x.all.customers })),
     h(
       'p',
       { class: 'lead' },
@@ -132,9 +139,13 @@ function headline(x, q) {
             tier: rungName(ladder.name, first.then),
           })
         : '',
-      week.customers > 1
-        ? h('span', { class: 'aside' }, t('follow.week', { n: week.customers, x: money(week.value_at_risk) }))
-        : null,
+      h(
+        'span',
+        { class: 'aside' },
+        t(`sorted.${x.sorted_by}`),
+        t('full.stop'),
+        week.customers ? t('follow.week', { n: week.customers }) : null,
+      ),
     ),
   );
 }
@@ -146,7 +157,10 @@ export default {
   render(x, { q }) {
     const [ladder] = names.ladders,
       link = names.customer_link,
-      isTicking = session.ticks && may('tick');
+      isTicking = session.ticks && may('tick'),
+      hasModel = !x.fit.no_model,
+      // The reasons that are not warnings, and whether each can occur.
+      own = { falling: Boolean(ladder), large_risk: hasModel, done: session.ticks };
     const to = changes => href('follow-up', { ...q, page: null, ...changes });
     const tab = (key, words, sum) =>
       h(
@@ -154,7 +168,7 @@ export default {
         { class: 'tab', href: to({ reason: key }), 'aria-current': (q.reason ?? null) === key ? 'true' : null },
         h('span', {}, words),
         h('b', {}, num(sum.customers)),
-        h('small', {}, shortMoney(sum.value_at_risk)),
+        h('small', {}, shortMoney(sum.yearly_spend)),
       );
     const only = h(
       'a',
@@ -181,10 +195,8 @@ export default {
             { class: 'tab-list', 'aria-label': t('reasons') },
             tab(null, t('tab.all'), x.all),
             Object.entries(x.reasons)
-              .filter(([key]) => key !== 'done' || session.ticks)
-              .map(([key, sum]) =>
-                tab(key, ['falling', 'done'].includes(key) ? t(`tab.${key}`) : warningName(key), sum),
-              ),
+              .filter(([key]) => !Object.hasOwn(own, key) || own[key])
+              .map(([key, sum]) => tab(key, Object.hasOwn(own, key) ? t(`tab.${key}`) : warningName(key), sum)),
           ),
           h(
             'div',
@@ -218,13 +230,24 @@ export default {
                   cell: r =>
                     r.done
                       ? t(r.done.by ? 'done.by' : 'done.at', { name: r.done.by, at: moment(r.done.at, x.as_of) })
-                      : reason(r),
+                      : [reason(r), riskBefore(r)],
                 },
+                hasModel
+                  ? {
+                      head: t('risk.in', { n: x.fit.horizon }),
+                      num: true,
+                      class: 'm-b',
+                      cell: r => [
+                        h('b', {}, riskText(r.scores.churn_risk)),
+                        h('span', { class: 'only-s' }, ` × ${money(r.yearly_spend)}`),
+                      ],
+                    }
+                  : null,
                 {
-                  head: t('value.at.risk'),
+                  head: t('spend.in', { n: 365 }),
                   num: true,
-                  class: 'm-b',
-                  cell: r => h('b', {}, money(r.value_at_risk)),
+                  class: hasModel ? 'hide-s' : 'm-b',
+                  cell: r => h('b', {}, money(r.yearly_spend)),
                 },
                 {
                   head: t('act.by'),
@@ -246,7 +269,6 @@ export default {
                 caption: t('nav.follow-up'),
                 sort: q.sort,
                 order: (c, sorted) => to({ sort: sorted ? null : c.sort }),
-                group: q.sort || q.due || q.reason === 'done' ? null : r => group(r, x.as_of),
               },
             )
           : h(
@@ -260,7 +282,13 @@ export default {
             ),
         pages('follow-up', q, x),
       ),
-      h('p', { class: 'foot' }, t('follow.formula'), ' ', x.effect && effect(x.effect)),
+      h(
+        'p',
+        { class: 'foot' },
+        [noModel(x.fit) ?? t('follow.risk', { n: x.fit.horizon }), t('follow.formula'), x.effect && effect(x.effect)]
+          .filter(Boolean)
+          .join(' '),
+      ),
     );
   },
 };

@@ -1,10 +1,11 @@
 // What a rule means, in words, with a field in the place of each of its numbers.
 import { names } from './api.js';
 import { h, t, rich, rungName, ladderName, describedFeature } from './ui.js';
+import { lowered, ruleDate, threshold } from './terms.js';
 
-// The numbers of a rule, and where they stand.
+// The numbers of a rule, and where they stand. The digits of a date are not among them.
 export const numbers = rule =>
-  [...rule.matchAll(/"[^"]*"|'[^']*'|[a-z_]\w*|(\d+(?:\.\d+)?)(ms|[smhdw])?/gi)]
+  [...rule.matchAll(/"[^"]*"|'[^']*'|today\s*[<>=!]+\s*[\d-]+|[a-z_]\w*|(\d+(?:\.\d+)?)(ms|[smhdw])?/gi)]
     .filter(found => found[1] !== undefined)
     .map(found => ({ value: found[1], unit: found[2] ?? '', start: found.index, end: found.index + found[0].length }));
 
@@ -44,29 +45,31 @@ export function meaning(rule, field) {
       ? names.currency
       : written === 'd' || feature.unit === 'days'
         ? t('unit.days')
-        : written || (feature.unit === 'orders' ? t('unit.orders') : '');
+        : written || (['orders', 'points'].includes(feature.unit) ? t(`unit.${feature.unit}`) : '');
   function comparison([from, to]) {
     const text = rule.slice(from, to),
       [, feature, window, sign, right] = text.match(/^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/) ?? [],
       // The window of a feature, as in orders(90d), is a number too.
       [first, ...more] = between(from, to),
-      [only, ...others] = window === undefined ? [first, ...more] : more,
+      rights = window === undefined ? [first, ...more] : more,
       [, name] = right?.match(/^["'](.*)["']$/) ?? [];
     // A capital where the sentence begins.
-    const isFirst = from === rule.search(/[^\s(!]/),
-      cased = words => (isFirst ? words : words[0].toLowerCase() + words.slice(1));
+    const isFirst = from <= rule.search(/[^\s(!]/),
+      cased = words => (isFirst ? words : lowered(words));
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
     if (names.ladders.some(l => l.name === feature) && name && ['==', '!='].includes(sign))
       return t(`text.${sign}`, { what: ladderName(feature), x: rungName(feature, name) });
+    if (/^!?\s*fitted$/.test(text)) return cased(t(text[0] === '!' ? 'fitted.no' : 'fitted.yes'));
+    const date = name ?? right;
+    if (feature === 'today' && /^(\d{4}-)?\d\d?-\d\d?$/.test(date))
+      return [cased(t('feature.today')), t('colon'), t(`date.${sign}`, { x: ruleDate(date) })];
     const described = describedFeature(feature);
-    if (!described || only === undefined || others.length) return written(from, to);
+    if (!described || feature === 'today' || !/[\w)]$/.test(right)) return written(from, to);
     const [begin, ...rest] = rich(`feature.${feature}`, { n: window && field(first, '') }),
-      what = [cased(begin), ...rest];
-    if (/^[\d.]+[a-z]*$/.test(right))
-      return rich(`takes.${sign}`, { what, x: field(only, unit(described, all[only])) });
-    if (/^[\d.]+ \* typical_gap$/.test(right))
-      return rich(`takes.${sign}`, { what, x: rich('times.usual', { x: field(only, '') }) });
-    return written(from, to);
+      x = /^\d[\d.]*[a-z]*$/.test(right)
+        ? field(rights[0], unit(described, all[rights[0]]))
+        : (threshold(right, i => field(rights[i], '')) ?? written(to - right.length, to));
+    return rich(`takes.${sign}`, { what: [cased(begin), ...rest], x });
   }
   function told(span) {
     const [from, to] = trim(rule, span),

@@ -16,6 +16,7 @@ import {
   rungName,
   ladderName,
   ordered,
+  bestName,
   colour,
   num,
   pct,
@@ -25,7 +26,7 @@ import {
 } from './ui.js';
 import { asTable, amount, shares, spark, trend } from './charts.js';
 import { begun, changes } from './changes.js';
-import { deadline, reason } from './follow-up.js';
+import { deadline, reason, stake } from './follow-up.js';
 
 const worth = (x, unit) =>
   x === null ? '–' : unit === 'money' ? shortMoney(x) : unit === 'share' ? pct(x, x < 0.1 ? 1 : 0) : num(x);
@@ -48,7 +49,7 @@ function change({ value, previous, unit, better }) {
 }
 
 function figures(x, q) {
-  const best = names.ladders[0] && rungName(names.ladders[0].name, names.ladders[0].rungs[0].name),
+  const best = bestName(),
     was = q.compare === 'year' ? 'was.year' : 'was';
   const figure = k => {
     const to = k.id === 'value_at_risk' ? href('follow-up') : behind(k),
@@ -77,7 +78,7 @@ function figures(x, q) {
 // The first sentence: how the best customers fare; without ladders, what came in.
 function headline(x, q) {
   const [ladder] = x.ladders,
-    best = ladder?.rungs[0],
+    best = ladder && ways(ladder)[0],
     days = t('n.days', { n: x.period_days }),
     [people, spend] = [sum(ladder?.rungs ?? [], 'customers'), sum(ladder?.rungs ?? [], 'spend')];
   if (!best) {
@@ -110,9 +111,7 @@ const queue = x =>
   card(
     {
       title: t('now'),
-      note: x.queue.due_this_week.customers
-        ? t('follow.week', { n: x.queue.due_this_week.customers, x: money(x.queue.due_this_week.value_at_risk) })
-        : null,
+      note: x.rows.length ? t(`sorted.${x.queue.sorted_by}`) : null,
       more: x.rows.length
         ? h('a', { class: 'button', href: href('follow-up') }, t('now.all', { n: x.queue.all.customers }))
         : null,
@@ -129,7 +128,7 @@ const queue = x =>
               h(
                 'div',
                 { class: 'num' },
-                h('b', {}, money(row.value_at_risk)),
+                h('b', {}, stake(row)),
                 h('p', {}, row.due ? [t('by'), deadline(row, x.as_of)] : null),
               ),
             ),
@@ -139,8 +138,7 @@ const queue = x =>
   );
 
 function alerts(x) {
-  const [ladder] = names.ladders,
-    tier = ladder && rungName(ladder.name, ladder.rungs[0].name);
+  const tier = bestName();
   const row = a => {
     const days = t('n.days', { n: parseInt(a.moved?.moved ?? '7d') }),
       words = { tier, days, n: a.unit === 'count' ? a.value : 0, x: worth(a.value, a.unit) };
@@ -267,7 +265,8 @@ export default {
       past(),
       session.history ? ask('changes', { limit: 30 }) : null,
     ]);
-    return { ...x, queue, rows: queue.rows, trend, changes: newest };
+    const { rows, incomplete_customers } = queue;
+    return { ...x, queue, rows, incomplete_customers, trend, changes: newest };
   },
   figures: x => x.ladders.some(l => sum(l.rungs, 'customers')),
   render(x, { q }) {

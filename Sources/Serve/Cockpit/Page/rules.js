@@ -17,8 +17,12 @@ import {
   colour,
   note,
   num,
+  pct,
+  ordered,
+  DAY,
 } from './ui.js';
 import { fault, meaning, numbers } from './meaning.js';
+import { caution, fitCard } from './fit.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -118,6 +122,15 @@ function editor(rule, change) {
   };
 }
 
+const total = (rows, key) => rows.reduce((sum, row) => sum + row[key], 0);
+
+// Warns if a rung holds so few or so many of the ladder's customers that it separates nobody.
+function imbalance(customers, rungs) {
+  const share = customers / total(rungs, 'customers');
+  if (rungs.length < 2 || !(share < 0.02 || share >= 0.9)) return null;
+  return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000, 1) }));
+}
+
 // What the draft would do.
 function effects(x) {
   const p = x.preview;
@@ -132,11 +145,17 @@ function effects(x) {
     .map(name => x.ladders.find(l => l.name === name))
     .filter(Boolean);
   const sizes = ladder => {
-    const rows = ladder.rungs.map(r => {
-      const sum = key =>
-        p.moves.reduce((n, m) => n + (m.ladder === ladder.name && m[key] === r.rung ? m.customers : 0), 0);
-      return { ...r, after: r.customers + sum('to') - sum('from') };
-    });
+    const moves = p.moves.filter(m => m.ladder === ladder.name),
+      revenue = total(ladder.rungs, 'yearly_spend');
+    const rows = ordered(ladder.name)
+      .flatMap(name => ladder.rungs.filter(r => r.rung === name))
+      .map(r => {
+        const [entering, leaving] = ['to', 'from'].map(end => moves.filter(m => m[end] === r.rung)),
+          after = key => r[key] + total(entering, key) - total(leaving, key);
+        return { ...r, after: after('customers'), spendAfter: after('yearly_spend') };
+      });
+    const revenueShare = r =>
+      t('preview.revenue', { x: pct(Math.max(0, r.spendAfter) / revenue), was: pct(r.yearly_spend / revenue) });
     const most = Math.max(...rows.flatMap(r => [r.customers, r.after]), 1);
     return h(
       'ul',
@@ -160,6 +179,8 @@ function effects(x) {
             h('i', { style: { width: `${(r.after / most) * 100}%` } }),
             h('u', { style: { left: `${(r.customers / most) * 100}%` } }),
           ),
+          revenue > 0 ? h('span', { class: 'small' }, revenueShare(r)) : null,
+          imbalance(r.after, rows),
         ),
       ),
     );
@@ -174,7 +195,7 @@ function effects(x) {
         m.from === null ? t('newcomers') : rung(m.ladder, m.from),
         icon('right', 12),
         rung(m.ladder, m.to),
-        h('a', { class: 'text', href: behind(m) }, t('n.customers', { n: m.customers })),
+        h(m.where ? 'a' : 'span', { class: m.where && 'text', href: behind(m) }, t('n.customers', { n: m.customers })),
       ),
       h(
         'p',
@@ -184,6 +205,8 @@ function effects(x) {
     );
   return card(
     { title: t('preview'), note: t('preview.note'), kind: 'draft' },
+    p.fit?.private ? caution(t('preview.refit')) : null,
+    p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
     ladders.map(sizes),
     p.moves.length
       ? [h('h3', {}, t('preview.moves')), h('ul', { class: 'moves' }, p.moves.slice(0, 12).map(move))]
@@ -249,7 +272,7 @@ export default {
         else document.getElementById('live').textContent = headline(x);
       }, 300);
     };
-    const entry = (rule, head) => {
+    const entry = (rule, head, warning) => {
       const one = rule.expression === null ? null : editor(rule, change);
       if (one) editors.push(one);
       return h(
@@ -261,18 +284,26 @@ export default {
           head,
           h('a', { class: 'text', href: behind(rule) }, t('n.customers', { n: rule.customers })),
         ),
+        warning,
         one ? one.node : h('p', { class: 'meaning' }, t('rules.rest')),
       );
     };
     const rules = rulesOf(x),
       severity = w => h('span', { class: `tag ${w.severity === 'low' ? '' : 'warned'}` }, t(`severity.${w.severity}`));
+    const delays = ({ grace, margin }) =>
+      [
+        grace ? t('rules.grace', { days: t('n.days', { n: +(grace / DAY).toFixed(1) }) }) : null,
+        margin > 1 ? t('rules.margin', { x: num(margin, 3) }) : null,
+      ].map(words => words && h('p', { class: 'small' }, words));
     const rungs = l =>
       h(
         'ol',
         { class: 'rules' },
         rules
           .filter(r => r.ladder === l.name)
-          .map(r => entry(r, h('h3', {}, mark(l.name, r.rung), rungName(l.name, r.rung)))),
+          .map(r =>
+            entry(r, h('h3', {}, mark(l.name, r.rung), rungName(l.name, r.rung)), imbalance(r.customers, l.rungs)),
+          ),
       );
     // The main ladder is open, and others that the draft changes.
     const others = l =>
@@ -280,7 +311,7 @@ export default {
         'details',
         { class: 'card', open: rules.some(r => r.ladder === l.name && address().q[r.key]) },
         h('summary', {}, icon('right', 12), h('b', {}, ladderName(l.name))),
-        h('div', { class: 'card-body' }, rungs(l)),
+        h('div', { class: 'card-body' }, delays(l), rungs(l)),
       );
     const [main, ...more] = x.ladders;
     const warnings = rules.filter(r => r.warning),
@@ -313,7 +344,7 @@ export default {
         h(
           'div',
           { class: 'column' },
-          main ? card({ title: ladderName(main.name), note: t('rules.order') }, rungs(main)) : null,
+          main ? card({ title: ladderName(main.name), note: t('rules.order') }, delays(main), rungs(main)) : null,
           warnings.length
             ? card(
                 { title: t('warnings'), note: t('warnings.note') },
@@ -330,6 +361,7 @@ export default {
           'div',
           { class: 'column beside' },
           rules.length ? panel : null,
+          fitCard(x),
           x.history.length
             ? card({ title: t('versions') }, h('ol', { class: 'versions' }, x.history.map(version)))
             : null,

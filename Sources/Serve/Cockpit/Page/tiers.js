@@ -14,6 +14,7 @@ import {
   rungName,
   ladderName,
   ordered,
+  bestName,
   colour,
   num,
   pct,
@@ -26,12 +27,12 @@ import { begun } from './changes.js';
 const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
 const to = (link, words) => (link ? h('a', { href: link }, words) : words);
 
-// Only of the main ladder is it known which way is up.
-const isRanked = x => x.ladder === names.ladders[0]?.name;
+// Which way is up is known for the main ladder, and for any other that declares its ranks.
+const isRanked = x => names.ladders.some((l, i) => l.name === x.ladder && (!i || l.ranks_declared));
 
 // The first sentence: what the best are worth, or those who bring most, and how many came and went.
 function headline(x, days) {
-  const best = isRanked(x) ? x.rungs[0] : x.rungs.reduce((a, b) => (b.spend > a.spend ? b : a), x.rungs[0]),
+  const best = x.rungs.reduce((a, b) => ((isRanked(x) ? b.rank < a.rank : b.spend > a.spend) ? b : a)),
     [people, spend] = [sum(x.rungs, 'customers'), sum(x.rungs, 'spend')];
   const tier = rungName(x.ladder, best.rung),
     moved = { moved: `${x.period_days}d`, on: x.ladder };
@@ -214,8 +215,7 @@ function matrix({ recency, spend, cells }, ladder) {
 
 // From the first visit to the best rung: how many get so far, and what part of those before.
 function funnel(steps) {
-  const [ladder] = names.ladders,
-    tier = rungName(ladder.name, ladder.rungs[0].name),
+  const tier = bestName(),
     all = steps[0].customers || 1;
   return card(
     { title: t('funnel'), note: t('funnel.note') },
@@ -265,7 +265,12 @@ export default {
         h('div', { class: 'tools' }, ladders.length > 1 ? choices(t('ladders'), ladders) : null, periods('tiers', q)),
       ),
       rungs(x, days),
-      h('div', { class: 'columns half' }, moves(x, days), x.matrix.cells.length ? matrix(x.matrix, x.ladder) : null),
+      h(
+        'div',
+        { class: 'columns half' },
+        moves(x, days),
+        x.matrix.cells.length ? matrix(x.matrix, names.ladders[0].name) : null,
+      ),
       funnel(x.funnel),
     );
   },

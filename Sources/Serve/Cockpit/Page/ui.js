@@ -9,7 +9,7 @@ function build(node, props, kids) {
     else if (key.startsWith('on')) node.addEventListener(key.slice(2), value);
     else node.setAttribute(key, value === true ? '' : value);
   }
-  node.append(...kids.flat(5).filter(kid => kid !== null && kid !== undefined && kid !== false));
+  node.append(...kids.flat(Infinity).filter(kid => kid !== null && kid !== undefined && kid !== false));
   return node;
 }
 export const h = (tag, props, ...kids) => build(document.createElement(tag), props, kids);
@@ -50,7 +50,8 @@ const known = (kind, name) =>
 export const ladderName = name => known('ladder', name);
 export const warningName = name => known('warning', name);
 // Returns the server's description of a rule feature, or undefined if it is unknown or the catalog has no text for it.
-export const describedFeature = name => names.features.find(f => f.name === name && `feature.${name}` in catalog);
+export const describedFeature = name =>
+  [...names.features, { name: 'horizon', unit: 'days' }].find(f => f.name === name && `feature.${name}` in catalog);
 const labelled = rung => rung?.labels?.[locale] ?? rung?.labels?.[zh() ? 'zh' : 'en'] ?? known('rung', rung.name);
 export function rungName(ladder, name) {
   const place = names.ladders.findIndex(l => l.name === ladder),
@@ -60,11 +61,14 @@ export function rungName(ladder, name) {
   return isTaken ? t('rung.of', { rung: label, ladder: ladderName(ladder) }) : label;
 }
 
-// From the best rung down. Rules are asked in another order where "lost" is a condition and "ordinary" is everybody else.
-export function ordered(ladder) {
-  const rungs = (names.ladders.find(l => l.name === ladder)?.rungs ?? []).map(r => r.name);
-  return rungs.at(-1) === 'ordinary' && rungs.at(-2) === 'lost' ? [...rungs.slice(0, -2), 'ordinary', 'lost'] : rungs;
-}
+const rungsOf = ladder => names.ladders.find(l => l.name === ladder)?.rungs ?? [];
+// The names of a ladder's rungs from best to worst, which need not be the order in which their rules are evaluated.
+export const ordered = ladder =>
+  rungsOf(ladder)
+    .toSorted((a, b) => a.rank - b.rank)
+    .map(r => r.name);
+// The label of the best rung of the first ladder, or undefined if there is no ladder.
+export const bestName = () => names.ladders[0] && rungName(names.ladders[0].name, ordered(names.ladders[0].name)[0]);
 
 const numbers = options => new Intl.NumberFormat(locale, options);
 export const num = (x, digits = 0) => numbers({ maximumFractionDigits: digits }).format(x);
@@ -103,8 +107,10 @@ export const day = (x, year = false) =>
   times({ year: year ? 'numeric' : undefined, month: zh() ? 'long' : 'short', day: 'numeric' }).format(new Date(x));
 export const month = x => times({ month: 'short' }).format(new Date(x));
 // A calendar day such as 2026-10-03 is the same one everywhere.
-export const dated = text =>
-  times({ timeZone: 'UTC', month: zh() ? 'long' : 'short', day: 'numeric' }).format(new Date(text));
+export const dated = (text, year = false) =>
+  times({ timeZone: 'UTC', year: year ? 'numeric' : undefined, month: zh() ? 'long' : 'short', day: 'numeric' }).format(
+    new Date(text),
+  );
 export const moment = (x, now) => (dayNumber(x) === dayNumber(now) ? clock(x) : dayNear(x, now));
 export const DAY = 86400000;
 let calendars = { zone: null };
@@ -148,11 +154,13 @@ export function mark(ladder, name) {
     ),
   );
 }
-// The last rung is grey however many there are.
+// Lost rungs are grey. On a ladder without any, the worst rung is grey.
 export function colour(ladder, name) {
   const all = ordered(ladder),
-    at = all.indexOf(name);
-  return at < 0 || (at === all.length - 1 && at > 0) ? 'rank-last' : `rank-${Math.min(at + 1, 7)}`;
+    at = all.indexOf(name),
+    lost = rungsOf(ladder).filter(r => r.lost),
+    isGrey = lost.length ? lost.some(r => r.name === name) : at === all.length - 1 && at > 0;
+  return at < 0 || isGrey ? 'rank-last' : `rank-${Math.min(at + 1, 7)}`;
 }
 export const rung = (ladder, name) =>
   h('span', { class: 'rung' }, mark(ladder, name), h('span', {}, rungName(ladder, name)));
@@ -237,9 +245,8 @@ export const periods = (view, q) =>
     ]),
   );
 
-// Columns: { head, cell(row), num, class, sort }. `order(column)` is the address that sorts by it,
-// `group(row)` a heading that stands above the rows it is the same for.
-export function table(columns, rows, { caption, sort = '', order, group, kind = 'rows' }) {
+// Columns: { head, cell(row), num, class, sort }. `order(column)` is the address that sorts by it.
+export function table(columns, rows, { caption, sort = '', order, kind = 'rows' }) {
   const isSorted = column => column.sort && sort.replace('-', '') === column.sort.replace('-', ''),
     isRising = !sort.startsWith('-'),
     type = column => [column.num && 'num', column.class].filter(Boolean).join(' ');
@@ -262,17 +269,13 @@ export function table(columns, rows, { caption, sort = '', order, group, kind = 
     i
       ? h('td', { role: 'cell', class: type(column) }, column.cell(row))
       : h('th', { scope: 'row', role: 'rowheader', class: type(column) }, column.cell(row));
-  const heading = words =>
-    h('tr', { class: 'group', role: 'row' }, h('th', { colspan: columns.length, role: 'cell' }, words));
-  const headings = rows.map(row => group?.(row)),
-    lines = rows.map((row, i) => [
-      headings[i] && headings[i] !== headings[i - 1] ? heading(headings[i]) : null,
-      h(
-        'tr',
-        { role: 'row' },
-        columns.map((column, at) => cell(column, row, at)),
-      ),
-    ]);
+  const lines = rows.map(row =>
+    h(
+      'tr',
+      { role: 'row' },
+      columns.map((column, at) => cell(column, row, at)),
+    ),
+  );
   return h(
     'table',
     { class: kind, role: 'table' },

@@ -1,8 +1,9 @@
 // Why a rule holds for a customer or does not: those of its comparisons that decide, in words where we have some.
 import { h, t, icon, num, pct, exactMoney, rungName, ladderName, describedFeature, DAY } from './ui.js';
+import { ruleDate, threshold } from './terms.js';
 
 // The rule as a tree of its comparisons, which stand in it as they are written. null: it cannot be read so.
-function tree(rule, conditions) {
+function tree(rule, conditions, isFitted) {
   let at = 0,
     next = 0;
   const take = word => {
@@ -26,6 +27,7 @@ function tree(rule, conditions) {
       if (!take(')')) throw at;
       return kid;
     }
+    if (take('fitted')) return { condition: { condition: 'fitted', holds: isFitted }, holds: isFitted };
     if (take('true')) return { all: [], holds: true };
     if (take('false')) return { any: [], holds: false };
     throw at;
@@ -65,9 +67,11 @@ const shortest = node =>
     : node.all
       ? { ...node, all: node.all.map(shortest) }
       : node;
-const lacks = node => telling(node).filter(c => !c.holds).length;
-export function reasons(rule, conditions) {
-  const whole = rule && tree(rule, conditions);
+// Nothing that a customer does can bring about a fit or a threshold that is absent, so such a way is the longest.
+const effort = c => (c.holds ? 0 : c.condition === 'fitted' ? 10000 : c.threshold === null ? 100 : 1);
+const lacks = node => telling(node).reduce((sum, c) => sum + effort(c), 0);
+export function reasons(rule, conditions, isFitted = false) {
+  const whole = rule && tree(rule, conditions, isFitted);
   return whole ? telling(shortest(whole)) : conditions;
 }
 
@@ -79,7 +83,9 @@ function amount(x, other, unit, feature) {
   if (unit === 'money') return exactMoney(x);
   if (unit === 'text') return x;
   const [a, b] = unit === 'duration' ? [x / DAY, other / DAY] : [x, other];
-  if (feature === 'activity_trend') return pct(a);
+  const shownAs = describedFeature(feature)?.unit;
+  if (shownAs === 'date') return ruleDate(x);
+  if (shownAs === 'ratio') return pct(a, a !== b && pct(a) === pct(b) ? 4 : 0);
   let digits = 0;
   while (
     digits < 6 &&
@@ -88,33 +94,41 @@ function amount(x, other, unit, feature) {
       : num(a, digits) === num(b, digits) || (digits < 1 && Math.abs(a) < 10 && !Number.isInteger(a)))
   )
     digits += 1;
-  return unit === 'duration' || feature === 'recency'
+  return unit === 'duration' || shownAs === 'days'
     ? t('n.days', { n: digits ? num(a, digits) : feature === 'typical_gap' ? Math.round(a) : Math.floor(a) })
     : num(a, digits);
 }
 
+const state = holds =>
+  h(
+    'span',
+    { class: 'state' },
+    icon(holds ? 'check' : 'cross', 14),
+    h('span', { class: 'sr' }, t(holds ? 'holds' : 'fails')),
+  );
+
 function line(c) {
+  const kind = { class: c.holds ? 'holds' : 'fails' };
+  if (c.condition === 'fitted')
+    return h('li', kind, state(c.holds), h('span', { class: 'condition' }, t(c.not ? 'fitted.no' : 'fitted.yes')));
   const [, feature, window, op, right] =
     c.condition.match(/^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/) ?? [];
   const isKnown = describedFeature(feature) !== undefined,
     isLadder = c.unit === 'text' && /^\w+$/.test(feature ?? ''),
     name = x =>
       isLadder && x !== null ? rungName(feature, x) : amount(x, x === c.value ? c.threshold : c.value, c.unit, feature);
-  const gaps = right?.match(/^([\d.]+) \* typical_gap$/),
+  const origin = right && (threshold(right, (_, text) => text) ?? (/\bbase_risk\b/.test(right) && t('term.from.base'))),
+    sign = c.not ? OPPOSITE[op] : op,
+    isDate = feature === 'today' && !isLadder,
     value = +c.value,
     limit = +c.threshold,
-    isMeasured = c.unit !== 'text' && limit > 0 && c.value !== null;
+    isMeasured = c.unit !== 'text' && !isDate && limit > 0 && c.value !== null;
   const words = isKnown || isLadder,
     most = Math.max(value, limit) * 1.15;
   return h(
     'li',
-    { class: c.holds ? 'holds' : 'fails' },
-    h(
-      'span',
-      { class: 'state' },
-      icon(c.holds ? 'check' : 'cross', 14),
-      h('span', { class: 'sr' }, t(c.holds ? 'holds' : 'fails')),
-    ),
+    kind,
+    state(c.holds),
     h(
       'span',
       { class: 'condition' },
@@ -128,10 +142,12 @@ function line(c) {
     h(
       'span',
       { class: 'needs' },
-      words
-        ? t(`needs.${c.not ? OPPOSITE[op] : op}`, { x: name(c.threshold) })
-        : t('compared', { x: name(c.threshold) }),
-      gaps ? ` ${t('times.gap', { x: gaps[1] })}` : '',
+      c.threshold === null
+        ? t('needs.absent')
+        : words
+          ? t(isDate ? `date.${sign}` : `needs.${sign}`, { x: name(c.threshold) })
+          : t('compared', { x: name(c.threshold) }),
+      origin ? t('aside', { x: [origin].flat(Infinity).join('') }) : '',
     ),
     isMeasured
       ? h(
@@ -146,7 +162,7 @@ function line(c) {
 // Of several bounds of the same thing on the same side only the narrowest decides.
 function narrowest(conditions) {
   const side = c =>
-    c.unit === 'text'
+    c.unit === 'text' || c.threshold === null || c.condition.startsWith('today')
       ? null
       : (c.condition
           .match(/^(\w+(?:\(\w+\))?)\s*([<>])/)
@@ -159,5 +175,10 @@ function narrowest(conditions) {
     (side(a).endsWith('>') ? +a.threshold < +b.threshold : +a.threshold > +b.threshold);
   return conditions.filter(c => !conditions.some(other => isWider(c, other)));
 }
-export const bars = (rule, conditions) =>
-  h('ul', { class: 'conditions' }, narrowest(reasons(rule, conditions)).map(line));
+// `fit` is the response's description of the fit. Rules see its model only if it is in force.
+export const bars = (rule, conditions, fit) =>
+  h(
+    'ul',
+    { class: 'conditions' },
+    narrowest(reasons(rule, conditions, fit.state === 'in_force' && !fit.no_model)).map(line),
+  );

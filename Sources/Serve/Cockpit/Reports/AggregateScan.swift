@@ -8,12 +8,13 @@ import Worker
 final class AggregateScan: @unchecked Sendable {
     /// The rule that decides who may appear on the follow-up list.
     private let condition: String?
+    private let display: DisplayFit
     // The lock guards the properties below.
     private let lock = ConditionLock()
     private var aggregates: CustomerAggregates?
     private var failure: Problem?
 
-    init(followUp condition: String?) { self.condition = condition }
+    init(followUp condition: String?, _ display: DisplayFit) { (self.condition, self.display) = (condition, display) }
 
     func run(_ shards: FollowedShards) throws(Problem) -> CustomerAggregates {
         let (startedAt, wallClockStart) = (TrustedClock.monotonic(), TrustedClock.systemClocks().real)
@@ -30,14 +31,13 @@ final class AggregateScan: @unchecked Sendable {
     /// Scans one shard. It runs on the thread of the shard's follower.
     private func scan(_ shard: ShardView) {
         let rules = shard.engine.rules
-        let query: Query
-        do throws(Problem) { query = try FollowUpEntries.query(condition, to: rules) } catch {
+        let followUps: FollowUpEntries
+        do throws(Problem) { followUps = try FollowUpEntries(shard, condition, display) } catch {
             return lock.withLock { failure = error }
         }
-        let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         var partial = CustomerAggregates(
             rules, currency: shard.version.money.currency, today: rules.zone.day(of: shard.asOf ?? 0))
-        partial.count(reader)
+        partial.count(followUps)
         partial.batches = [shard.index: shard.batch]
         partial.lag = shard.lagMilliseconds
         partial.emitFrom = shard.emitFrom
@@ -56,17 +56,17 @@ final class AggregateScan: @unchecked Sendable {
 }
 
 extension Ruleset {
-    /// Returns true if both rulesets have the same ladders, warnings and longest window, so that their aggregates can
+    /// Returns true if both rulesets have the same ladders, warnings and retention, so that their aggregates can
     /// be added.
     fileprivate func hasSameShape(as other: Ruleset) -> Bool {
         ladders.map(\.source) == other.ladders.map(\.source) && warnings.map(\.source) == other.warnings.map(\.source)
-            && longestWindow == other.longestWindow
+            && retentionDays == other.retentionDays
     }
 }
 
 extension CustomerAggregates {
-    fileprivate mutating func count(_ reader: CustomerReader) {
-        let followUps = FollowUpEntries(reader)
+    fileprivate mutating func count(_ followUps: FollowUpEntries) {
+        let reader = followUps.reader
         // For each ladder, maps the number of a rung's name in `rules.texts` to the rung's index.
         let rungIndices = rules.ladders.map { ladder in
             var rungIndices = [Int?](repeating: nil, count: rules.texts.count)
@@ -85,7 +85,12 @@ extension CustomerAggregates {
             customers += 1
             orderDays.removeAll(keepingCapacity: true)
             for index in spent.indices { spent[index] = 0 }
-            var recentOrders = 0
+            var (recentOrders, yearlySpend) = (0, Int64(0))
+            if let rolledUp = reader.rolledUp(of: ordinal) {
+                let day = rules.zone.day(of: rolledUp.last)
+                days.addRolledUp(day: day)
+                if today - day < YearlySpend.days { incompleteYears += 1 }
+            }
             if features.ordersTotal > 0 {
                 ordered += 1
                 if features.ordersTotal > 1 { orderedAgain += 1 }
@@ -95,6 +100,7 @@ extension CustomerAggregates {
                     for (index, length) in CustomerAggregates.periods.enumerated() where age < length {
                         spent[index] += net
                     }
+                    if age < YearlySpend.days { yearlySpend += net }
                     guard isCounted else { return }
                     orderDays.append(day)
                     if age < 90 { recentOrders += 1 }
@@ -109,6 +115,7 @@ extension CustomerAggregates {
                 guard text >= 0, let index = rungIndices[ladder][Int(text)] else { continue }
                 ladders[ladder][index].customers += 1
                 ladders[ladder][index].orders += recentOrders
+                ladders[ladder][index].yearlySpend += Int128(yearlySpend)
                 for period in spent.indices { ladders[ladder][index].spend[period] += Int128(spent[period]) }
                 if features.ordersTotal > 0 {
                     ladders[ladder][index].buyers += 1
@@ -128,7 +135,7 @@ extension CustomerAggregates {
             }
             if oneOrderShort?.matches(features) ?? false { self.oneOrderShort += 1 }
             if let entry = followUps.entry(ordinal, features, usesFullHorizon: false) {
-                followUp.add(FollowUpSum(customers: 1, value: Int128(entry.valueAtRisk)))
+                followUp.add(FollowUpSum(entry))
             }
         }
     }

@@ -76,7 +76,7 @@ struct Alerts {
     private mutating func addDepartures(_ aggregates: CustomerAggregates, _ history: HistoryQueries)
         throws(DatabaseFailure)
     {
-        guard let top = HistoryQueries.topRung(aggregates) else { return }
+        guard let top = TopRung(aggregates.rules) else { return }
         let name = HistoryQueries.departuresKey(top)
         let stored = try history.store.dailyValues(
             name, from: aggregates.today - 7 * Alerts.weeks.upperBound, to: aggregates.today)
@@ -85,13 +85,13 @@ struct Alerts {
         let after = aggregates.rules.zone.end(of: aggregates.today - 7)
         let value = Double(
             try history.cached(name) { () throws(DatabaseFailure) in
-                Int64(try history.store.departures(on: top.ladder, from: top.rung, after: after, until: .max))
+                Int64(try history.store.departures(on: top.ladder, from: top.name, after: after, until: .max))
             })
         if Alerts.isSignificantlyHigher(value, than: baseline) {
             alerts.append(
                 Alert(
                     id: "left_best", severity: .high, since: aggregates.today - 6, value: value, baseline: baseline,
-                    moved: MovementQuery(days: 7, ladder: top.ladder, from: .rung(top.rung), to: nil)))
+                    moved: MovementQuery(days: 7, ladder: top.ladder, from: .rung(top.name), to: nil)))
         }
     }
 
@@ -100,17 +100,17 @@ struct Alerts {
             daily.churnRate(Alerts.churnPeriodIndex, until: aggregates.today - 7 * $0)
         }
         guard weeks.count >= Alerts.minWeeks, let baseline = Alerts.median(weeks),
-            let lost = HistoryQueries.lostRung(aggregates),
+            let lost = LostRungs(aggregates.rules),
             let value = daily.churnRate(Alerts.churnPeriodIndex, until: aggregates.today)
         else { return }
         let standardDeviation = (baseline * (1 - baseline) / Double(max(1, aggregates.customers))).squareRoot()
         if value > baseline + max(0.005, 3 * standardDeviation) {
             let days = Int64(CustomerAggregates.periods[Alerts.churnPeriodIndex])
+            let (condition, moved) = lost.arrivals(within: days)
             alerts.append(
                 Alert(
                     id: "churn", severity: .high, since: aggregates.today - days + 1, value: value, baseline: baseline,
-                    isShare: true,
-                    moved: MovementQuery(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
+                    isShare: true, condition: condition, moved: moved))
         }
     }
 
@@ -145,9 +145,7 @@ struct Alerts {
     /// Returns a rule that selects the customers who are one order short of the top rung. Returns nil if that rung's
     /// rule does not require a number of orders.
     static func oneOrderShortCondition(_ rules: Ruleset) -> String? {
-        guard let ladder = rules.ladders.first?.source, let rung = ladder.rungs.first, let rule = rung.rule else {
-            return nil
-        }
-        return RuleText(rule).oneOrderShort.map { "\($0) && \(ladder.name) != \"\(rung.name)\"" }
+        guard let top = TopRung(rules), let rule = top.rule else { return nil }
+        return RuleText(rule).oneOrderShort.map { "\($0) && \(top.ladder) != \"\(top.name)\"" }
     }
 }

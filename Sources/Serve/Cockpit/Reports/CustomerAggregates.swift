@@ -11,6 +11,8 @@ struct CustomerAggregates: Sendable {
         var customers = 0
         /// Their spend in each period, in minor units.
         var spend = [Int128](repeating: 0, count: CustomerAggregates.periods.count)
+        /// Their spend in the last 365 days, in minor units.
+        var yearlySpend: Int128 = 0
         /// The number of their counted orders in the last 90 days.
         var orders = 0
         /// The number of customers who have ordered, and the sum of their days since the last order.
@@ -20,6 +22,7 @@ struct CustomerAggregates: Sendable {
         mutating func add(_ other: Rung) {
             customers += other.customers
             for index in spend.indices { spend[index] += other.spend[index] }
+            yearlySpend += other.yearlySpend
             orders += other.orders
             buyers += other.buyers
             recencySum += other.recencySum
@@ -38,6 +41,8 @@ struct CustomerAggregates: Sendable {
     var orderedAgain = 0
     /// The number of customers who are one order short of the top rung.
     var oneOrderShort = 0
+    /// The number of customers whose yearly spend lacks orders, because a limit rolled them up early.
+    var incompleteYears = 0
     var followUp = FollowUpSum()
     var days: OrderDays
     var grid: ValueGrid
@@ -60,7 +65,7 @@ struct CustomerAggregates: Sendable {
         (self.rules, self.currency, self.today) = (rules, currency, today)
         ladders = rules.ladders.map { ladder in ladder.source.rungs.map { _ in Rung() } }
         warnings = rules.warnings.map { _ in 0 }
-        days = OrderDays(today: today, count: rules.longestWindow)
+        days = OrderDays(today: today, count: rules.retentionDays)
         grid = ValueGrid(rungs: rules.ladders.first?.source.rungs.count ?? 0)
     }
 
@@ -74,6 +79,7 @@ struct CustomerAggregates: Sendable {
         ordered += other.ordered
         orderedAgain += other.orderedAgain
         oneOrderShort += other.oneOrderShort
+        incompleteYears += other.incompleteYears
         followUp.add(other.followUp)
         days.add(other.days)
         grid.add(other.grid)
@@ -93,9 +99,12 @@ struct CustomerAggregates: Sendable {
 struct OrderDays: Sendable {
     /// The last day that is covered.
     let today: Int64
-    var orders: [Int64]
+    private var orders: [Int64]
     /// Revenue net of refunds, in minor units.
-    var revenue: [Int64]
+    private var revenue: [Int64]
+    /// The day of the oldest order that was added, and the day of the newest order that was rolled up.
+    private var oldestOrder = Int64.max
+    private var newestRolledUp = Int64.min
     /// For each period length, the number of customers with at least one order, and with at least two, in the period
     /// that ends on each day. Both are difference arrays: a day's count is the sum of the elements up to that day.
     private var buyers: [[Int64]]
@@ -109,9 +118,27 @@ struct OrderDays: Sendable {
         repeaters = buyers
     }
 
-    var first: Int64 { today - Int64(orders.count) + 1 }
+    /// The day of the first element of each array.
+    private var start: Int64 { today - Int64(orders.count) + 1 }
+
+    /// The first day whose orders are all known. Before the shop's oldest order, there may have been orders that rfmd
+    /// never received. The last 90 days are always retained.
+    var first: Int64 {
+        max(start, min(max(oldestOrder, newestRolledUp + 1), today - Int64(Limits.minLongestWindowDays) + 1))
+    }
+
+    /// The revenue of each day from `first` on, in minor units.
+    var revenueByDay: [Int64: Int64] {
+        Dictionary(uniqueKeysWithValues: (first...today).map { ($0, revenue[Int($0 - start)]) })
+    }
+
+    /// Notes that an order of this day is no longer known individually.
+    mutating func addRolledUp(day: Int64) {
+        (oldestOrder, newestRolledUp) = (min(oldestOrder, day), max(newestRolledUp, day))
+    }
 
     mutating func add(_ other: OrderDays) {
+        (oldestOrder, newestRolledUp) = (min(oldestOrder, other.oldestOrder), max(newestRolledUp, other.newestRolledUp))
         for day in orders.indices {
             orders[day] += other.orders[day]
             revenue[day] &+= other.revenue[day]
@@ -125,7 +152,8 @@ struct OrderDays: Sendable {
     }
 
     mutating func add(_ net: Int64, day: Int64, isCounted: Bool) {
-        let index = Int(min(day, today) - first)
+        oldestOrder = min(oldestOrder, day)
+        let index = Int(min(day, today) - start)
         guard index >= 0 else { return }
         revenue[index] &+= net
         if isCounted { orders[index] += 1 }
@@ -134,7 +162,7 @@ struct OrderDays: Sendable {
     /// Adds one customer, given the sorted days of their counted orders.
     mutating func addBuyer(_ days: [Int64]) {
         let dayCount = orders.count
-        func index(_ day: Int64) -> Int { Int(min(max(day - first, 0), Int64(dayCount))) }
+        func index(_ day: Int64) -> Int { Int(min(max(day - start, 0), Int64(dayCount))) }
         for (period, length) in CustomerAggregates.periods.enumerated() {
             // An order counts in the periods that end on the day of the order or on one of the next `length - 1` days.
             var (buyerUntil, repeaterUntil) = (Int64.min, Int64.min)
@@ -160,8 +188,9 @@ struct OrderDays: Sendable {
         for index in orders.indices {
             buyerCount += buyers[period][index]
             repeaterCount += repeaters[period][index]
-            if index >= CustomerAggregates.periods[period] - 1 {
-                result.append((first + Int64(index), buyerCount, repeaterCount))
+            let day = start + Int64(index)
+            if day - Int64(CustomerAggregates.periods[period]) + 1 >= first {
+                result.append((day, buyerCount, repeaterCount))
             }
         }
         return result

@@ -16,6 +16,7 @@ final class CustomerAggregatesCache: Sendable {
 
     private let shards: FollowedShards
     private let condition: String?
+    private let fitter: Fitter
     /// Receives the result of each scan, on the thread that ran the scan.
     private let save: @Sendable (CustomerAggregates) -> Void
     private let state = Mutex(State())
@@ -24,9 +25,11 @@ final class CustomerAggregatesCache: Sendable {
     /// How long a request waits for a new scan if older aggregates are available, in milliseconds.
     private static let maxWait: Int64 = 800
 
-    init(_ shards: FollowedShards, followUp condition: String?, save: @escaping @Sendable (CustomerAggregates) -> Void)
-    {
-        (self.shards, self.condition, self.save) = (shards, condition, save)
+    init(
+        _ shards: FollowedShards, followUp condition: String?, fitter: Fitter,
+        save: @escaping @Sendable (CustomerAggregates) -> Void
+    ) {
+        (self.shards, self.condition, self.fitter, self.save) = (shards, condition, fitter, save)
     }
 
     /// Returns the latest aggregates. If a new scan takes too long, it returns the previous ones.
@@ -66,7 +69,7 @@ final class CustomerAggregatesCache: Sendable {
         SystemThread.lowerPriority()
         let result: Result<CustomerAggregates, Problem>
         do throws(Problem) {
-            result = .success(try AggregateScan(followUp: condition).run(shards))
+            result = .success(try AggregateScan(followUp: condition, try fitter.displayFit()).run(shards))
         } catch { result = .failure(error) }
         let maySave = state.withLock { state in
             state.finishedScans += 1

@@ -11,7 +11,7 @@ struct DailyAggregates {
     /// Indexed by period, and then keyed by day.
     private var buyers: [[Int64: Int64]] = []
     private var repeaters: [[Int64: Int64]] = []
-    /// The number of customers who arrived on the lost rung, by period index and day. Only the requested periods are
+    /// The number of customers who arrived on a lost rung, by period index and day. Only the requested periods are
     /// loaded.
     private var lost: [Int: [Int64: Int64]] = [:]
     /// The number of customers on each rung, by ladder and day.
@@ -37,7 +37,7 @@ struct DailyAggregates {
                 HistoryQueries.atRiskKey(aggregates.currency), from: earliestDay, to: today)
             first = min(first, revenue.keys.min() ?? first)
         }
-        for (index, value) in days.revenue.enumerated() { revenue[days.first + Int64(index)] = value }
+        revenue.merge(days.revenueByDay) { $1 }
         atRisk[today] = Int64(clamping: aggregates.followUp.value)
         firstRevenueDay = first
         for (index, length) in CustomerAggregates.periods.enumerated() {
@@ -64,14 +64,16 @@ struct DailyAggregates {
             byDay[today] = aggregates.counts(index)
             rungCounts.append(byDay)
         }
-        if let history, let lostRung = HistoryQueries.lostRung(aggregates) {
+        if let history, let lostRungs = LostRungs(aggregates.rules) {
             for index in periodIndices {
                 let length = CustomerAggregates.periods[index]
-                let name = HistoryQueries.arrivalsKey(lostRung, length)
+                let name = HistoryQueries.arrivalsKey(lostRungs, length)
                 var byDay = try history.store.dailyValues(name, from: today - 2 * DailyAggregates.year, to: today)
                 let after = aggregates.rules.zone.end(of: today - Int64(length))
                 byDay[today] = try history.cached(name) { () throws(DatabaseFailure) in
-                    Int64(try history.store.arrivals(on: lostRung.ladder, at: lostRung.rung, after: after, until: .max))
+                    Int64(
+                        try history.store.arrivals(on: lostRungs.ladder, at: lostRungs.names, after: after, until: .max)
+                    )
                 }
                 lost[index] = byDay
             }
@@ -104,11 +106,10 @@ struct DailyAggregates {
 
     /// Returns the share of customers who were not lost at the start of the period and are lost at its end.
     func churnRate(_ index: Int, until day: Int64) -> Double? {
-        guard let lostRung = HistoryQueries.lostRung(aggregates), let arrivals = lost[index]?[day],
-            let ladder = aggregates.rules.ladders.firstIndex(where: { $0.source.name == lostRung.ladder }),
-            let before = rungCounts[ladder][day - Int64(CustomerAggregates.periods[index])]
+        guard let lostRungs = LostRungs(aggregates.rules), let arrivals = lost[index]?[day],
+            let before = rungCounts[lostRungs.index][day - Int64(CustomerAggregates.periods[index])]
         else { return nil }
-        let notLost = before.filter { $0.key != lostRung.rung }.values.reduce(0, +)
+        let notLost = before.filter { !lostRungs.names.contains($0.key) }.values.reduce(0, +)
         return notLost > 0 ? Double(arrivals) / Double(notLost) : nil
     }
 }

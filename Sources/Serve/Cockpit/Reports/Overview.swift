@@ -49,9 +49,11 @@ struct Overview {
 
     private func write(_ ladder: Int, _ before: HistoryStore.Counts?, to json: JSONWriter) {
         let source = aggregates.rules.ladders[ladder].source
-        for (rung, totals) in zip(source.rungs, aggregates.ladders[ladder]) {
+        for (index, totals) in aggregates.ladders[ladder].enumerated() {
+            let rung = source.rungs[index]
             json.object {
                 json.string("rung", rung.name)
+                source.writeMeaning(of: index, to: json)
                 json.number("customers", Int64(totals.customers))
                 json.number("customers_before", before.map { $0[rung.name] ?? 0 })
                 json.decimal("spend", totals.spend[period.index], digits: aggregates.rules.currencyExponent)
@@ -69,22 +71,22 @@ struct Overview {
                 id: "revenue", unit: .money, better: "up", value: { daily.revenue(days, until: $0) },
                 condition: "spend(\(days)d) > 0")
         ]
-        if let top = HistoryQueries.topRung(aggregates) {
+        if let top = TopRung(aggregates.rules) {
             kpis.append(
                 KPI(
-                    id: "best", unit: .count, better: "up", value: { daily.customers(on: 0, top.rung, $0) },
-                    condition: RuleExpression.isOn(top.ladder, top.rung)))
+                    id: "best", unit: .count, better: "up", value: { daily.customers(on: 0, top.name, $0) },
+                    condition: RuleExpression.isOn(top.ladder, top.name)))
         }
         kpis.append(
             KPI(
                 id: "repeat_rate", unit: .share, better: "up", value: { daily.repeatRate(period.index, until: $0) },
                 condition: "orders(\(days)d) >= 2"))
-        if let lost = HistoryQueries.lostRung(aggregates) {
+        if let lost = LostRungs(aggregates.rules) {
+            let (condition, moved) = lost.arrivals(within: days)
             kpis.append(
                 KPI(
                     id: "churn_rate", unit: .share, better: "down",
-                    value: { daily.churnRate(period.index, until: $0) },
-                    moved: MovementQuery(days: days, ladder: lost.ladder, from: .somewhere, to: lost.rung)))
+                    value: { daily.churnRate(period.index, until: $0) }, condition: condition, moved: moved))
         }
         kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", value: { daily.atRisk($0) }))
         return kpis

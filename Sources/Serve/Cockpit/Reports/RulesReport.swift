@@ -13,6 +13,8 @@ struct RulesReport {
         let name = version.digest.short
         json.string("version", name)
         json.timestamp("since", versions.first { $0.name == name }?.at)
+        json.bool("needs_fit", aggregates.rules.needsFit)
+        json.number("incomplete_customers", Int64(aggregates.incompleteYears))
         json.array("history") {
             for entry in versions {
                 json.object {
@@ -26,10 +28,14 @@ struct RulesReport {
             for (index, ladder) in aggregates.rules.ladders.enumerated() {
                 json.object {
                     json.string("name", ladder.source.name)
+                    ladder.source.writeSettings(to: json)
                     json.array("rungs") {
-                        for (rung, totals) in zip(ladder.source.rungs, aggregates.ladders[index]) {
+                        for (rungIndex, totals) in aggregates.ladders[index].enumerated() {
+                            let rung = ladder.source.rungs[rungIndex]
                             json.object {
                                 json.string("rung", rung.name)
+                                ladder.source.writeMeaning(of: rungIndex, to: json)
+                                json.decimal("yearly_spend", totals.yearlySpend, digits: version.money.exponent)
                                 write(rung.rule, to: json)
                                 json.number("customers", Int64(totals.customers))
                                 json.string("where", RuleExpression.isOn(ladder.source.name, rung.name))
@@ -52,7 +58,7 @@ struct RulesReport {
         }
     }
 
-    /// Writes a rule, both as a whole and split at its numeric literals.
+    /// Writes a rule, both as a whole and split at its numbers, durations and dates.
     private func write(_ rule: String?, to json: JSONWriter) {
         json.string("expression", rule)
         guard let rule else { return json.string("parts", nil) }
@@ -62,6 +68,8 @@ struct RulesReport {
                 case .text(let text): json.string(nil, text)
                 case .number(let digits): write(digits, unit: "number", to: json)
                 case .duration(let text): write(text, unit: "duration", to: json)
+                case .date(let text): write(text, unit: "date", to: json)
+                case .percentile(let digits): write(digits, unit: "percentile", to: json)
                 }
             }
         }
@@ -77,7 +85,7 @@ struct RulesReport {
 
 /// A rules version in which some rules have been replaced.
 struct RuleDraft {
-    private var version: Version
+    private(set) var version: Version
     /// The names of the changed ladders and warnings.
     private var ladders: [String] = []
     private var warnings: [String] = []
@@ -145,11 +153,18 @@ struct RuleDraft {
         let changed = version.ladders.filter { ladders.contains($0.name) }
         if !changed.isEmpty { lines.append("ladders:") }
         for ladder in changed {
-            lines += ["  - name: \(RuleDraft.quoted(ladder.name))", "    rungs:"]
+            lines.append("  - name: \(RuleDraft.quoted(ladder.name))")
+            if ladder.grace > 0 { lines.append("    grace: \(RuleDraft.duration(ladder.grace))") }
+            if ladder.margin != LadderSource.noMargin {
+                lines.append("    margin: \(JSONWriter.decimal(Int128(ladder.margin), digits: 3))")
+            }
+            lines.append("    rungs:")
             for rung in ladder.rungs {
                 let labels = rung.labels.sorted { $0.key < $1.key }.map { "\($0.key): \(RuleDraft.quoted($0.value))" }
                 var members = ["name: \(RuleDraft.quoted(rung.name))"]
                 if !labels.isEmpty { members.append("label: { \(labels.joined(separator: ", ")) }") }
+                if let rank = rung.rank { members.append("rank: \(rank)") }
+                if let isLost = rung.isLost { members.append("lost: \(isLost)") }
                 if let rule = rung.rule { members.append("when: \(RuleDraft.quoted(rule))") }
                 lines.append("      - { \(members.joined(separator: ", ")) }")
             }
@@ -162,6 +177,11 @@ struct RuleDraft {
                     + "when: \(RuleDraft.quoted(warning.rule)), cooldown: \(warning.cooldown / 1_000)s }")
         }
         return lines.map { $0 + "\n" }.joined()
+    }
+
+    private static func duration(_ milliseconds: Int64) -> String {
+        let (days, rest) = milliseconds.quotientAndRemainder(dividingBy: CivilTime.millisecondsPerDay)
+        return rest == 0 ? "\(days)d" : "\(milliseconds)ms"
     }
 
     /// Returns a YAML string on a single line. Rules can span several lines, so their lines are joined. Inside single

@@ -22,9 +22,7 @@ struct TiersReport {
         json.string("ladder", source.name)
         json.string("since", since.map(dayText))
         json.array("rungs") {
-            for (rung, totals) in zip(source.rungs, aggregates.ladders[ladder]) {
-                write(totals, of: rung.name, on: source.name, moves, to: json)
-            }
+            for rung in source.rungs.indices { write(rung: rung, of: source, moves, to: json) }
         }
         if let moves { write(moves, on: source.name, to: json) } else { json.string("flows", nil) }
         json.object("matrix") { writeMatrix(to: json) }
@@ -34,14 +32,15 @@ struct TiersReport {
     private var digits: Int { aggregates.rules.currencyExponent }
 
     private func write(
-        _ rung: CustomerAggregates.Rung, of name: String, on ladder: String, _ moves: [HistoryStore.Move: Int]?,
-        to json: JSONWriter
+        rung index: Int, of source: LadderSource, _ moves: [HistoryStore.Move: Int]?, to json: JSONWriter
     ) {
+        let (rung, name) = (aggregates.ladders[ladder][index], source.rungs[index].name)
         func ratio(_ key: String, _ sum: Int128, _ count: Int, digits: Int) {
             json.decimal(key, count == 0 ? nil : (sum + Int128(count / 2)) / Int128(count), digits: digits)
         }
         json.object {
             json.string("rung", name)
+            source.writeMeaning(of: index, to: json)
             json.number("customers", Int64(rung.customers))
             json.decimal("spend", rung.spend[period.index], digits: digits)
             ratio("average_order", rung.spend.last ?? 0, rung.orders, digits: digits)
@@ -49,7 +48,7 @@ struct TiersReport {
             ratio("mean_recency", Int128(rung.recencySum) * 10, rung.buyers, digits: 1)
             json.number("entered", moves.map { Int64($0.filter { $0.key.to == name }.values.reduce(0, +)) })
             json.number("left", moves.map { Int64($0.filter { $0.key.from == name }.values.reduce(0, +)) })
-            json.string("where", RuleExpression.isOn(ladder, name))
+            json.string("where", RuleExpression.isOn(source.name, name))
         }
     }
 
@@ -122,8 +121,9 @@ struct TiersReport {
             ("seen", aggregates.customers, "orders_total >= 0"), ("ordered", aggregates.ordered, "orders_total >= 1"),
             ("ordered_again", aggregates.orderedAgain, "orders_total >= 2"),
         ]
-        if let top = HistoryQueries.topRung(aggregates), let rung = aggregates.ladders.first?.first {
-            steps.append(("best", rung.customers, RuleExpression.isOn(top.ladder, top.rung)))
+        if let top = TopRung(aggregates.rules) {
+            steps.append(
+                ("best", aggregates.ladders[0][top.index].customers, RuleExpression.isOn(top.ladder, top.name)))
         }
         for (step, customers, condition) in steps {
             json.object {

@@ -15,6 +15,8 @@ struct CockpitClient {
     struct Response {
         var status: Int
         var body: [UInt8]
+        /// What the reader of the body must know about it, as sentences.
+        var caveats: [String]
 
         var text: String { String(decoding: body, as: UTF8.self) }
     }
@@ -52,9 +54,9 @@ struct CockpitClient {
         let url = "http://localhost/\(path)?\(parameters.joined(separator: "&"))"
         do throws(WebClient.Failure) {
             let response = try WebClient.response(
-                to: url, post: request.method == "POST" ? request.body : nil, options,
+                to: url, post: request.method == "POST" ? request.body : nil, header: Cockpit.caveatHeader, options,
                 clock: TrustedClock.monotonic)
-            return Response(status: response.status, body: response.body)
+            return Response(status: response.status, body: response.body, caveats: response.headerValues)
         } catch { throw CockpitFailure(text: "the cockpit at \(socket): \(error.text)") }
     }
 

@@ -14,6 +14,8 @@ final class CustomerQueryRunner {
     /// The cockpit client and the configuration, or nil when a state file is queried.
     private let live: (client: CockpitClient, configuration: Configuration)?
     private var local: (shards: FollowedShards, cockpit: Cockpit)?
+    /// The caveats of all responses so far, without repeats.
+    private var caveats: [String] = []
     private static let progressIntervalMilliseconds: Int64 = 2_000
     /// How long a problem may block loading before the query fails, in milliseconds.
     private static let blockedLimitMilliseconds: Int64 = 15_000
@@ -38,24 +40,32 @@ final class CustomerQueryRunner {
     deinit { local?.shards.stop() }
 
     func send(_ request: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Response {
+        let response = try response(to: request)
+        caveats += response.caveats.filter { !caveats.contains($0) }
+        return response
+    }
+
+    private func response(to request: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Response {
         if local == nil, let live, live.client.isReachable { return try live.client.send(request) }
         let response = try loadLocalState().handle(request)
+        let caveats = response.headers.filter { $0.name == Cockpit.caveatHeader }.map(\.value)
         switch response.body {
-        case .whole(let bytes): return .init(status: Int(response.status), body: bytes)
+        case .whole(let bytes): return .init(status: Int(response.status), body: bytes, caveats: caveats)
         case .parts(let next):
             var all: [UInt8] = []
             while true {
                 switch next() {
                 case .bytes(let bytes): all += bytes
-                case .end: return .init(status: Int(response.status), body: all)
+                case .end: return .init(status: Int(response.status), body: all, caveats: caveats)
                 case .aborted: throw CockpitFailure(text: "a shard became unavailable during the query: try again")
                 }
             }
         }
     }
 
-    /// Warns if the results are stale or lack shards, because they would otherwise look current and complete.
+    /// Warns if the results are stale, or lack shards, orders or a model. They would otherwise look current and complete.
     func printWarnings() {
+        for caveat in caveats { printError(caveat + "\n") }
         guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text
         else { return }
         let unavailable = status.ranges(of: #""state":"away""#).count

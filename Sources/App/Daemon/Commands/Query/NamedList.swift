@@ -35,9 +35,11 @@ struct NamedList {
             printError("rfmd query: the list '\(list.name)' has neither folder nor mail in the configuration\n")
             return ExitCode.configuration
         }
+        let runner = CustomerQueryRunner(configuration)
+        defer { runner.printWarnings() }
         let table: CockpitClient.Response
         do throws(CockpitFailure) {
-            table = try CustomerQueryRunner(configuration).send(HTTPRequest("/v1/customers.csv", parameters))
+            table = try runner.send(HTTPRequest("/v1/customers.csv", parameters))
         } catch { return fail(error.text) }
         guard table.status == 200 else { return fail(table.text) }
         let customers = max(0, NamedList.rows(of: table.body) - 1)

@@ -1,0 +1,34 @@
+// A customer's downgrade that is waiting for its grace period to end, and the rule that would prevent it.
+import Engine
+import Rules
+
+/// It is valid for the lifetime of the reader's rules.
+struct PendingDowngrade {
+    /// When the grace period ends, in ms, and the rung that the customer would move to if it ended now.
+    let effectiveAt: Int64
+    let to: String
+    /// The rung whose rule decides. If `mustHold` is true, it is the customer's own rung, and its rule must hold again
+    /// within the margin. Otherwise it is the lower rung, and its rule must stop holding.
+    let prevention: LadderSource.Rung
+    let mustHold: Bool
+    let code: RuleCode
+    let conditionTexts: [String]
+
+    /// Returns nil if no downgrade is pending. `features` must be the reader's most recent result, for this customer.
+    init?(_ ordinal: Int, on index: Int, _ reader: CustomerReader, _ features: Features) {
+        let (ladder, constants) = (reader.query.rules.ladders[index], reader.query.constants)
+        guard let effectiveAt = reader.pendingDowngrade(of: ordinal, on: index),
+            let current = ladder.source.rungs.indices.first(where: {
+                ladder.code.stringID(ofRung: $0) == features.rungStringIDs[index]
+            })
+        else { return nil }
+        var placement = ladder.code.decide(features, constants)
+        ladder.code.applyMargin(to: &placement, current: current, features, constants)
+        // The engine may not have reached this customer yet after a timer or a new rules version.
+        guard ladder.code.isDowngrade(from: current, to: placement.rung) else { return nil }
+        let (rung, code) = ladder.code.rule(preventingMoveFrom: current, to: placement.rung)
+        (self.effectiveAt, to) = (effectiveAt, ladder.source.rungs[placement.rung].name)
+        (prevention, mustHold, self.code) = (ladder.source.rungs[rung], rung == current, code)
+        conditionTexts = ladder.rule(of: rung)?.conditionTexts ?? []
+    }
+}

@@ -1,0 +1,89 @@
+// Shows a customer's churn risk over time, and a radar of their scores.
+import { names } from './api.js';
+import { h, s, t, card, table, num, pct, money, dated, tip, DAY } from './ui.js';
+import { asTable, path, plot, text } from './charts.js';
+import { noModel, provisionalTag } from './fit.js';
+
+// Formats a risk. The model is never certain, so a risk is never shown as 0 % or 100 %.
+export const riskText = x => (x < 0.005 ? `<${pct(0.01)}` : x >= 0.995 ? `>${pct(0.99)}` : pct(x));
+
+function curve({ first_day: firstDay, past, future }, label) {
+  const risks = [...past, ...future],
+    today = past.length - 1,
+    date = i => Date.parse(firstDay) + i * DAY,
+    kind = i => t(i < today ? 'risk.past' : i > today ? 'risk.future' : 'day.today'),
+    caption = i => `${dated(date(i), true)} · ${kind(i)}`;
+  const chart = plot(190, label, width => {
+    const [left, top, bottom] = [40, 22, 166],
+      x = i => left + (i / (risks.length - 1)) * (width - left),
+      y = risk => bottom - risk * (bottom - top),
+      line = (from, to) => path(risks.slice(from, to).map((risk, i) => [x(from + i), y(risk)]));
+    const point = event => {
+      const part = (event.clientX - event.currentTarget.getBoundingClientRect().left) / (width - left),
+        i = Math.max(0, Math.min(risks.length - 1, Math.round(part * (risks.length - 1))));
+      tip(event.clientX, event.clientY, h('strong', {}, riskText(risks[i])), h('div', {}, caption(i)));
+    };
+    const box = { y: top, height: bottom - top },
+      hover = { onpointermove: point, onpointerleave: () => tip() };
+    return [
+      s('rect', { ...box, x: x(today), width: width - x(today), class: 'ahead' }),
+      [0, 0.5, 1].map(risk => [
+        s('line', { class: 'grid', x1: left, x2: width, y1: y(risk), y2: y(risk) }),
+        text(left - 6, y(risk) + 4, pct(risk), { class: 'end' }),
+      ]),
+      s('path', { class: 'line measured', d: line(0, today + 1) }),
+      s('path', { class: 'line measured forecast', d: line(today) }),
+      s('line', { class: 'today', x1: x(today), x2: x(today), y1: top - 4, y2: bottom }),
+      text(x(today), 12, t('day.today'), { class: 'middle segment' }),
+      text(left, 184, dated(date(0), true)),
+      text(width, 184, dated(date(risks.length - 1), true), { class: 'end' }),
+      s('rect', { ...box, ...hover, x: left, width: width - left, class: 'hit' }),
+    ];
+  });
+  const columns = [
+      { head: t('day'), cell: caption },
+      { head: t('risk'), num: true, cell: i => riskText(risks[i]) },
+    ],
+    rows = [...risks.keys()].filter(i => (i - today) % 14 === 0);
+  return [chart, asTable(t('risk.title'), table(columns, rows, { caption: t('risk.title'), kind: 'plain' }))];
+}
+
+export function riskCard({ fit, scores, risk_over_time: series, orders_total: orders }) {
+  const title = t('risk.title');
+  if (!series) return orders ? card({ title }, h('p', { class: 'quiet-text' }, noModel(fit))) : null;
+  const label = t('risk.now', { x: riskText(scores.churn_risk), n: scores.horizon, base: riskText(scores.base_risk) });
+  return card(
+    { kind: 'risk', title, note: t('risk.note'), more: provisionalTag(fit) },
+    h('p', { 'aria-hidden': 'true' }, label),
+    curve(series, label),
+  );
+}
+
+export function scoresCard({ scores }) {
+  if ((scores?.value_score ?? null) === null) return null;
+  const axes = ['r_score', 'f_score', 'm_score'].map(name => ({
+    score: scores[name],
+    words: `${t(`feature.${name}`)} ${scores[name]}`,
+  }));
+  const radar = plot(176, axes.map(axis => axis.words).join(', '), width => {
+    const corner = (axis, score) => {
+        const angle = (axis * 2 * Math.PI) / axes.length;
+        return [width / 2 + Math.sin(angle) * score * 17, 108 - Math.cos(angle) * score * 17];
+      },
+      shape = score => `${path(axes.map((axis, i) => corner(i, score ?? axis.score)))}Z`;
+    return [
+      [1, 2, 3, 4, 5].map(score => s('path', { class: 'ring', d: shape(score) })),
+      s('path', { class: 'radar', d: shape() }),
+      axes.map((axis, i) => {
+        const [x, y] = corner(i, 5);
+        return text(x, y + (i ? 19 : -9), axis.words, { class: 'middle value' });
+      }),
+    ];
+  });
+  const expected = { n: scores.horizon, orders: num(scores.expected_orders, 1), x: money(scores.expected_spend) };
+  return card(
+    { title: t('scores', { x: scores.value_score }), note: t('scores.note', { n: names.score_window }) },
+    radar,
+    scores.horizon === null ? null : h('p', { class: 'small' }, t('scores.expected', expected)),
+  );
+}

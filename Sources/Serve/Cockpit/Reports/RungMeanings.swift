@@ -1,0 +1,60 @@
+// Finds the rungs that reports single out: the best one, and those whose customers are lost.
+import History
+import Rules
+
+/// The rungs of one ladder whose customers are lost.
+struct LostRungs {
+    /// The ladder's index and name.
+    let index: Int
+    let ladder: String
+    let names: [String]
+
+    /// Selects the first ladder that has a lost rung. Returns nil if there is none.
+    init?(_ rules: Ruleset) {
+        let ladders = rules.ladders.map(\.source)
+        guard let index = ladders.firstIndex(where: { $0.rungs.indices.contains(where: $0.isLost) }) else { return nil }
+        let source = ladders[index]
+        (self.index, ladder) = (index, source.name)
+        names = source.rungs.indices.filter(source.isLost).map { source.rungs[$0].name }
+    }
+
+    /// Returns the query for the customers who moved to one of these rungs in the last `days` days. A movement query
+    /// has only one destination, so several rungs need a condition.
+    func arrivals(within days: Int64) -> (condition: String?, moved: MovementQuery) {
+        let condition = names.map { RuleExpression.isOn(ladder, $0) }.joined(separator: " || ")
+        return (
+            names.count == 1 ? nil : condition,
+            MovementQuery(days: days, ladder: ladder, from: .somewhere, to: names.count == 1 ? names[0] : nil)
+        )
+    }
+}
+
+/// The rung of the first ladder that ranks highest.
+struct TopRung {
+    let ladder: String
+    /// The rung's index in the order of evaluation.
+    let index: Int
+    let name: String
+    let rule: String?
+
+    /// Returns nil if there is no ladder.
+    init?(_ rules: Ruleset) {
+        guard let source = rules.ladders.first?.source, let index = source.ranking.first else { return nil }
+        (ladder, self.index, name, rule) = (source.name, index, source.rungs[index].name, source.rungs[index].rule)
+    }
+}
+
+extension LadderSource {
+    /// Writes the fields `rank`, where 1 is the best, and `lost` of a rung.
+    func writeMeaning(of rung: Int, to json: JSONWriter) {
+        json.number("rank", ranking.firstIndex(of: rung).map { Int64($0 + 1) })
+        json.bool("lost", isLost(rung))
+    }
+
+    /// Writes the ladder's own settings. `grace` is in milliseconds, and `margin` is a factor.
+    func writeSettings(to json: JSONWriter) {
+        json.bool("ranks_declared", rungs.contains { $0.rank != nil })
+        json.number("grace", grace)
+        json.decimal("margin", Int128(margin), digits: 3)
+    }
+}

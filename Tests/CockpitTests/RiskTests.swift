@@ -1,0 +1,105 @@
+// Tests the risks and scores in responses, the follow-up list that they sort, and the caveats that come with them.
+import Foundation
+import Model
+import Rules
+import Testing
+
+@testable import Cockpit
+
+@Suite struct RiskTests {
+    private static let orders: TestShop.Orders = [
+        "healthy": TestShop.regular(30, gap: 10, silence: 8, amount: 300),
+        "slipping": TestShop.regular(10, gap: 10, silence: 80, amount: 100),
+        "small": TestShop.regular(10, gap: 10, silence: 85, amount: 10),
+        "once": [(60, 5_000)],
+        "lost and large": [(150, 20_000)],
+        "lost and small": TestShop.regular(10, gap: 10, silence: 150, amount: 10),
+    ]
+    private static let rising = WarningSource(
+        name: "rising", severity: .low, rule: "churn_risk >= 0.5 && orders_total > 1")
+    private static let silent = WarningSource(name: "silent", severity: .low, rule: "recency >= 8")
+
+    private func ids(_ list: TestShop.JSON) -> [String?] { list.objects("rows").map { $0.string("customer_id") } }
+
+    /// The warnings come from the first fit, which raises them without events.
+    @Test func followUpsAreSortedByRiskTimesSpendAndIncludeLargeRisks() throws {
+        let shop = try TestShop(
+            RiskTests.orders, ladders: Presets.fourTierLadders, warnings: [RiskTests.rising], fit: TestShop.fit)
+        let list = try shop.json("/v1/follow-up")
+        #expect(ids(list) == ["lost and large", "once", "slipping", "small"])
+        #expect(list.objects("rows").map { $0.string("reason") } == ["large_risk", "large_risk", "rising", "rising"])
+        #expect(list.string("sorted_by") == "risk_weighted_spend" && list.object("fit").string("state") == "in_force")
+        for row in list.objects("rows") {
+            let risk = try #require(row.object("scores").number("churn_risk"))
+            let spend = try #require(row.number("yearly_spend"))
+            let product = try #require(row.number("risk_weighted_spend"))
+            #expect(abs(product - risk * spend) < 0.006)
+        }
+        #expect(ids(try shop.json("/v1/follow-up", ["reason": "rising"])) == ["slipping", "small"])
+    }
+
+    @Test func withoutAModelOrALadderTheListIsSortedBySpendAndSaysWhy() throws {
+        let shop = try TestShop(RiskTests.orders, ladders: [], warnings: [RiskTests.silent], followUp: "recency < 100")
+        let list = try shop.json("/v1/follow-up")
+        #expect(ids(list) == ["healthy", "once", "slipping", "small"] && list.string("sorted_by") == "yearly_spend")
+        #expect(list.object("fit").object("no_model").string("reason")?.contains("the shop has 6") == true)
+        #expect(shop.caveats("/v1/customers.csv", ["where": "churn_risk > 0.5"]).count == 1)
+        #expect(shop.caveats("/v1/customers.csv", ["where": "recency > 5"]).isEmpty)
+        #expect(try shop.text("/v1/customers/once", ["as": "text"]).contains("there is no churn model"))
+    }
+
+    @Test func aPrivateFitScoresQueriesButChangesNoColumnAndNoExplanation() throws {
+        var orders = RiskTests.orders
+        for number in 1...Int64(120) {
+            orders["c\(number)"] = TestShop.regular(
+                1 + number % 6, gap: 10 + number % 30, silence: number, amount: number)
+        }
+        let waiting = WarningSource(name: "waiting", severity: .low, rule: "!fitted && recency > 9")
+        let shop = try TestShop(orders, ladders: Presets.fourTierLadders, warnings: [waiting])
+        let list = try shop.json("/v1/customers", ["where": "churn_risk > 0.3 && m_score >= 4", "sort": "-churn_risk"])
+        let risks = list.objects("rows").compactMap { $0.object("scores").number("churn_risk") }
+        #expect(list.object("fit").string("state") == "private")
+        #expect(risks.count > 3 && risks == risks.sorted(by: >) && risks.allSatisfy { $0 > 0.3 })
+        #expect(
+            try shop.text("/v1/customers.csv").dropFirst().hasPrefix(
+                "customer_id,tier,lifecycle,recency,orders_total,spend_total,orders_90d,spend_90d,first_seen,last_order,last_event,warnings,churn_risk,"
+            ))
+        #expect(try shop.json("/v1/customers/once").objects("alerts").first?["holds"] as? Bool == true)
+        #expect(try shop.text("/v1/customers/once", ["as": "text"]).contains("private fit (126 customers"))
+    }
+
+    @Test func thePastRiskUsesOnlyTheOrdersUpToEachDay() throws {
+        let shop = try TestShop(["ann": [(50, 100), (20, 300)]], ladders: [], fit: TestShop.fit)
+        let customer = try shop.json("/v1/customers/ann")
+        let curve = customer.object("risk_over_time")
+        let risks = (curve["past"] as? [Double] ?? []) + (curve["future"] as? [Double] ?? [])
+        try #require(risks.count == 51 + 120)
+        #expect(curve.string("first_day") == "2026-01-06")
+        let (before, after) = (
+            PurchaseHistory(days: 1, span: 0, spend: 100), PurchaseHistory(days: 2, span: 30, spend: 400)
+        )
+        for (day, risk) in risks.enumerated() {
+            let expected = TestShop.model.risk(day < 30 ? before : after, recency: Int64(day < 30 ? day : day - 30))
+            #expect(abs(risk - expected) <= 0.0005, "day \(day)")
+        }
+        let today = try #require(customer.object("scores").number("churn_risk"))
+        #expect(abs(today - risks[50]) <= 0.0005)
+    }
+
+    @Test func ordersThatALimitRolledUpAreReported() throws {
+        let orders = ["ann": TestShop.regular(30, gap: 10, silence: 8, amount: 10)]
+        let limited = try TestShop(orders, ladders: Presets.fourTierLadders, limits: StateLimits(bytes: 10_000))
+        let (long, short) = (["sum": "spend(365d)"], ["sum": "spend(90d)"])
+        #expect(try limited.json("/v1/count", long).number("sum") != 300)
+        #expect(try limited.json("/v1/count", long).number("incomplete_customers") == 1)
+        #expect(try limited.json("/v1/count", short).number("incomplete_customers") == 0)
+        for path in ["/v1/follow-up", "/v1/customers/ann", "/v1/rules"] {
+            #expect(try limited.json(path).number("incomplete_customers") == 1, "\(path)")
+        }
+        #expect(
+            limited.caveats("/v1/customers.csv", ["where": "spend(365d) >= 300"]).first?.contains("1 customer") == true)
+        #expect(try limited.text("/v1/customers/ann", ["as": "text"]).contains("a limit has rolled up"))
+        let whole = try TestShop(orders, ladders: Presets.fourTierLadders).json("/v1/count", long)
+        #expect(whole.number("sum") == 300 && whole.number("incomplete_customers") == 0)
+    }
+}

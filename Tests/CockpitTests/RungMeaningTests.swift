@@ -1,0 +1,73 @@
+// Tests that reports follow the declared ranks and lost rungs, and explain downgrades that a ladder delays.
+import Foundation
+import Rules
+import Testing
+
+@testable import Cockpit
+
+@Suite struct RungMeaningTests {
+    /// The best rung is evaluated second, and the rung that is called `lost` is not the lost one.
+    private static let ladder = LadderSource(
+        name: "card",
+        rungs: [
+            .init(name: "gone", rule: "recency >= 200", rank: 3, isLost: true),
+            .init(name: "gold", rule: "orders(100d) >= 5", rank: 1),
+            .init(name: "lost", rule: nil, rank: 2),
+        ], grace: 30 * TestShop.day, margin: 1_250)
+
+    private let shop: TestShop
+
+    init() throws {
+        shop = try TestShop(
+            [
+                "gold": TestShop.regular(6, gap: 5, silence: 1, amount: 100),
+                // The fourth newest order left the window 25 days ago, and the margin needs four.
+                "pending": TestShop.regular(5, gap: 30, silence: 35, amount: 10) + [(126, 10), (127, 10)],
+                "margin": [(110, 10), (40, 10), (30, 10), (20, 10), (15, 10)],
+                "short": TestShop.regular(4, gap: 5, silence: 1, amount: 50),
+                "gone": [(300, 30)],
+            ], ladders: [RungMeaningTests.ladder])
+    }
+
+    @Test func namesCarryRanksGraceAndMargin() throws {
+        let ladder = try #require(try shop.json("/v1/names").objects("ladders").first)
+        #expect(ladder.objects("rungs").map { $0.number("rank") } == [3, 1, 2])
+        #expect(ladder.objects("rungs").map { $0["lost"] as? Bool } == [true, false, false])
+        #expect(ladder.number("grace") == 30 * 86_400_000 && ladder.number("margin") == 1.25)
+    }
+
+    @Test func theOverviewCountsTheBestAndTheLostRung() throws {
+        let overview = try shop.json("/v1/overview")
+        let kpis = Dictionary(uniqueKeysWithValues: overview.objects("kpis").map { ($0.string("id"), $0) })
+        #expect(kpis["best"]?.string("where") == #"card == "gold""# && kpis["best"]?.number("value") == 3)
+        #expect(kpis["churn_rate"]?.object("moved").string("to") == "gone")
+        #expect(overview.objects("alerts").map { $0.string("where") } == [#"orders(100d) == 4 && card != "gold""#])
+        #expect(try shop.json("/v1/tiers").objects("funnel").last?.number("customers") == 3)
+    }
+
+    @Test func aPendingDowngradeHasItsDateAndItsPrevention() throws {
+        let customer = try shop.json("/v1/customers/pending")
+        let pending = try #require(customer.objects("ladders").first).object("pending_downgrade")
+        #expect(pending.string("effective_at") == "2026-03-02T00:00:00.000Z" && pending.string("to") == "lost")
+        let condition = try #require(pending.object("prevention").objects("conditions").first)
+        #expect(condition.number("value") == 3 && condition.number("threshold") == 4)
+        // The second downgrade also begins with a grace period, which is not a move.
+        #expect(customer.objects("ahead").map { $0.string("to") } == ["lost", "gone"])
+        let text = try shop.text("/v1/customers/pending", ["as": "text"])
+        #expect(text.contains("a downgrade to lost is pending for 2026-03-02, unless the rule of gold holds again"))
+        #expect(text.contains("orders(100d) >= 5, actual 3 against 4"))
+        #expect(try shop.text("/v1/customers/margin", ["as": "text"]).contains("the margin of 1.25 keeps"))
+        #expect(try shop.text("/v1/customers.csv", ["q": "pending"]).hasSuffix(",2026-03-02 00:00\r\n"))
+        #expect(try shop.json("/v1/follow-up").objects("rows").map { $0.string("reason") } == ["falling"])
+    }
+
+    @Test func aPreviewHasRevenueAndKeepsTheLaddersSettings() throws {
+        let rungs = try #require(try shop.json("/v1/rules").objects("ladders").first).objects("rungs")
+        #expect(rungs.map { $0.number("yearly_spend") } == [30, 720, 200])
+        let preview = try shop.json("/v1/rules/preview", post: #"{"ladders":{"card":{"gold":"orders(100d) >= 4"}}}"#)
+        #expect(preview.objects("moves").map { $0.number("yearly_spend") } == [200])
+        for line in ["    grace: 30d\n", "    margin: 1.25\n", "name: 'gone', rank: 3, lost: true,"] {
+            #expect(preview.string("configuration")?.contains(line) == true)
+        }
+    }
+}

@@ -1,0 +1,98 @@
+// A cockpit over a hand-made shop, with a given fit, for tests that read its responses.
+import Codec
+import Engine
+import Foundation
+import HTTPServer
+import Model
+import Rules
+import Testing
+
+@testable import Cockpit
+
+struct TestShop {
+    typealias JSON = [String: Any]
+    /// Orders by customer. Amounts are in major units.
+    typealias Orders = [String: [(daysAgo: Int64, amount: Int64)]]
+
+    static let day = CivilTime.millisecondsPerDay
+    /// 2026-02-25 at noon.
+    static let now: Int64 = 1_772_020_800_000
+    static let model = ChurnModel(horizon: 60, r: 0.6, alpha: 20, a: 0.2, b: 2, meanSpend: 100)
+    static let fit = Fit(asOf: now, customers: 500, historyDays: 365, currency: "USD", model: model, statistics: [:])
+
+    let cockpit: Cockpit
+
+    /// `fit` comes into force after the last order, like a shop's first fit. Without it, the cockpit fits privately.
+    init(
+        _ orders: Orders, ladders: [LadderSource], warnings: [WarningSource] = [], fit: Fit? = nil,
+        limits: StateLimits = StateLimits(), followUp: String? = nil
+    ) throws {
+        var version = Version(
+            engineNumber: Engine.revision, ladders: ladders, warnings: warnings,
+            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
+            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+        let engine = Engine(rules: try version.ruleset(), limits: limits, hashKey: 1)
+        let all = orders.flatMap { customer, orders in orders.map { (customer, $0.daysAgo, $0.amount) } }
+        for (index, (customer, daysAgo, amount)) in all.sorted(by: { ($1.1, $0.0) < ($0.1, $1.0) }).enumerated() {
+            let at = TestShop.now - daysAgo * TestShop.day
+            TestShop.advance(engine, to: at)
+            Array(customer.utf8).withUnsafeBytes { customer in
+                Array("o\(index)".utf8).withUnsafeBytes { id in
+                    let input = EngineInput(
+                        kind: .purchase, customer: customer, event: id, order: id, occurredAt: at, amount: amount * 100)
+                    #expect(engine.apply(input, at: at) == .accepted)
+                }
+            }
+        }
+        TestShop.advance(engine, to: TestShop.now)
+        if let fit {
+            version = version.with(fit)
+            engine.install(try version.ruleset(), limits: limits)
+            TestShop.advance(engine, to: TestShop.now)
+        }
+        let shards = FollowedShards()
+        shards.start([StaticShard(engine, version)])
+        var options = Cockpit.Options(
+            followUpRule: followUp, version: "test", startedAt: 0,
+            compileRules: { _ in .failure(.init(text: "not used")) },
+            fetchEndOffsets: { _ in .failure(.init(text: "not used")) })
+        options.fitsOnDemand = true
+        cockpit = Cockpit(shards, options)
+    }
+
+    private static func advance(_ engine: Engine, to time: Int64) {
+        engine.finishSlice(advancingTo: time)
+        engine.effects.removeAll()
+    }
+
+    /// Returns `count` orders at intervals of `gap` days, the last of them `silence` days ago.
+    static func regular(_ count: Int64, gap: Int64, silence: Int64, amount: Int64) -> Orders.Value {
+        (0..<count).map { (silence + $0 * gap, amount) }
+    }
+
+    func text(_ path: String, _ parameters: [String: String] = [:], post body: String? = nil) throws -> String {
+        let response = cockpit.handle(HTTPRequest(path, parameters, post: body.map { Array($0.utf8) }))
+        guard case .whole(let bytes) = response.body else { throw CancellationError() }
+        let text = String(decoding: bytes, as: UTF8.self)
+        try #require(response.status == 200, "\(text)")
+        return text
+    }
+
+    func json(_ path: String, _ parameters: [String: String] = [:], post body: String? = nil) throws -> JSON {
+        try #require(try JSONSerialization.jsonObject(with: Data(try text(path, parameters, post: body).utf8)) as? JSON)
+    }
+
+    func caveats(_ path: String, _ parameters: [String: String] = [:]) -> [String] {
+        cockpit.handle(HTTPRequest(path, parameters)).headers.filter { $0.name == Cockpit.caveatHeader }.map(\.value)
+    }
+}
+
+extension TestShop.JSON {
+    func object(_ key: String) -> Self { self[key] as? Self ?? [:] }
+    func objects(_ key: String) -> [Self] { self[key] as? [Self] ?? [] }
+    func string(_ key: String) -> String? { self[key] as? String }
+    /// Returns a number, or an amount that is written as a string.
+    func number(_ key: String) -> Double? {
+        (self[key] as? NSNumber)?.doubleValue ?? string(key).flatMap { Double($0) }
+    }
+}

@@ -1,0 +1,171 @@
+"""Checks how the page shows risks, scores, fits, ranks and pending downgrades."""
+
+import re
+import typing
+import urllib.parse
+
+import server
+from playwright.sync_api import Route
+from visit import Place, Visit, expect
+
+Answer = dict[str, typing.Any]
+
+
+def alter(visit: Visit, path: str, change: typing.Callable[[Answer], object]) -> None:
+    """Lets `change` edit each response of a route before the page receives it."""
+
+    def handle(route: Route) -> None:
+        answer = route.fetch().json()
+        change(answer)
+        route.fulfill(json=answer)
+
+    visit.page.route(re.compile(rf"/v1/{path}(\?.*)?$"), handle)
+
+
+def expect_text(visit: Visit, selector: str, *phrases: str) -> None:
+    """Fails unless the first element that matches contains all phrases."""
+    text = visit.text(selector)
+    for phrase in phrases:
+        expect(phrase in text, f"{selector} lacks {phrase!r}: {text[:400]!r}")
+
+
+def condition(text: str, value: object, threshold: object, holds: bool, unit: str = "number") -> Answer:
+    """Returns one comparison as the API reports it."""
+    return {"condition": text, "value": value, "threshold": threshold, "holds": holds, "unit": unit}
+
+
+def see_the_risk_of_the_first_follow_up(place: Place) -> None:
+    """The list and the customer's page show the same risk, and the page says that the past is reconstructed."""
+    with Visit(place) as visit:
+        visit.open("follow-up", "main tbody")
+        expect_text(visit, "header .aside", "Sorted by risk × spend")
+        expect_text(visit, "tbody .wide", "on the day of their last order")
+        risk = visit.text("tbody .m-b b")
+        visit.page.locator("tbody .person").first.click()
+        visit.page.wait_for_selector(".risk .forecast")
+        visit.page.wait_for_selector(".radar", state="attached")
+        expect_text(visit, ".risk", f"days is {risk}", "reconstructed from known orders")
+        visit.usable()
+        visit.page.locator(".risk .hit").hover(position={"x": 2, "y": 20})
+        expect_text(visit, "#tip", "reconstructed")
+        visit.quiet()
+
+
+def own_no_text_promises_to_save_money(place: Place) -> None:
+    """No data shows that a call changes anything."""
+    for language in ("en", "zh-CN"):
+        text = (server.PAGE / f"{language}.json").read_text()
+        found = re.findall(r"\bprotect\w*|\bsaves?\b|守住|挽回|保住|节省", text)
+        expect(not found, f"{language} says {found}")
+
+
+def own_a_missing_model_is_explained(place: Place) -> None:
+    """Each view that would show a risk says why it cannot."""
+    with Visit(place, state="young") as visit:
+        visit.open("follow-up", "main tbody")
+        expect_text(visit, "header .aside", "Sorted by spend")
+        first = urllib.parse.quote(visit.text("tbody .person"), safe="")
+        for view in ("follow-up", "customers", f"customers/{first}", "rules"):
+            visit.open(view)
+            expect_text(visit, "main", "needs 100 customers with an order and 60 days", "has 560 and 3")
+        visit.quiet()
+
+
+def own_missing_orders_are_announced(place: Place) -> None:
+    """A banner appears only if a limit has rolled up orders."""
+    with Visit(place) as visit:
+        visit.open("customers", "main tbody")
+        expect(not visit.page.locator(".banner").count(), "a complete list has a banner")
+        alter(visit, "customers", lambda answer: answer.update(incomplete_customers=7))
+        visit.open("customers?silent=1", ".banner")
+        expect_text(visit, ".banner", "too low", "7 customers")
+
+
+def own_ranks_decide_and_not_names(place: Place) -> None:
+    """With other ranks, another rung is the best one and another one is grey."""
+    ranks = {"lost": 1, "ordinary": 2, "high_value": 3, "potential": 4}
+
+    def rerank(names: Answer) -> None:
+        for rung in names["ladders"][0]["rungs"]:
+            rung.update(rank=ranks[rung["name"]], lost=rung["name"] == "high_value")
+
+    with Visit(place) as visit:
+        alter(visit, "names", rerank)
+        visit.open("overview")
+        expect_text(visit, "h1", "Lost")
+        expect_text(visit, ".figure:nth-child(2)", "Lost customers")
+        visit.open("tiers", "main tbody")
+        rows = visit.page.locator(".rows tbody .rung").all_inner_texts()
+        expect(rows == ["Lost", "Ordinary", "High value", "Potential"], f"the order is {rows}")
+        grey = visit.page.locator(".rows tbody .rung:has(.rank-last)").all_inner_texts()
+        expect(grey == ["High value"], f"{grey} are grey")
+
+
+def own_a_pending_downgrade(place: Place) -> None:
+    """It has its date and the conditions that prevent it, without the fallback for a shop that has no fit."""
+    spend = "spend(365d) > percentile(spend(365d), 80)"
+    conditions = [condition(spend, "700.00", "800.00", False, "money"), condition("orders(365d) >= 5", 4, 4, True)]
+
+    def delay(customer: Answer) -> None:
+        customer["fit"]["state"] = "in_force"
+        customer["ladders"][0]["pending_downgrade"] = {
+            "effective_at": "2040-03-01T16:00:00.000Z",
+            "to": "ordinary",
+            "prevention": {
+                "rung": "high_value",
+                "expression": f"{spend} || !fitted && orders(365d) >= 5",
+                "must_hold": True,
+                "conditions": conditions,
+            },
+        }
+
+    phrases = {
+        "en-US": ("to Ordinary on Mar 2, 2040", "by Mar 1, 2040", "more than ¥800 (percentile 80 of"),
+        "zh-CN": ("2040年3月2日将降为普通", "第 80 百分位"),
+    }
+    for language, wanted in phrases.items():
+        with Visit(place, language) as visit:
+            alter(visit, "customer", delay)
+            visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}", ".pending")
+            expect_text(visit, ".pending", *wanted)
+            expect(visit.page.locator(".pending li").count() == 1, "the fallback is shown")
+            visit.quiet()
+
+
+def own_fitted_rules_in_words(place: Place) -> None:
+    """A date has no number fields, and the number of a percentile has no currency."""
+    cases = {
+        "spend(365d) > percentile(spend(365d), 80)": (
+            "Spend in [365] days: more than percentile [80] of customers' spend in [365] days"
+        ),
+        "today >= 11-15 && today < '2027-01-02' && r_score >= 4": (
+            "Date: on or after Nov 15 and date: before Jan 2, 2027 and recency score: at least [4] points"
+        ),
+        "!fitted || recency >= 3 * horizon": (
+            "No churn model is in force or time since last order: at least [3] × the forecast period"
+        ),
+        "churn_risk >= (1 + base_risk) / 2": "Churn risk: at least ([1] + base_risk) / [2]",
+        "orders_total > mean(orders_total)": "Total orders: more than the mean of customers' total orders",
+    }
+    script = """async rule => {
+        const [{ meaning, numbers }, { h }] = await Promise.all([import('/meaning.js'), import('/ui.js')]);
+        return h('p', {}, meaning(rule, (i, unit) => `[${numbers(rule)[i].value}]${unit}`)).textContent;
+    }"""
+    with Visit(place) as visit:
+        visit.open("rules")
+        for rule, wanted in cases.items():
+            words = visit.page.evaluate(script, rule)
+            expect(re.sub(r"\s", "", words) == re.sub(r"\s", "", wanted), f"{rule} reads {words!r}")
+        visit.quiet()
+
+
+def own_the_fit_and_unbalanced_tiers(place: Place) -> None:
+    """The Rules page has the fit's age, and a preview has revenue shares and warns of tiers that separate nobody."""
+    with Visit(place) as visit:
+        visit.open("rules?" + urllib.parse.urlencode({"rung.tier.high_value": "orders_total >= 0"}), ".draft")
+        expect_text(visit, ".fit", "12 days ago", "private", "provisional")
+        expect_text(visit, ".draft .stages li", "100% of revenue", "Nearly everyone")
+        expect_text(visit, ".draft .stages li:last-child", "0% of revenue", "Nearly empty")
+        expect(not visit.page.locator("section .rules .warning").count(), "a balanced tier has a warning")
+        visit.usable()
+        visit.quiet()
