@@ -114,6 +114,8 @@ function life(c, ladder) {
   });
 }
 
+const marginOf = ladder => names.ladders.find(l => l.name === ladder)?.margin;
+
 // The rung he is on, or for him who meets no rule, that; and what the next better one takes.
 function why(stand, isFirst, fit) {
   const own = stand.rungs.find(r => r.rung === stand.rung),
@@ -123,7 +125,7 @@ function why(stand, isFirst, fit) {
       .reverse()
       .map(name => stand.rungs.find(r => r.rung === name))
       .find(r => r?.rule && r.conditions.length);
-  const { margin } = names.ladders.find(l => l.name === stand.ladder) ?? {},
+  const margin = marginOf(stand.ladder),
     delay = stand.pending_downgrade
       ? t('why.grace')
       : own && !own.holds && margin > 1
@@ -145,6 +147,7 @@ function why(stand, isFirst, fit) {
 function pending({ ladder, pending_downgrade: downgrade }, c) {
   if (!downgrade) return null;
   const { rung, expression, must_hold: mustHold, conditions } = downgrade.prevention,
+    margin = marginOf(ladder),
     words = { tier: rungName(ladder, rung), day: lastDay(downgrade.effective_at, c.as_of) };
   return card(
     {
@@ -153,6 +156,7 @@ function pending({ ladder, pending_downgrade: downgrade }, c) {
     },
     h('p', {}, t(mustHold ? 'pending.hold' : 'pending.stop', words)),
     bars(expression, conditions, c.fit),
+    mustHold && margin > 1 ? h('small', {}, t('pending.margin', { x: num(margin, 3) })) : null,
   );
 }
 
@@ -288,6 +292,7 @@ export default {
         why(o, false, c.fit),
       );
     const left = [
+      c.ladders.map(stand => pending(stand, c)),
       riskCard(c),
       card({ title: t('next'), note: t('next.note') }, next(c, ladder)),
       ladder && c.orders_total ? card({ title: t('life'), note: t('life.note') }, life(c, ladder)) : null,
@@ -295,7 +300,6 @@ export default {
       c.past ? changes(c.past, c.as_of, { title: t('happened'), note: begun(c.past.since), isOne: true }) : null,
     ];
     const right = [
-      c.ladders.map(stand => pending(stand, c)),
       scoresCard(c),
       first
         ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c.fit))
