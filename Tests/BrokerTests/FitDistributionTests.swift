@@ -69,7 +69,8 @@ extension BrokerTests {
         @Test func aFitIsAppliedWhileOneOfTwoDaemonsIsKilled() throws {
             let fixture = try DaemonFixture("fit-kill", partitions: 4)
             fixture.hasGrace = true
-            let (yaml, otherYAML) = (Self.yaml(fixture), Self.yaml(fixture, instance: "b"))
+            let warning = "warnings: [{ name: risky, when: churn_risk > 0.3 }]"
+            let (yaml, otherYAML) = (Self.yaml(fixture, warning), Self.yaml(fixture, instance: "b", warning))
             let generator = try sendHistory(fixture)
             let (survivor, victim) = (try DaemonProcess(yaml), try DaemonProcess(otherYAML))
             try survivor.awaitReady()
@@ -90,7 +91,7 @@ extension BrokerTests {
                 applied.outputText.contains(/would raise [1-9]\d* warnings without sending events/),
                 "\(applied.outputText)")
             try awaitFit(first, fixture, collector)
-            let second = try publishedID(try run(fixture, yaml, "fit", "--apply", "--horizon", "45d"))
+            let second = try publishedID(try run(fixture, yaml, "fit", "--apply", "--horizon", "20d"))
             let restarted = try DaemonProcess(otherYAML).awaitReady()
             try awaitFit(second, fixture, collector)
             try load.stop()
@@ -108,12 +109,14 @@ extension BrokerTests {
             let shards = try versions(fixture, collector)
             for shard in shards { #expect(shard.map(\.fit?.id) == [nil, first, second, first]) }
             #expect(try !fixture.read(fixture.outputs.downgrades).isEmpty)
-            // Until the second fit, only the first can have raised a warning with the cause `version`.
-            let secondVersion = shards[0][2].digest.short
-            let warnings = Dictionary(grouping: try fixture.read(fixture.outputs.warnings), by: \.partition).values
-                .flatMap { $0.map(\.valueText).prefix { !$0.contains(secondVersion) } }
-            #expect(warnings.contains { $0.contains("raised.v1") && $0.contains(shards[0][1].digest.short) })
-            #expect(!warnings.contains { $0.contains("raised.v1") && $0.contains("\"cause\":{\"kind\":\"version\"") })
+            // The first fit raises warnings without events. The second one's shorter horizon raises more, with events.
+            let raisedByAFit = try fixture.read(fixture.outputs.warnings).filter {
+                $0.valueText.contains("raised.v1") && $0.valueText.contains("\"cause\":{\"kind\":\"version\"")
+            }
+            #expect(!raisedByAFit.isEmpty)
+            for events in Dictionary(grouping: raisedByAFit, by: \.partition).values {
+                #expect(events[0].valueText.contains(shards[0][2].digest.short), "\(events[0].valueText)")
+            }
         }
 
         @Test func theTimerFitsAndHoldsBackAndNewRulesNeedAFit() throws {
