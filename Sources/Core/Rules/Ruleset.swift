@@ -170,12 +170,12 @@ package final class Ruleset: Sendable {
         _ ladderSources: [LadderSource], _ warningSources: [WarningSource], _ scope: inout RuleScope
     ) -> (ladders: [Ladder], warnings: [Warning], problems: [RulesetProblem]) {
         var problems: [RulesetProblem] = []
-        var fittedLadders: Set<Int> = []
+        var fittedLadders: UInt8 = 0
         var ladders: [Ladder] = []
         let scoresReadFit = !scope.scores.quintiles.joined().isEmpty
         func readsFit(_ rule: CompiledRule) -> Bool {
             rule.reads.model || !rule.reads.statistics.isEmpty || rule.reads.scores && scoresReadFit
-                || !rule.reads.ladders.isDisjoint(with: fittedLadders)
+                || rule.reads.ladders & fittedLadders != 0
         }
         for (index, source) in ladderSources.enumerated() {
             scope.laterLadders = ladderSources[index...].map(\.name)
@@ -190,7 +190,7 @@ package final class Ruleset: Sendable {
                     compiled.append(strict)
                 } catch { problems.append(.rung(ladder: index, rung: rung, error)) }
             }
-            if compiled.contains(where: readsFit) { fittedLadders.insert(index) }
+            if compiled.contains(where: readsFit) { fittedLadders |= 1 << index }
             let texts = source.rungs.map { scope.index(ofText: $0.name) }
             ladders.append(Ladder(source: source, compiled: compiled, loosened: loosened, texts: texts))
             scope.ladders.append((source.name, source.rungs.map(\.name)))

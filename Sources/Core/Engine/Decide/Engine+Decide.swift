@@ -15,9 +15,7 @@ extension Engine {
         let decision = Decision(
             ordinal: ordinal, decidedAt: now, cause: cause, mute: mute, event: event,
             recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
-        // The decision for the rules that refer to a ladder. When a grace period ends, their changes follow from the
-        // downgrade, and so share its cause and its muting.
-        var dependent = decision
+        var inheritance = Inheritance()
         var due = Int64.max
         var dependsOnClicks = false
         // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
@@ -26,12 +24,8 @@ extension Engine {
         for ladder in 0..<table.ladders.count {
             let code = table.ladders[ladder]
             var placement = code.decide(features, constants)
-            var decision = code.readsLadders ? dependent : decision
-            if code.delaysDowngrades {
-                let delayed = delayDowngrade(&placement, on: ladder, row, features, decision)
-                if (delayed.cause, delayed.mute) != (decision.cause, decision.mute) { dependent = delayed }
-                decision = delayed
-            }
+            var decision = inheritance.decision(forRulesNaming: code.namedLadders, decision)
+            if code.delaysDowngrades { decision = delayDowngrade(&placement, on: ladder, row, features, decision) }
             let rung = placement.rung
             due = min(due, placement.until)
             if placement.dependsOnClicks { dependsOnClicks = true }
@@ -39,6 +33,7 @@ extension Engine {
             let before = row.pointee.rung(ladder)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
+                inheritance.recordMove(on: ladder, decision)
                 headcount.move(on: ladder, from: before, to: UInt8(rung))
                 if decision.mute == .none {
                     emit(
@@ -51,8 +46,8 @@ extension Engine {
         for warning in 0..<table.warnings.count {
             let code = table.warnings[warning]
             let outlook = code.rule.outlook(features, constants)
-            due = min(
-                due, decideWarning(warning, code, row, outlook, features, code.readsLadders ? dependent : decision))
+            let decision = inheritance.decision(forRulesNaming: code.namedLadders, decision)
+            due = min(due, decideWarning(warning, code, row, outlook, features, decision))
             if outlook.dependsOnClicks { dependsOnClicks = true }
         }
         headcount.moveDeadline(from: row.pointee.due, to: due)

@@ -3,6 +3,28 @@ import Model
 import Rules
 
 extension Engine {
+    /// Passes the cause and the muting of a move on to the rules that name its ladder, within one decision. This matters
+    /// when a grace period ends: their changes then follow from the downgrade, and not from the timer.
+    struct Inheritance {
+        /// Bit n is set if the customer's move on ladder n has the cause `version`, or is muted as backfill.
+        private var byVersion: UInt8 = 0
+        private var muted: UInt8 = 0
+
+        @inline(__always)
+        mutating func recordMove(on ladder: Int, _ decision: Decision) {
+            if decision.cause == .version { byVersion |= 1 << ladder }
+            if decision.mute == .backfill { muted |= 1 << ladder }
+        }
+
+        @inline(__always)
+        func decision(forRulesNaming ladders: UInt8, _ decision: Decision) -> Decision {
+            var inherited = decision
+            if ladders & byVersion != 0 { inherited.cause = .version }
+            if ladders & muted != 0 { inherited.mute = .backfill }
+            return inherited
+        }
+    }
+
     /// Changes `placement` to the customer's current rung if their downgrade must wait. Starts, withdraws or ends the
     /// grace period as needed.
     ///

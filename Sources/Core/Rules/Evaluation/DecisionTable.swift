@@ -16,8 +16,8 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
     package let grace: Int64
     /// A hash of the name. It identifies the ladder's pending downgrade in the state.
     package let key: UInt64
-    /// True if a rule of the ladder refers to an earlier ladder.
-    package let readsLadders: Bool
+    /// Bit n is set if a rule of this ladder names ladder n.
+    package let namedLadders: UInt8
     /// For each rung, its rank, and the rule that keeps a customer on it. That is its own rule, loosened by the margin.
     private let ranks: UnsafeMutablePointer<Int>
     private let keepingRules: UnsafeMutablePointer<RuleCode>
@@ -27,7 +27,7 @@ package struct LadderCode: BitwiseCopyable, @unchecked Sendable {
         delaysDowngrades = source.grace > 0 || source.margin != LadderSource.noMargin
         grace = source.grace
         key = Digest(of: Array(source.name.utf8)).low
-        readsLadders = compiled.contains { !$0.reads.ladders.isEmpty }
+        namedLadders = compiled.reduce(0) { $0 | $1.reads.ladders }
         ranks = .allocate(capacity: source.rungs.count)
         for (rank, rung) in source.ranking.enumerated() { ranks[rung] = rank }
         keepingRules = .allocate(capacity: keeping.count)
@@ -107,7 +107,8 @@ package struct WarningCode: BitwiseCopyable, @unchecked Sendable {
     /// True if the rule depends on the fit, directly or through a ladder. Such a warning is raised at most once between
     /// two orders, and without an event when the first fit raises it.
     package let readsFit: Bool
-    package let readsLadders: Bool
+    /// Bit n is set if the rule names ladder n.
+    package let namedLadders: UInt8
 }
 
 /// All ladders and warnings, in the order in which they are evaluated.
@@ -123,7 +124,7 @@ package struct DecisionTable: @unchecked Sendable {
             from: warnings.map {
                 WarningCode(
                     rule: $0.compiled.code, key: $0.key, cooldown: $0.source.cooldown, readsFit: $0.readsFit,
-                    readsLadders: !$0.compiled.reads.ladders.isEmpty)
+                    namedLadders: $0.compiled.reads.ladders)
             })
     }
 

@@ -56,8 +56,8 @@ struct RuleReads {
     var model = false
     var scores = false
     var statistics: [Statistic] = []
-    /// The indexes of the ladders that the rule refers to.
-    var ladders: Set<Int> = []
+    /// Bit n is set if the rule names ladder n.
+    var ladders: UInt8 = 0
 }
 
 /// The kind of expression that the caller expects.
@@ -265,7 +265,7 @@ struct Parser {
         if let ladder = scope.ladders.firstIndex(where: { $0.name == name }) {
             var node = Node(.ladder, .text, offset: offset)
             node.index = Int32(ladder)
-            reads.ladders.insert(ladder)
+            reads.ladders |= 1 << ladder
             return append(node)
         }
         if scope.laterLadders.contains(name) {
