@@ -30,6 +30,16 @@ import Testing
         return customers
     }
 
+    /// Returns a scope with a churn model, and with cut points that the customers cross as time passes.
+    private func scope() -> RuleScope {
+        var scope = fittedScope()
+        scope.scores.window = 7
+        scope.scores.recency.cuts = [6, 10, 20, 40]
+        scope.scores.frequency.cuts = [0, 1, 2, 3]
+        scope.scores.monetary.cuts = [0, 1_000, 2_000, 3_000]
+        return scope
+    }
+
     /// Returns the feature as a rule writes it. 7d is valid both as a window and as a half-life.
     private func expression(_ feature: Feature) -> String {
         feature.descriptor.name + (feature.descriptor.takesWindow ? "(7d)" : "")
@@ -41,7 +51,7 @@ import Testing
         let rule = try CompiledRule(expression(feature), as: .value(orLadder: false), scope: &scope)
         let scale: Int64 = feature.descriptor.type == .number ? Condition.numberScale : 1
         var result: Int64?
-        customer.withFeatures(at: time, scope: scope) { features, constants in
+        customer.withScoredFeatures(at: time, scope: scope) { features, constants in
             result = rule.code.rounded(rule.code.root, scale: scale, features, constants)
         }
         withExtendedLifetime(rule) {}
@@ -62,12 +72,13 @@ import Testing
         var scope = scope()
         let rule = try CompiledRule(text, scope: &scope)
         var result = Outlook(holds: false, until: .max, dependsOnClicks: false)
-        customer.withFeatures(at: time, scope: scope) { result = rule.outlook($0, $1) }
+        customer.withScoredFeatures(at: time, scope: scope) { result = rule.outlook($0, $1) }
         return result
     }
 
     /// Whenever time alone changes a value, a rule with a threshold between the two values must have a timer by then.
-    @Test(arguments: Feature.allCases)
+    /// `today` is not a value that a rule can compute with, so `DailyChangeTests` covers it.
+    @Test(arguments: Feature.allCases.filter { $0 != .today })
     func aFeatureThatChangesWithTimeHasATimer(feature: Feature) throws {
         let (now, day) = (FeatureTests.now, FeatureTests.day)
         let laterTimes: [Int64] = [now + 3_600_000, now + 3 * day, now + 40 * day]

@@ -48,7 +48,9 @@ package struct Customer {
     }
 
     /// Calls `body` with the features that the engine would compute.
-    package func withFeatures(at now: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Void) {
+    package func withFeatures<Result>(
+        at now: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Result
+    ) -> Result {
         let windows = UnsafeMutablePointer<WindowValues>.allocate(capacity: Limits.windows)
         windows.initialize(repeating: WindowValues(lastDayBeforeWindow: .max), count: Limits.windows)
         let texts = UnsafeMutablePointer<Int32>.allocate(capacity: Limits.ladders)
@@ -80,6 +82,6 @@ package struct Customer {
             features.activity1 = activity(scope.halfLives[1], at: reference)
         }
         let shared = SharedConstants(zone: zone, windows: scope.windows, halfLives: scope.halfLives)
-        withExtendedLifetime(shared) { body(features, shared.constants) }
+        return withExtendedLifetime(shared) { body(features, shared.constants) }
     }
 }

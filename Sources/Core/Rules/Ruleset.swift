@@ -172,9 +172,8 @@ package final class Ruleset: Sendable {
         var problems: [RulesetProblem] = []
         var fittedLadders: UInt8 = 0
         var ladders: [Ladder] = []
-        let scoresReadFit = !scope.scores.quintiles.joined().isEmpty
         func readsFit(_ rule: CompiledRule) -> Bool {
-            rule.reads.model || !rule.reads.statistics.isEmpty || rule.reads.scores && scoresReadFit
+            rule.reads.model || !rule.reads.statistics.isEmpty || rule.reads.fittedCuts
                 || rule.reads.ladders & fittedLadders != 0
         }
         for (index, source) in ladderSources.enumerated() {

@@ -32,6 +32,13 @@ package struct ScoreSettings: Sendable, Equatable {
             && recency.cuts?.last ?? 0 < ChurnModel.maxRecency
     }
 
+    /// Returns true if the fit supplies cut points for `score`.
+    func hasFittedCuts(_ score: Feature) -> Bool {
+        zip([Feature.rScore, .fScore, .mScore], dimensions).contains {
+            (score == $0 || score == .valueScore) && $1.cuts == nil
+        }
+    }
+
     /// For each dimension, the four percentiles that are its cut points, or nothing if its cut points are given.
     package var quintiles: [[Statistic]] {
         let values: [(String, ValueType)] = [

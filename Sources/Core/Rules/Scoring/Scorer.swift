@@ -25,7 +25,7 @@ package struct Scorer: BitwiseCopyable, Sendable {
     private var cachedRecencies = SIMD2<Int64>(repeating: -1)
     private var cachedRisks = SIMD2<Int64>(repeating: -1)
 
-    init(_ settings: ScoreSettings, _ fit: Fit?, window: Int?, currencyExponent: Int) {
+    package init(_ settings: ScoreSettings, _ fit: Fit?, window: Int?, currencyExponent: Int) {
         model = fit?.model
         minorUnits = (0..<currencyExponent).reduce(1) { units, _ in units * 10 }
         let cuts = zip(settings.dimensions, settings.quintiles).map { dimension, quintiles -> SIMD4<Int64>? in

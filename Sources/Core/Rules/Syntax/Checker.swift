@@ -65,6 +65,7 @@ extension Parser {
         case .model: reads.model = true
         case .scores:
             reads.scores = true
+            if scope.scores.hasFittedCuts(feature) { reads.fittedCuts = true }
             node.index = try windowIndex(Int64(scope.scores.window) * CivilTime.millisecondsPerDay, offset: offset)
             node.windows = 1 << UInt32(node.index)
         }

@@ -55,6 +55,8 @@ struct QueryScope {
 struct RuleReads {
     var model = false
     var scores = false
+    /// True if the fit supplies the cut points of a score that the rule reads.
+    var fittedCuts = false
     var statistics: [Statistic] = []
     /// Bit n is set if the rule names ladder n.
     var ladders: UInt8 = 0

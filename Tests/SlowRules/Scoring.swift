@@ -1,0 +1,56 @@
+// A fit for tests, and the evaluation of rules that read one.
+import Model
+import Rules
+
+/// The model of the CDNOW data at the end of 1 January 1998.
+package let referenceModel = ChurnModel(
+    horizon: 90, r: 0.6054, alpha: 56.41, a: 0.6387, b: 1.176, meanSpend: 36.587, intercept: 0.583,
+    weights: [0.622, 0.229, -0.521, -0.257])
+
+package func makeFit(model: ChurnModel? = referenceModel, _ statistics: [String: Decimal?] = [:]) -> Fit {
+    Fit(asOf: 0, customers: 1_000, historyDays: 365, currency: "EUR", model: model, statistics: statistics)
+}
+
+package func fittedScope(_ fit: Fit? = makeFit()) -> RuleScope {
+    var scope = scope()
+    scope.fit = fit
+    return scope
+}
+
+extension Customer {
+    /// Creates a customer who placed orders of `amount` minor units, each some number of days before `now`.
+    package init(daysAgo: [Int64], amount: Int64 = 4_000, now: Int64, zone: ZoneTable = .utc) {
+        self.init(zone: zone)
+        orders = daysAgo.map { Order(time: now - $0 * CivilTime.millisecondsPerDay, amount: amount) }
+        lastEvent = lastOrderTime ?? now
+    }
+
+    /// Like `withFeatures`, with a scorer for the fit and the score settings of `scope`.
+    package func withScoredFeatures<Result>(
+        at now: Int64, scope: RuleScope, _ body: (Features, RuleConstants) -> Result
+    ) -> Result {
+        var scorer = Scorer(
+            scope.scores, scope.fit, window: scope.windows.firstIndex(of: scope.scores.window),
+            currencyExponent: scope.currencyExponent)
+        let days = Set(orders.map { zone.day(of: $0.time) })
+        scorer.load(
+            purchaseDays: Int64(days.count), span: (days.max() ?? 0) - (days.min() ?? 0),
+            spend: orders.reduce(0) { $0 + $1.amount })
+        return withUnsafeMutablePointer(to: &scorer) { scorer in
+            withFeatures(at: now, scope: scope) { features, constants in
+                var features = features
+                features.scorer = scorer
+                return body(features, constants)
+            }
+        }
+    }
+
+    /// Compiles `rule`, loosened by `margin` thousandths, and evaluates it.
+    package func outlook(
+        of rule: String, margin: Int64 = LadderSource.noMargin, at now: Int64, scope: RuleScope = fittedScope()
+    ) throws -> Outlook {
+        var scope = scope
+        let compiled = try CompiledRule(rule, margin: margin, scope: &scope)
+        return withScoredFeatures(at: now, scope: scope, compiled.outlook)
+    }
+}
