@@ -1,12 +1,12 @@
 // Tests that the exact state written by earlier versions of rfmd (the fixtures in Left/) can be recovered and updated.
 import Codec
-import Engine
 import Foundation
 import Model
 import Rules
 import TestSupport
 import Testing
 
+@testable import Engine
 @testable import SnapshotStore
 @testable import Worker
 
@@ -23,6 +23,46 @@ import Testing
             #expect(version.encoded == bytes && folder.hasPrefix("engine-\(version.engineNumber)"))
             _ = try version.ruleset()
         }
+    }
+
+    /// A journal that an earlier release began stays in format 2, and its ids keep their hashes.
+    @Test func oldJournalRecordsKeepTheirBytesAndTheirHashKey() throws {
+        let fixture = try StateFixture("engine-7")
+        var chain = Digest.zero
+        for bytes in fixture.records(of: "rfm.journal") {
+            var record = try #require(bytes.withUnsafeBytes { JournalRecord($0) })
+            #expect(bytes[0] == 2 && record.seal(after: chain) == bytes)
+            chain = record.chain
+            record.genesis.hasFixedHashKey = true
+            let current = record.seal(after: .zero)
+            #expect(current[0] == 3 && current.withUnsafeBytes { JournalRecord($0) }?.genesis.hashKey == 0)
+            #expect(([4] + current.dropFirst()).withUnsafeBytes { JournalRecord($0) } == nil)
+        }
+        let shard = try fixture.recover()
+        #expect(chain != .zero && shard.engine.hashKey == shard.genesis.id.low && shard.engine.predatesPurchaseDays)
+    }
+
+    /// Each customer has one retained order. Of their rolled-up orders, ann placed 3 on separate days, ben 5 on two
+    /// consecutive days, and cleo 3 on two days that are months apart, which the totals cannot show.
+    @Test func purchaseDaysAreEstimatedFromAReleasedSnapshot() throws {
+        let path = Repository.root.appending(path: "Tests/SnapshotStoreTests/Left/engine-8-replay/state.snapshot")
+            .path()
+        var (encodedVersion, chunks): ([UInt8], [[UInt8]]) = ([], [])
+        try SnapshotArchive.read(path, begin: { encodedVersion = $0.journalRecord }, { chunks.append(Array($0)) })
+        let version = try #require(encodedVersion.withUnsafeBytes { Version(encoded: $0) })
+        #expect(version.ladders == Presets.fourTierLadders && version.warnings == Presets.fourTierWarnings)
+        #expect(version.digest.short == "6561ac93ba5a")
+        let engine = Engine(rules: try version.ruleset(), hashKey: Genesis.fixedHashKey)
+        try chunks[0].withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }
+        for chunk in chunks.dropFirst() { try chunk.withUnsafeBytes { try engine.restoreCustomers($0) } }
+        try engine.finishRestore()
+        let reader = CustomerReader(engine)
+        #expect((0..<3).map { reader.rolledUp(of: $0)?.orders } == [3, 5, 3])
+        #expect((0..<3).map { reader.purchases(of: $0, reader.features($0)).days } == [4, 3, 4])
+        let written = ByteBuffer()
+        engine.beginSnapshot(into: ByteBuffer())
+        while engine.continueSnapshot(into: written, limit: .max) {}
+        #expect(written.array == Array(chunks.dropFirst().joined()), "an estimate needs no section")
     }
 
     /// Returns a customer's order count, total spend in minor units, and tier.
@@ -167,9 +207,12 @@ private final class StateFixture: LogReader {
         storage = try FileSnapshotStorage(folder: path, instance: "one")
     }
 
+    func records(of topic: String) -> [[UInt8]] {
+        lines.filter { $0.topic == topic }.compactMap { $0.bytes.map { [UInt8]($0) } }
+    }
+
     func versions() throws -> [Digest: [UInt8]] {
-        let records = lines.filter { $0.topic == "rfm.versions" }.compactMap { $0.bytes.map { [UInt8]($0) } }
-        return Dictionary(uniqueKeysWithValues: records.map { (Digest(of: $0), $0) })
+        Dictionary(uniqueKeysWithValues: records(of: "rfm.versions").map { (Digest(of: $0), $0) })
     }
 
     /// Recovers the shard. The configured rules are the fixture's last rules version, as this build would read them

@@ -50,6 +50,8 @@ package final class Engine {
     package let emitFrom: Int64
     /// Timers that are due at or before this time already emitted their events before a rebuild.
     package let rebuiltUpTo: Int64
+    /// True if a release that did not count purchase days may have written snapshots of this state.
+    let predatesPurchaseDays: Bool
     /// The state limits of the current rules version.
     package internal(set) var limits: StateLimits
     /// The size of the state as counted against `limits.bytes` (see StateSize). It is updated incrementally for every
@@ -104,14 +106,14 @@ package final class Engine {
     /// chosen customer ids could all collide. It defaults to `hashKey`.
     package init(
         rules: Ruleset, limits: StateLimits = StateLimits(), hashKey: UInt64, indexSeed: UInt64? = nil,
-        emitFrom: Int64 = .min,
-        rebuiltUpTo: Int64 = .min
+        emitFrom: Int64 = .min, rebuiltUpTo: Int64 = .min, predatesPurchaseDays: Bool = false
     ) {
         self.rules = rules
         self.limits = limits
         self.hashKey = hashKey
         self.emitFrom = emitFrom
         self.rebuiltUpTo = rebuiltUpTo
+        self.predatesPurchaseDays = predatesPurchaseDays
         names = RuleNames(rules)
         scorer = rules.allocateScorer()
         table = CustomerTable(seed: indexSeed ?? hashKey)

@@ -57,9 +57,9 @@ extension Engine {
         let earlier = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee : nil
         rollUp(ordinal, row, time: order.time, net: order.net)
         let zone = rules.constants.zone
-        if let earlier, order.day == zone.day(of: earlier.first) || order.day == zone.day(of: earlier.last) { return }
+        let isKnownDay = earlier.map { order.day == zone.day(of: $0.first) || order.day == zone.day(of: $0.last) }
         dayScratch.removeAll()
-        dayScratch.insert(order.day)
+        if isKnownDay != true { dayScratch.insert(order.day) }
         countRolledUpDays(ordinal, row)
     }
 

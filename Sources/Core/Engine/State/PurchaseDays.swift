@@ -56,10 +56,18 @@ extension Engine {
 
     /// Adds the days in `dayScratch`, whose orders have just been rolled up, to the customer's rolled-up days. A day
     /// that still has a retained order is left out. It is counted when the last of its orders is rolled up.
+    ///
+    /// A snapshot of an earlier release yields only an estimate, and replaying that release's batches must yield the
+    /// same state. Such a state therefore keeps estimating until its rules have a scorer, which that release lacked.
     func countRolledUpDays(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
+        let rolledUp = table.rolledUpOrders(ordinal)
+        if predatesPurchaseDays && scorer == nil {
+            rolledUp.pointee.days = rolledUp.pointee.estimatedDays
+            return
+        }
         insertRetainedDays(row)
         let all = dayScratch.count()
-        table.rolledUpOrders(ordinal).pointee.days += UInt32(all - retainedPurchaseDays(row))
+        rolledUp.pointee.days += UInt32(all - retainedPurchaseDays(row))
     }
 
     /// Returns a customer's purchase days and the days from their first order to their last. `features` must hold

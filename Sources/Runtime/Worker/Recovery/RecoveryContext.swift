@@ -124,8 +124,8 @@ struct RecoveryContext {
         let genesis = record.genesis
         let engine = Engine(
             rules: version.rules, limits: version.version.limits, hashKey: genesis.hashKey, indexSeed: genesis.id.low,
-            emitFrom: genesis.emitFrom,
-            rebuiltUpTo: genesis.rebuiltUpTo)
+            emitFrom: genesis.emitFrom, rebuiltUpTo: genesis.rebuiltUpTo, predatesPurchaseDays: !genesis.hasFixedHashKey
+        )
         return Shard(
             index: record.shard, genesis: genesis, applier: RecordApplier(engine: engine, version: version.version),
             bounds: bounds, versionDigest: version.digest, previousVersion: previousVersion,
