@@ -250,6 +250,8 @@ package enum OptionTable {
                 Option(
                     "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),
                 Option(
+                    "mute-backfill", help: "print no changes for records that are marked as backfill, like the daemon"),
+                Option(
                     "state", "FILE",
                     help:
                         "write the final state of every customer, one JSON object per line; if the name ends with .snapshot, write a snapshot for 'rfmd query --state' instead"

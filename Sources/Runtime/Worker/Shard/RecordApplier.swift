@@ -107,13 +107,15 @@ package final class RecordApplier {
         }
     }
 
-    /// Applies one record outside a worker, to preview its effects. It uses event time and mutes nothing.
+    /// Applies one record outside a worker, to preview its effects. It uses event time, and mutes nothing
+    /// unless `mutesBackfill` is true.
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
     /// An event or an order update that is dated after `cutoff` is skipped.
     package func applyStandalone(
-        _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil
+        _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil,
+        mutesBackfill: Bool = false
     ) -> Disposition {
         let decoder = decoders[context.input]
         switch decoder.decode(value, headers: context.attributes) {
@@ -130,7 +132,8 @@ package final class RecordApplier {
                 return .rejected(Rejection(.tooFarInFuture, field: Field.occurredAt.name))
             }
             if isUpdated(decoder, after: latest) { return .rejected(RecordApplier.updatedInFuture) }
-            return apply(decoder, at: event.pointee.occurredAt, mute: .none, context)
+            let isMuted = mutesBackfill && (context.isBackfill || event.pointee.isBackfill)
+            return apply(decoder, at: event.pointee.occurredAt, mute: isMuted ? .backfill : .none, context)
         }
     }
 

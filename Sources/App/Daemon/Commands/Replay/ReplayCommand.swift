@@ -41,6 +41,7 @@ final class ReplayCommand {
             }
             let plan = try invocation.replayPlan(configuration)
             let replay = ReplayCommand(configuration, plan)
+            replay.replayer.mutesBackfill = invocation.flags.contains("mute-backfill")
             let inputs = plan.paths + invocation.all("fit")
             try CommandExit.reporting(invocation) { () throws(CommandFailure) in
                 try replay.run(until: until, state: invocation.value("state"), inputs: inputs)

@@ -15,6 +15,8 @@ final class Replayer {
     var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
     /// Is checked before each record. Reading ends when it returns true.
     var isCancelled: () -> Bool = { false }
+    /// If true, backfill causes no effects, as in the daemon.
+    var mutesBackfill = false
     private(set) var counts = RecordCounts()
     /// The number of records in files whose key is not the customer id. They would be rejected if they came from a
     /// topic.
@@ -71,7 +73,8 @@ final class Replayer {
             // Check the key of a record from a topic, as the daemon does, because the key determines which shard holds
             // the customer.
             let isKeyed = record.origin.file == nil
-            let disposition = applier.applyStandalone(record.value, context, isKeyed: isKeyed, cutoff: cutoff)
+            let disposition = applier.applyStandalone(
+                record.value, context, isKeyed: isKeyed, cutoff: cutoff, mutesBackfill: mutesBackfill)
             if !isKeyed && record.hasKnownKey {
                 compareKey(of: record, disposition, applier.decoders[input.mappingIndex])
             }
@@ -81,7 +84,9 @@ final class Replayer {
         case .events:
             for event in mapper.mapper.events {
                 (context.addsToOrder, context.isBackfill) = (event.addsToOrder, event.isBackfill)
-                process(applier.applyStandalone(event.json, context, isKeyed: false, cutoff: cutoff), record)
+                let disposition = applier.applyStandalone(
+                    event.json, context, isKeyed: false, cutoff: cutoff, mutesBackfill: mutesBackfill)
+                process(disposition, record)
             }
         case .skipped(let reason):
             if reason == .unnamed { recordUnmappedKind(mapper.mapper) }
