@@ -1,6 +1,7 @@
 """Calendar days of a zone: which day an instant lies in, and when a day begins. Times are milliseconds UTC."""
 from bisect import bisect_left, bisect_right
 from datetime import datetime, timedelta, timezone
+from functools import cache
 from zoneinfo import ZoneInfo
 
 FIRST_YEAR, LAST_YEAR = 1955, 2060
@@ -84,3 +85,6 @@ class BusinessDays:
                 offset = now
         pieces.append((end, offset))
         return pieces
+
+
+days_of = cache(BusinessDays)

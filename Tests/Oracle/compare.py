@@ -2,6 +2,7 @@
 
     compare.py --dataset cdnow|online_retail [--of N]   real data (RFMD_TEST_DATA), or one customer of N
     compare.py --seed N [--seeds COUNT]             made-up workloads (random_events.py)
+    compare.py --scoring ...                        with fits, scores and grace periods (random_scoring.py, fits.py)
     compare.py --config JSON --events NDJSON [--until TIME]...
 
 RFMD_BINARY names rfmd. Exit code 1 with the first difference of the first input that differs, and how to see it
@@ -19,8 +20,10 @@ from urllib.parse import quote
 from configuration import rfmd_yaml
 from datasets import CONFIGS, DATASETS, UNTIL
 from events import instant
+from fits import ADAPTIVE_SHOP, fit_file, read_fit, statistic
 from oracle import Oracle, stamp
 from random_events import Workload
+from random_scoring import ScoringWorkload
 
 
 AGAIN = "python3 Tests/Oracle/compare.py"
@@ -42,6 +45,11 @@ class Case:
             json.dump(given, file, indent=1, ensure_ascii=False)
         with open(self.events, "wb") as file:
             file.writelines(lines)
+        self.options = ["--mute-backfill"] if given.get("backfill") else []
+        if "fit" in given:
+            self.options += ["--fit", os.path.join(folder, "fit.yaml")]
+            with open(self.options[-1], "w", encoding="utf-8") as file:
+                file.write(fit_file(given))
         self.until = sorted(until, key=instant)
         # Of the instant before: each line that rfmd wrote, and what it says.
         self.written = []
@@ -69,7 +77,7 @@ class Case:
         with open(part, "wb") as file:
             file.writelines(self.lines[:at])
         state = os.path.join(self.folder, "state.ndjson")
-        command = [binary(), "replay", "--config", self.config, "--until", until, "--state", state, part]
+        command = [binary(), "replay", "--config", self.config, *self.options, "--until", until, "--state", state, part]
         run = subprocess.run(command, capture_output=True, check=False)
         self.command = " ".join(command)
         if run.returncode != 0:
@@ -80,7 +88,7 @@ class Case:
             found = file.read().splitlines()
         expected = oracle.state_lines()
         for ours, theirs in zip(expected, found):
-            if ours != theirs:
+            if ours != theirs and not (oracle.config.has_scores and json.loads(ours) == json.loads(theirs)):
                 raise Difference(f"state at {until}\n  oracle {ours}\n  rfmd   {theirs}")
         if len(expected) != len(found):
             raise Difference(f"state at {until}: oracle has {len(expected)} customers, rfmd {len(found)}")
@@ -104,7 +112,7 @@ def binary():
 def compare_records(oracle, errors):
     """Which lines were rejected, and how many were accepted, duplicates and skipped."""
     reports = [json.loads(line) for line in errors]
-    counts, rejects = reports[-1], reports[:-1]
+    counts, rejects = reports[-1], [report for report in reports[:-1] if "warning" not in report]
     ours, theirs = dict(oracle.rejected), {reject["line"]: reject["reason"] for reject in rejects}
     for line in sorted(ours.keys() ^ theirs.keys()):
         raise Difference(f"line {line}: oracle {ours.get(line, 'accepts')}, rfmd {theirs.get(line, 'accepts')}")
@@ -156,15 +164,20 @@ def simple(event, episodes):
             raise Difference(f"two episode ids for {episode}")
         if event["type"].endswith(".raised.v1") and data["raised_at"] != data["decided_at"]:
             raise Difference(f"raised_at is not decided_at: {json.dumps(event)}")
+    if "effective_at" in data:
+        episode = (data["customer_id"], "ladder", data["ladder"], data["effective_at"])
+        if episodes.setdefault(data["episode"], episode) != episode \
+                or episodes.setdefault(episode, data["episode"]) != data["episode"]:
+            raise Difference(f"the episode id does not identify {episode}")
     kept = ("customer_id", "from", "to", "from_rule", "warning", "severity", "raised_at", "values", "cause", "rule", "distance",
-            "decided_at")
+            "decided_at", "scores", "rank", "lost", "neighbours", "ladder", "effective_at", "prevention")
     return {"type": event["type"], **{key: data[key] for key in kept if key in data}}
 
 
 def close(ours, theirs, soft):
     """The same but for a millisecond, where activity decides, and for what is told of activity: that is not compared
     exactly (docs/rules.md)."""
-    if not set(ours["rule"].values()) & soft:
+    if not set(ours["rule"].values() if "rule" in ours else [ours["ladder"]]) & soft:
         return False
     return close_values(ours, theirs, ours["decided_at"] != theirs["decided_at"])
 
@@ -174,7 +187,7 @@ def close_values(ours, theirs, is_apart):
     if isinstance(ours, dict) and isinstance(theirs, dict) and ours.keys() == theirs.keys():
         if "condition" in ours:
             return close_condition(ours, theirs, is_apart)
-        return all(near(ours[key], theirs[key]) if key in ("decided_at", "due", "raised_at")
+        return all(near(ours[key], theirs[key]) if key in ("decided_at", "due", "raised_at", "effective_at")
                    else close_values(ours[key], theirs[key], is_apart) for key in ours)
     if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
         return all(close_values(a, b, is_apart) for a, b in zip(ours, theirs))
@@ -235,8 +248,27 @@ def dataset(arguments):
         sys.exit("RFMD_TEST_DATA must name the folder of the data sets")
     lines = [json.dumps(event).encode() + b"\n" for event in DATASETS[name](os.environ["RFMD_TEST_DATA"])
              if zlib.crc32(event["customer_id"].encode()) % arguments.of == 0]
-    return run(name, CONFIGS[name], lines, UNTIL[name], arguments.keep,
-               f"{AGAIN} --dataset {name} --of {arguments.of}")
+    given = fitted(CONFIGS[name], lines, UNTIL[name][2]) if arguments.scoring else CONFIGS[name]
+    return run(name, given, lines, UNTIL[name][2:4] if arguments.scoring else UNTIL[name], arguments.keep,
+               f"{AGAIN}{' --scoring' if arguments.scoring else ''} --dataset {name} --of {arguments.of}")
+
+
+def fitted(given, lines, until):
+    """Returns `given` with the adaptive preset and the fit that rfmd makes at `until`, after checking its statistics."""
+    with tempfile.TemporaryDirectory() as folder:
+        case, path = Case(folder, {**given, **ADAPTIVE_SHOP}, lines, []), os.path.join(folder, "fit.yaml")
+        subprocess.run([binary(), "fit", "--config", case.config, "--until", until, "-o", path, case.events],
+                       stdout=subprocess.DEVNULL, check=True)
+        fit = read_fit(path)
+    oracle = Oracle(given)
+    for number, record in enumerate(map(oracle.read, lines), 1):
+        if oracle.clock_after(record) <= instant(until):
+            oracle.apply(record, number)
+    population = [oracle._facts(customer, instant(until)) for customer in oracle.customers.values()]
+    for name, value in fit["statistics"].items():
+        if abs(statistic(name, population) - float(value)) > 1e-6:
+            sys.exit(f"{name}: oracle {float(statistic(name, population))}, rfmd {value}")
+    return {**case.given, "fit": fit}
 
 
 def files(arguments):
@@ -254,9 +286,10 @@ def files(arguments):
 
 
 def seed(arguments, number):
-    workload = Workload(number)
+    workload = (ScoringWorkload if arguments.scoring else Workload)(number)
     return run(f"seed {number}", workload.given, workload.lines, workload.until, arguments.keep,
-               f"{AGAIN} --seed {number}{' --mutate' if arguments.mutate else ''}", arguments.mutate)
+               f"{AGAIN}{' --scoring' if arguments.scoring else ''} --seed {number}"
+               f"{' --mutate' if arguments.mutate else ''}", arguments.mutate)
 
 
 def main():
@@ -265,6 +298,7 @@ def main():
     parser.add_argument("--of", type=int, default=1, help="of a data set: take one customer of so many")
     parser.add_argument("--seed", type=int)
     parser.add_argument("--seeds", type=int, default=1)
+    parser.add_argument("--scoring", action="store_true")
     parser.add_argument("--config")
     parser.add_argument("--events")
     parser.add_argument("--until", action="append")

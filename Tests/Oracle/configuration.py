@@ -2,8 +2,12 @@
 import json
 from dataclasses import dataclass, field
 
+from adaptive import ADAPTIVE
 from events import EXPONENTS
 from rules import Rule, parse_duration
+from scores import MODEL_FEATURES, Scorer
+from scoring_rules import ScoringRule
+from stability import Stability
 
 # The preset `four-tier` (docs/rules.md).
 FOUR_TIER = {
@@ -33,6 +37,7 @@ FOUR_TIER = {
 class Ladder:
     name: str
     rungs: list  # (name, Rule or None for the last)
+    stability: Stability
 
 
 @dataclass
@@ -41,6 +46,7 @@ class Warning:
     severity: str
     rule: Rule
     cooldown: int
+    once_per_silence: bool
 
 
 @dataclass
@@ -67,33 +73,47 @@ class Configuration:
 
 
 def configure(given):
-    """Keys: zone, currency, rates, same_order, click_dedup, half_lives, ladders, warnings. All have defaults."""
+    """Keys: zone, currency, rates, same_order, click_dedup, half_lives, ladders, warnings, preset, scores, fit,
+    backfill. All have defaults."""
     config = Configuration(given, zone=given.get("zone", "UTC"), currency=given.get("currency", "CNY"),
                            rates=given.get("rates", {}), add_lines=given.get("same_order") == "add")
     if "click_dedup" in given:
         config.click_dedup = parse_duration(given["click_dedup"])
     if "half_lives" in given:
         config.half_lives = tuple(sorted(parse_duration(text) for text in given["half_lives"]))
-    rules = []
+    rules, fitted_ladders = [], set()
+    config.scorer = Scorer(given, config.exponent)
 
-    def rule(text):
-        rules.append(Rule(text, [ladder.name for ladder in config.ladders]))
+    def rule(text, margin=None):
+        rules.append(ScoringRule(text, [ladder.name for ladder in config.ladders], config.scorer, margin))
         return rules[-1]
+
+    def depends_on_fit(r):
+        return r.reads_fit or bool(r.named_ladders & fitted_ladders)
 
     for ladder in merged("ladders", given):
         rungs = [(rung["name"], rule(rung["when"]) if "when" in rung else None) for rung in ladder["rungs"]]
-        config.ladders.append(Ladder(ladder["name"], rungs))
+        config.ladders.append(Ladder(ladder["name"], rungs, Stability(ladder, rungs, rule)))
+        if any(r and depends_on_fit(r) for _, r in rungs):
+            fitted_ladders.add(ladder["name"])
     for warning in merged("warnings", given):
         cooldown = parse_duration(warning.get("cooldown", "7d"))
-        config.warnings.append(Warning(warning["name"], warning["severity"], rule(warning["when"]), cooldown))
-    config.windows = sorted(set().union(*(r.windows for r in rules))) or [90]
+        when = rule(warning["when"])
+        config.warnings.append(Warning(warning["name"], warning["severity"], when, cooldown, depends_on_fit(when)))
+    windows = set().union(*(r.windows for r in rules))
+    config.has_scores = config.scorer.is_configured or any(r.scores.difference(MODEL_FEATURES) for r in rules)
+    if config.has_scores and len(windows) < 8:
+        windows.add(config.scorer.window)
+    config.windows = sorted(windows) or [90]
+    config.statistics = {name: expression for r in rules for name, expression in r.statistics.items()}
     config.comparisons = [comparison for r in rules for comparison in r.comparisons]
+    config.daily_rules = [r for r in rules if any("daily" in timed for timed, _, _ in r.comparisons)]
     return config
 
 
 def merged(key, given):
     """The preset's, those of the same name replaced in their place, the others behind them."""
-    found = {item["name"]: item for item in FOUR_TIER[key]}
+    found = {item["name"]: item for item in (ADAPTIVE if given.get("preset") == "adaptive" else FOUR_TIER)[key]}
     found.update((item["name"], item) for item in given.get(key, []))
     return list(found.values())
 
@@ -103,6 +123,8 @@ def rfmd_yaml(given):
     topic = {"topic": "events", "same_order": given.get("same_order", "ignore")}
     if "click_dedup" in given:
         topic["click_dedup"] = given["click_dedup"]
+    if given.get("backfill"):
+        topic = {"topic": "events", "intake": True, "backfill": {"/imported": True}}
     document = {
         "kafka": {"bootstrap": "localhost:9092"}, "inputs": [topic],
         # Made-up years may be still to come.
@@ -110,6 +132,7 @@ def rfmd_yaml(given):
         "money": {"currency": given.get("currency", "CNY"), "rates": given.get("rates", {})},
         "ladders": given.get("ladders", []), "warnings": given.get("warnings", []),
     }
+    document.update({key: given[key] for key in ("preset", "scores") if key in given})
     if "half_lives" in given:
         document["activity"] = {"half_lives": given["half_lives"]}
     return json.dumps(document, indent=1, ensure_ascii=False)

@@ -95,6 +95,8 @@ class Order:
 class Episode:
     raised_at: int
     open: bool
+    muted: bool = False
+    order_day: int = None
 
 
 @dataclass
@@ -110,6 +112,8 @@ class Customer:
     click_ids: dict = field(default_factory=dict)  # when a click with this id was last accepted
     rungs: dict = field(default_factory=dict)
     episodes: dict = field(default_factory=dict)
+    pending: dict = field(default_factory=dict)
+    rolled_up_days: int = 0
     now: int = None                                # when the last decision was taken
     instants: list = field(default_factory=list)   # after it, when time alone may change something
 

@@ -35,7 +35,7 @@ class Event:
     """`amount` is what the record says, in units of `currency`, which is None if it names none. None: a refund of all.
     Of an order as it stands: `gone`, `updated_at` and `returned`, the last two None if it does not say."""
     __slots__ = ("kind", "event_id", "customer_id", "order_id", "time", "amount", "currency", "gone", "updated_at",
-                 "returned")
+                 "returned", "backfill")
 
 
 def decode(line, config):
@@ -48,6 +48,7 @@ def decode(line, config):
         raise Rejected("not an object")
     event = Event()
     event.kind = text(record, "type")
+    event.backfill = config.given.get("backfill", False) and record.get("imported") is True
     if event.kind not in ("purchase", "refund", "click", "order"):
         raise Skipped
     if event.kind == "order":

@@ -7,12 +7,15 @@ import argparse
 import json
 import sys
 
-from business_days import DAY, BusinessDays, to_datetime
+from business_days import DAY, days_of, to_datetime
 from configuration import configure
 from customer import Customer, Episode, Facts, Order
 from distance import distance, money
 from events import Event, Rejected, Skipped, decode, instant
 from instants import instants
+from scores import count_rolled_up_day
+from scoring_rules import next_daily_change
+from stability import Muting
 
 
 class Oracle:
@@ -20,7 +23,7 @@ class Oracle:
 
     def __init__(self, given):
         self.config = configure(given)
-        self.days = BusinessDays(self.config.zone)
+        self.days = days_of(self.config.zone)
         self.customers, self.clock = {}, None
         self.decisions = []
         self.rejected, self.skipped, self.duplicates, self.accepted = [], [], [], 0
@@ -61,7 +64,7 @@ class Oracle:
         self.customers[customer.id] = customer
         times = [event.time] if customer.first_seen is None else [event.time, customer.first_seen, customer.last_event]
         customer.first_seen, customer.last_event = min(times), max(times)
-        self._decide(customer, self.clock, {"kind": "event", "event_id": event.event_id})
+        self._decide(customer, self.clock, {"kind": "event", "event_id": event.event_id}, event.backfill)
 
     def advance_all(self, t):
         self.clock = t
@@ -70,7 +73,7 @@ class Oracle:
 
     def advance(self, customer, t):
         """Decides at every instant up to `t` at which anything of this customer can change."""
-        while (due := self._next_instant(customer)) <= t:
+        while (due := self._next_instant(customer, t)) <= t:
             self._decide(customer, due, {"kind": "deadline", "due": stamp(due)})
 
     # What an event does. Each says whether it was no duplicate.
@@ -80,6 +83,7 @@ class Oracle:
             order = customer.orders.pop(order_id)
             if order.counts:
                 customer.left.append(order)
+                count_rolled_up_day(customer, order)
         customer.waiting = [(r, read) for r, read in customer.waiting if self._is_known(max(r.time, read))]
         known = customer.orders.keys() | {refund.order_id for refund, _ in customer.waiting}
         customer.ids = {key for key in customer.ids if key[1] in known}
@@ -127,7 +131,7 @@ class Oracle:
     def _was_forgotten(customer, event):
         """It lies among those that were forgotten, and so is one of them that is told once more."""
         times = [order.time for order in customer.left]
-        return bool(times) and min(times) <= event.time <= max(times)
+        return bool(times) and not event.backfill and min(times) <= event.time <= max(times)
 
     @staticmethod
     def _end_waiting(customer, order, order_id):
@@ -175,29 +179,45 @@ class Oracle:
     def _facts(self, customer, t):
         return Facts(customer, t, self.days.day(t), self.config, self.days)
 
-    def _decide(self, customer, t, cause):
-        facts = self._facts(customer, t)
+    def _decide(self, customer, t, cause, backfill=False):
+        facts, muting = self._facts(customer, t), Muting(backfill)
+
+        def announce(verb, effective_at, fields):
+            what = {"type": f"rfm.downgrade.{verb}.v1", **fields, "effective_at": stamp(effective_at)}
+            self._emit(customer, facts, cause, None, what, None)
+
         for ladder in self.config.ladders:
             place = next(i for i, (_, r) in enumerate(ladder.rungs) if r is None or r.holds(facts))
+            place, muted = ladder.stability.settle(customer, facts, place, muting, announce)
             rung, rule = ladder.rungs[place]
-            if customer.rungs.get(ladder.name) != rung:
+            if customer.rungs.get(ladder.name) != rung and not muted:
                 left = customer.rungs.get(ladder.name)
                 from_rule = next((r and r.text for name, r in ladder.rungs if name == left), None)
                 what = {"type": f"rfm.{ladder.name}.changed.v1", "from": left, "to": rung, "from_rule": from_rule,
-                        "distance": distance(facts, ladder.rungs, place)}
+                        "distance": distance(facts, ladder.rungs, place), **ladder.stability.fields(place)}
                 self._emit(customer, facts, cause, rule, what, {"ladder": ladder.name, "rung": rung})
             customer.rungs[ladder.name] = facts.rungs[ladder.name] = rung
         for warning in self.config.warnings:
             holds, episode = warning.rule.holds(facts), customer.episodes.get(warning.name)
             is_open = episode is not None and episode.open
-            if holds and not is_open and (episode is None or t >= episode.raised_at + warning.cooldown):
-                customer.episodes[warning.name] = episode = Episode(t, True)
-                self._emit_warning(customer, facts, cause, warning, "raised", episode)
+            muted = muting.covers(warning.rule.named_ladders)
+            if holds and not is_open and (episode is None or self._may_raise_again(warning, episode, facts)):
+                customer.episodes[warning.name] = episode = Episode(t, True, muted, facts.last_day)
+                if not muted:
+                    self._emit_warning(customer, facts, cause, warning, "raised", episode)
             elif is_open and not holds:
                 episode.open = False
-                self._emit_warning(customer, facts, cause, warning, "resolved", episode)
+                if not (muted or episode.muted):
+                    self._emit_warning(customer, facts, cause, warning, "resolved", episode)
         customer.now = t
         customer.instants = [] if cause["kind"] == "event" else [i for i in customer.instants if i > t]
+
+    @staticmethod
+    def _may_raise_again(warning, episode, facts):
+        has_ordered = facts.last_day is not None and (episode.order_day is None or facts.last_day > episode.order_day)
+        if warning.once_per_silence and not has_ordered:
+            return False
+        return episode.muted or facts.t >= episode.raised_at + warning.cooldown
 
     def _emit_warning(self, customer, facts, cause, warning, verb, episode):
         what = {"type": f"rfm.churn.warning.{verb}.v1", "warning": warning.name, "severity": warning.severity,
@@ -207,16 +227,20 @@ class Oracle:
     def _emit(self, customer, facts, cause, rule, what, place):
         values = {"recency": facts.recency(), **self._windows(facts)}
         self.decisions.append({
-            "customer_id": customer.id, **what, "values": values, "cause": cause,
-            "rule": {**place, "expression": rule and rule.text}, "decided_at": stamp(facts.t)})
+            "customer_id": customer.id, **what, **self._scores(facts), "values": values, "cause": cause,
+            **({"rule": {**place, "expression": rule and rule.text}} if place else {}), "decided_at": stamp(facts.t)})
 
-    def _next_instant(self, customer):
+    def _next_instant(self, customer, limit):
         if not customer.instants:
             facts = self._facts(customer, customer.now)
             customer.instants = instants(facts, self.config, self.days)
         ends = [episode.raised_at + warning.cooldown for warning in self.config.warnings
                 if (episode := customer.episodes.get(warning.name)) is not None and not episode.open]
-        return min([end for end in ends if end > customer.now] + customer.instants)
+        ends += [pending.effective_at for pending in customer.pending.values()]
+        due = min([end for end in ends if end > customer.now] + customer.instants)
+        if not self.config.daily_rules:
+            return due
+        return min(due, next_daily_change(self._facts(customer, customer.now), self.days, min(due, limit)))
 
     # What is written
     def state_lines(self):
@@ -226,12 +250,18 @@ class Oracle:
 
     def _state(self, customer):
         facts = self._facts(customer, self.clock)
+        pending = {ladder.name: stamp(customer.pending[ladder.name].effective_at) for ladder in self.config.ladders
+                   if ladder.name in customer.pending}
         return {
             "customer_id": customer.id, **customer.rungs, "recency": facts.recency(),
             "orders_total": facts.orders_total(), "spend_total": self._money(facts.total_minor()),
             **self._windows(facts), "first_seen": stamp(customer.first_seen),
             "last_event": stamp(customer.last_event), "last_order": stamp(facts.last),
-            "warnings": [name for name, episode in self._episodes(customer) if episode.open]}
+            "warnings": [name for name, episode in self._episodes(customer) if episode.open], **self._scores(facts),
+            **({"pending_downgrades": pending} if any(x.stability.grace for x in self.config.ladders) else {})}
+
+    def _scores(self, facts):
+        return {"scores": self.config.scorer.report(facts)} if self.config.has_scores else {}
 
     def _episodes(self, customer):
         return [(w.name, customer.episodes[w.name]) for w in self.config.warnings if w.name in customer.episodes]

@@ -7,7 +7,7 @@ import re
 import sys
 from random import Random
 
-from business_days import DAY, BusinessDays
+from business_days import DAY, days_of
 from configuration import rfmd_yaml
 from events import EXPONENTS
 from oracle import stamp
@@ -23,7 +23,7 @@ class Workload:
     def __init__(self, seed):
         self.random = Random(seed)
         self.given = configuration(self.random)
-        self.days = BusinessDays(self.given["zone"])
+        self.days = days_of(self.given["zone"])
         self.customers = self.random.sample(CUSTOMERS, self.random.randint(1, 6))
         self.orders = [f"o{i}" if i % 3 else str(i) for i in range(self.random.randint(2, 12))]
         # From the seventies, when zones were odd, to the years that only the zone's rule covers.

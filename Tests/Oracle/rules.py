@@ -85,7 +85,7 @@ class Rule:
     def _comparison(self):
         start, node = self.at, self._sum()
         while (operator := self._take("==", "!=", "<", "<=", ">", ">=")):
-            left, right = node, self._sum()
+            left, right = self._sides(operator, node, self._sum())
             node = self._compare(operator, left, right)
             text = self.text[self.places[start][0]:self.places[self.at - 1][1]]
             turned = left.fixed and not right.fixed
@@ -93,6 +93,9 @@ class Rule:
             unit = "money" if "money" in (left.type, right.type) else left.type
             self.conditions.append(Condition(text, unit, value.value, threshold.value, node.value))
         return node
+
+    def _sides(self, operator, left, right):
+        return left, right
 
     def _compare(self, operator, left, right):
         if not self._alike(left, right) or left.type == "bool":

@@ -31,6 +31,21 @@ struct OracleTests {
         try await expectAgreement(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
     }
 
+    @Test("generated fits, scores, margins and grace periods")
+    func randomScoring() async throws {
+        let seeds = TestMode.choose(short: "6", long: "50")
+        try await expectAgreement(
+            ["--scoring", "--seed", "1", "--seeds", seeds], ["--scoring", "--seed", "101", "--seeds", seeds])
+    }
+
+    @Test(
+        "the adaptive preset on real data, with the fit that rfmd makes",
+        .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
+    func adaptiveOnRealData() throws {
+        let run = try compare(["--scoring", "--dataset", "cdnow", "--of", TestMode.choose(short: "150", long: "10")])
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Runs two comparisons in parallel, because each is a single CPU-bound process.
     private func expectAgreement(_ one: [String], _ other: [String]) async throws {
         async let first = compare(one)
