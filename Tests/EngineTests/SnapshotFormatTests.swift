@@ -48,8 +48,9 @@ import Testing
         let fixed = try bytes(of: "customer") + bytes(of: "packed entry")
         let expected = ids.reduce(try bytes(of: "clicks")) { $0 + fixed + $1.utf8.count }
         #expect(customers.count == expected)
-        // The remaining structures are written exactly as they are laid out in memory.
-        #expect(try bytes(of: "rolled-up orders") == MemoryLayout<RolledUpOrders>.size)
+        // The remaining structures are written exactly as they are laid out in memory, apart from the rolled-up days.
+        #expect(try bytes(of: "rolled-up orders") == RolledUpOrders.storedBytes)
+        #expect(MemoryLayout<RolledUpOrders>.offset(of: \.days) == RolledUpOrders.storedBytes)
         #expect(try bytes(of: "unpacked entry") == MemoryLayout<Entry>.size)
     }
 }
