@@ -45,7 +45,7 @@ import Testing
         EventEncoder(source: "/rfmd/c/g", rules: rules, version: .zero).appendData(try reader.readEffect(), to: text)
         let json = String(decoding: text.bytes, as: UTF8.self)
         let start = try #require(json.firstRange(of: ",\"distance\":"))
-        let end = try #require(json.firstRange(of: ",\"rules_version\""))
+        let end = try #require(json.firstRange(of: ",\"rank\":"))
         return String(json[start.upperBound..<end.lowerBound])
     }
 

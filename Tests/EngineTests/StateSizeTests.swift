@@ -45,6 +45,7 @@ import Testing
             let id = [UInt8](try reader.readBytes(idLength))
             _ = try reader.readBytes((parts & 2 == 0 ? 0 : 28) + (parts & 4 == 0 ? 0 : 24))
             _ = try reader.readBytes(entries * (parts & 8 == 0 ? 24 : 16))
+            if parts & 16 != 0 { _ = try reader.readBytes(Int(try reader.read(UInt32.self))) }
             var slots = entries == 0 ? 0 : 1
             while slots < entries { slots *= 2 }
             sizes[id] = 144 + (idLength > 16 ? idLength : 0) + 25 * slots

@@ -1,5 +1,6 @@
 // Fuzzes the rule compiler. A rejected rule must be reported with a valid byte offset. An accepted rule must agree with
-// the slow reference evaluator, and must keep its result until the time that it predicts.
+// the slow reference evaluator, unless it reads a fit or the date, and must keep its result until the time that it
+// predicts.
 import Model
 import Rules
 import SlowRules
@@ -17,11 +18,14 @@ extension FuzzTarget {
             " && ", " || ", "!", "(", ")", " + ", " - ", " * ", " / ", " < ", " <= ", " > ", " >= ", " == ", " != ",
             "true",
             "false", "90d", "36h", "1ms", "52w", "0.5", "100", "999999999999999999", "0.000000000000000001",
-        ], maxLength: 260, check: { bytes throws(Finding) in try RulesCheck(bytes).run() })
+            "2026-11-15", "02-29", ", 80)",
+        ] + RulesCheck.scoringNames, maxLength: 260, check: { bytes throws(Finding) in try RulesCheck(bytes).run() })
 }
 
 private struct RulesCheck {
     private static let day: Int64 = 86_400_000
+    /// The names that the reference evaluator does not know. Tests/Oracle checks their values.
+    static let scoringNames = Score.allCases.map(\.name) + ["fitted", "percentile", "mean", "today"]
     private let text: String
     private let customer: Customer
     private let now: Int64
@@ -39,7 +43,9 @@ private struct RulesCheck {
     }
 
     func run() throws(Finding) {
-        var scope = scope()
+        var scope = fittedScope(makeFit(["mean(recency)": Decimal(coefficient: .max, scale: 6)]))
+        (scope.scores.recency.cuts, scope.scores.frequency.cuts) = ([7, 30, 30, 90], [0, 1, 2, 5])
+        scope.scores.monetary.cuts = [0, 1_000, 20_000, .max]
         let compiled: CompiledRule
         do throws(RuleProblem) { compiled = try CompiledRule(text, scope: &scope) } catch {
             try Finding.require(
@@ -47,18 +53,26 @@ private struct RulesCheck {
                 "a problem at byte \(error.offset) of '\(text)': \(error.message)")
             return
         }
-        guard let rule = ReferenceRuleParser.read(text) else {
-            throw Finding("'\(text)' compiles, but the reference parser rejects it")
-        }
         var result = (holds: false, until: Int64.max)
         var holds = false
-        customer.withFeatures(at: now, scope: scope) { features, constants in
+        customer.withScoredFeatures(at: now, scope: scope) { features, constants in
             let outlook = compiled.outlook(features, constants)
             result = (outlook.holds, outlook.until)
             holds = compiled.holds(features, constants)
         }
         try Finding.require(result.holds == holds, "'\(text)' holds: \(holds), but its outlook says \(result.holds)")
         try Finding.require(result.until > now, "'\(text)' changes at \(result.until), which is not after \(now)")
+        if RulesCheck.scoringNames.contains(where: { text.utf8.firstRange(of: $0.utf8) != nil }) {
+            // The first samples are those next to both ends.
+            for time in samples(until: result.until).prefix(4) {
+                customer.withScoredFeatures(at: time, scope: scope) { holds = compiled.holds($0, $1) }
+                try Finding.require(holds == result.holds, "'\(text)' changes at \(time), before \(result.until)")
+            }
+            return
+        }
+        guard let rule = ReferenceRuleParser.read(text) else {
+            throw Finding("'\(text)' compiles, but the reference parser rejects it")
+        }
         for time in samples(until: result.until) {
             let expected = rule.holds(customer, at: time)
             if expected == .borderline { continue }

@@ -109,9 +109,10 @@ struct StateCheck {
             // Each customer starts with 38 fixed bytes, and these fields give the length of the rest
             // (docs/development/formats/snapshot.md).
             let (entries, idLength, parts) = (Int(rest[32]) | Int(rest[33]) << 8, Int(rest[34]), rest[36])
-            let length =
+            var length =
                 38 + idLength + (parts & 2 == 0 ? 0 : 28) + (parts & 4 == 0 ? 0 : 24) + entries
                 * (parts & 8 == 0 ? 24 : 16)
+            if parts & 16 != 0 { length += 4 + Int(rest.loadUnaligned(fromByteOffset: length, as: UInt32.self)) }
             found.append(
                 (
                     rest.loadUnaligned(as: UInt32.self).littleEndian,

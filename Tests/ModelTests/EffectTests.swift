@@ -18,7 +18,8 @@ import Testing
         EffectCondition(holds: false, value: nil, threshold: nil),
     ]
 
-    private static func write(_ kind: EffectKind, to buffer: ByteBuffer) {
+    private static func write(_ kind: EffectKind, hasScores: Bool = false, to buffer: ByteBuffer) {
+        let start = buffer.count
         let texts = texts(["tier", "low", "high", "客", "e1"])
         defer { for text in texts { text.deallocate() } }
         [(orders: Int64(3), spend: Int64(-7))].withUnsafeBufferPointer {
@@ -26,7 +27,8 @@ import Testing
                 kind, cause: .event, rung: 1, decidedAt: 5, raisedAt: 4, recency: -1, windows: $0, name: texts[0],
                 from: texts[1], to: texts[2], customer: texts[3], event: texts[4])
         }
-        guard kind == .rungChanged else { return }
+        if hasScores { buffer.appendScores(toEffectAt: start) { $0 == .pAlive ? nil : Int64($0.rawValue) } }
+        guard kind == .rungChanged || kind == .downgradePending else { return }
         buffer.appendConditionCount(1)
         buffer.append(conditions[0])
         buffer.appendConditionCount(3)
@@ -51,10 +53,22 @@ import Testing
         #expect(reader.remaining == 0)
     }
 
-    @Test(arguments: [EffectKind.rungChanged, .warningResolved])
-    func truncatedEffectIsRejected(kind: EffectKind) {
+    @Test(arguments: [EffectKind.rungChanged, .warningRaised, .downgradePending, .downgradeWithdrawn])
+    func scoresSurviveARoundTrip(kind: EffectKind) throws {
         let buffer = ByteBuffer()
         EffectTests.write(kind, to: buffer)
+        EffectTests.write(kind, hasScores: true, to: buffer)
+        var reader = ByteReader(buffer.bytes)
+        let (plain, scored) = (try reader.readEffect(), try reader.readEffect())
+        #expect(plain.scores == nil && scored.kind == kind && reader.remaining == 0)
+        #expect(Score.allCases.map { scored.scores?[$0] } == [0, 1, nil, 3, 4, 5, 6, 7, 8, 9])
+        #expect(Array(scored.distance.next) == Array(plain.distance.next))
+    }
+
+    @Test(arguments: [EffectKind.rungChanged, .warningResolved, .downgradePending], [false, true])
+    func truncatedEffectIsRejected(kind: EffectKind, hasScores: Bool) {
+        let buffer = ByteBuffer()
+        EffectTests.write(kind, hasScores: hasScores, to: buffer)
         for length in 0..<buffer.count {
             var reader = ByteReader(UnsafeRawBufferPointer(rebasing: buffer.bytes[..<length]))
             #expect(throws: ByteReader.Damaged.self, "truncated at \(length)") { _ = try reader.readEffect() }

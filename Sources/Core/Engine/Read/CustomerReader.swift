@@ -78,7 +78,8 @@ package final class CustomerReader {
         engine.table.withID(ordinal, body)
     }
 
-    /// Computes one customer's features for the query's rules. The result is valid until the next call.
+    /// Computes one customer's features for the query's rules. The result points into the reader's memory, so it is
+    /// valid only until the next call, and while the reader exists.
     package func features(_ ordinal: Int) -> Features {
         let row = engine.table.row(ordinal)
         var features = Features(

@@ -1,0 +1,130 @@
+// Tests the timers of predictions, scores and dates against an evaluation of the rule on every single day.
+import Model
+import Rules
+import SlowRules
+import TestSupport
+import Testing
+
+@Suite struct DailyChangeTests {
+    private static let day = CivilTime.millisecondsPerDay
+
+    private static func randomModel(_ random: inout RandomSource) -> ChurnModel {
+        func number(_ range: ClosedRange<Double>) -> Double { Double.random(in: range, using: &random) }
+        return ChurnModel(
+            horizon: Int64(number(14...182)), r: number(0.1...5), alpha: number(1...300), a: number(0.001...4),
+            b: number(0.3...20), meanSpend: number(5...200), intercept: number(-1...1),
+            weights: [max(0, number(-0.2...1.5)), max(0, number(-0.3...0.8)), number(-1...0.5), number(-0.5...0.5)])
+    }
+
+    /// Returns a comparison of a daily feature with a threshold that customers often cross.
+    private static func randomRule(_ random: inout RandomSource) -> String {
+        let share = "0.\(random.int(1...9))\(random.int(0...9))"
+        let sides = random.pick([
+            ("churn_risk", share), ("churn_risk", "(1 + 2 * base_risk) / 3"), ("1 - churn_risk", share),
+            ("churn_risk * spend(30d)", "20"), ("p_alive", share), ("-p_alive / 2", "-0.2"),
+            ("expected_orders", share), ("expected_spend", "\(random.int(1...60))"),
+            ("churn_risk * 0.123456789123456789 * 0.987654321987654321", "0.08"),
+            ("r_score", "\(random.int(1...5))"), ("value_score", "\(random.pick([8, 25, 42, 50, 67]))"),
+        ])
+        let symbol = random.pick(["<", "<=", ">", ">=", "==", "!="])
+        return random.one(in: 3) ? "\(sides.1) \(symbol) \(sides.0)" : "\(sides.0) \(symbol) \(sides.1)"
+    }
+
+    @Test(arguments: 0..<4)
+    func aPredictionNeverChangesBeforeItsTimer(block: Int) throws {
+        let day = DailyChangeTests.day
+        var changes = 0
+        for seed in block * 60..<(block + 1) * 60 {
+            var random = RandomSource(seed: UInt64(seed))
+            var scope = fittedScope(makeFit(model: DailyChangeTests.randomModel(&random)))
+            scope.scores.window = 90
+            scope.scores.recency.cuts = [3, 14, 15, 200]
+            scope.scores.frequency.cuts = [0, 1, 2, 4]
+            scope.scores.monetary.cuts = [0, 3_000, 9_000, 20_000]
+            let zone = random.pick(TestZones.all)
+            var now = random.pick(zone.transitions + [1_760_000_000_000]) + random.int64(-20 * day...day)
+            let silence = random.pick([0, 0, 13, 14, 15, 40] as [Int64])
+            let ages = [silence] + (0..<random.int(0...12)).map { _ in silence + random.int64(0...300) }
+            let customer = Customer(daysAgo: ages, amount: random.int64(0...9_000), now: now, zone: zone)
+            let text = DailyChangeTests.randomRule(&random)
+            let rule = try CompiledRule(text, scope: &scope)
+            var previous: Bool?
+            for _ in 0..<8 where now != .max {
+                let outlook = customer.withScoredFeatures(at: now, scope: scope, rule.outlook)
+                let wrongDays = customer.withScoredFeatures(at: now, scope: scope) { features, constants in
+                    var later = features
+                    let lastDay = zone.day(of: min(outlook.until - 1, now + 300 * day))
+                    return stride(from: features.day, through: lastDay, by: 1).filter {
+                        later.day = $0
+                        return rule.holds(later, constants) != outlook.holds
+                    }
+                }
+                try #require(outlook.until > now && wrongDays.isEmpty, "seed \(seed): \(text)")
+                // Orders may have left their windows by the last moment, which the loop above does not see.
+                let lastMoment = min(outlook.until - 1, now + 5_000 * day)
+                let stillHolds = customer.withScoredFeatures(at: lastMoment, scope: scope, rule.holds)
+                #expect(stillHolds == outlook.holds, "seed \(seed): \(text)")
+                if previous == !outlook.holds { changes += 1 }
+                (previous, now) = (outlook.holds, outlook.until)
+            }
+        }
+        #expect(changes > 15, "too few rules changed their result")
+    }
+
+    @Test func aRecentBuyerNeedsOneExtraTimerAtMost() throws {
+        let (day, now) = (DailyChangeTests.day, 20_000 * DailyChangeTests.day)
+        let customer = Customer(daysAgo: [0, 50, 100, 150, 200], now: now)
+        let first = try customer.outlook(of: "churn_risk >= 0.5", at: now).until
+        #expect(try customer.outlook(of: "churn_risk >= 0.5", at: first).until == now + 82 * day)
+        #expect(try customer.outlook(of: "churn_risk >= 0.5", at: now + 82 * day).until == .max)
+        #expect(try customer.outlook(of: "churn_risk > 1", at: first).until == .max)
+    }
+
+    /// Returns the times in `range` at which `rule` changes its result, following only its timers.
+    private func changes(of rule: String, in range: Range<Int64>, _ zone: ZoneTable) throws -> [Int64] {
+        let customer = Customer(zone: zone)
+        var changes: [Int64] = []
+        var outlook = try customer.outlook(of: rule, at: range.lowerBound)
+        while outlook.until < range.upperBound {
+            let next = try customer.outlook(of: rule, at: outlook.until)
+            try #require(next.until > outlook.until, "\(rule)")
+            if next.holds != outlook.holds { changes.append(outlook.until) }
+            outlook = next
+        }
+        return changes
+    }
+
+    /// The years include a leap year. In one zone 1 November 2026 begins twice, and in another 24 April has no midnight.
+    @Test(arguments: 0..<TestZones.all.count)
+    func aDateComparisonChangesExactlyWhenTheDateDoes(zoneIndex: Int) throws {
+        let zone = TestZones.all[zoneIndex]
+        let start = try #require(CivilTime.parse("2026-01-15T12:00:00Z"))
+        let end = try #require(CivilTime.parse("2029-03-15T12:00:00Z"))
+        // The date can change only at a midnight by one of the zone's offsets, or at a transition.
+        let midnights = (start / DailyChangeTests.day...end / DailyChangeTests.day).flatMap { day in
+            Set(zone.offsets).map { day * DailyChangeTests.day - $0 }
+        }
+        let times = [start] + Set(midnights + zone.transitions).filter { $0 > start && $0 < end }.sorted()
+        let dates = times.map { CivilTime.date(ofDay: zone.day(of: $0)) }
+        let operators: [(String, (Int64, Int64) -> Bool)] = [
+            ("<", { $0 < $1 }), ("<=", { $0 <= $1 }), (">", { $0 > $1 }), (">=", { $0 >= $1 }), ("==", { $0 == $1 }),
+            ("!=", { $0 != $1 }),
+        ]
+        let written = [
+            "01-01", "02-28", "02-29", "03-01", "04-24", "10-31", "11-01", "12-31", "2026-11-01", "2026-10-31",
+            "2026-12-31", "2028-02-29", "2020-05-05",
+        ]
+        for date in written {
+            let digits = try #require(Int64(date.filter(\.isNumber)))
+            let yearFactor: Int64 = date.count > 5 ? 10_000 : 0
+            let values: [Int64] = dates.map { $0.year * yearFactor + $0.month * 100 + $0.day }
+            for (symbol, holds) in operators {
+                let flips = times.indices.dropFirst().filter {
+                    holds(values[$0], digits) != holds(values[$0 - 1], digits)
+                }
+                let rule = "today \(symbol) \(date)"
+                #expect(try changes(of: rule, in: start..<end, zone) == flips.map { times[$0] }, "\(rule)")
+            }
+        }
+    }
+}
