@@ -49,7 +49,7 @@ private func usageError(_ arguments: String...) -> String {
     /// The commands that read the configuration.
     private static let configuredCommands: Set<String> = [
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
-        "recount",
+        "recount", "backtest", "suggest",
     ]
 
     @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {

@@ -101,6 +101,16 @@ package enum OptionTable {
         help:
             "use this input's mapping for the operands, or for the FILE after '=' (default: the first input); may be repeated"
     )
+    private static let backtestOptions = [
+        config, input,
+        Option(
+            "cut", "DATE",
+            help: "learn only from the events up to the end of this date (default: one horizon before the last order)"),
+        Option(
+            "horizon", "DAYS",
+            help: "measure the orders within this time after the cut, such as 90d (default: as for 'rfmd fit')"),
+        Option("json", help: "print JSON"), state,
+    ]
 
     package static let commands: [CommandSpec] = [
         CommandSpec(
@@ -343,6 +353,22 @@ package enum OptionTable {
                 Option("restore", "ID", help: "put an earlier or a held-back fit into force"),
                 Option("scheduled", help: "make the first fit or a refit if one is due; rfmd-fit.timer runs this"),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
+        CommandSpec(
+            "backtest", "check the churn model, the warnings and the ladders on the shop's own past", group: .customers,
+            details: """
+                Fits on the events up to the cut, and compares the predictions with the orders that followed. It reads \
+                the event files that are named, like 'rfmd fit'. Without files, it rebuilds the past from the orders \
+                in the daemon's state, and marks the results that are only estimates.
+                """,
+            options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
+        CommandSpec(
+            "suggest", "propose ladders by spend percentiles, by K-Means and by a decision tree", group: .customers,
+            details: """
+                Prints each ladder as configuration to paste, with how well it separated the revenue after the cut \
+                and how stable it was from month to month. It reads the same sources as 'rfmd backtest', and changes \
+                nothing.
+                """,
+            options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
             "dlq", "inspect dead letters, and replay them to their input topics", group: .operations,
             details: """

@@ -9,11 +9,16 @@ extension Fit {
     /// - Parameters:
     ///   - others: Further rulesets whose statistics the fit must cover.
     ///   - horizon: The horizon in days, or nil to derive it from the gaps between orders.
+    ///   - population: The customers that the model learns from, if they are not those of `source`.
     package init<Source: CustomerSource>(
-        _ source: Source, rules: Ruleset, covering others: [Ruleset] = [], currency: String, horizon: Int64? = nil
+        _ source: Source, rules: Ruleset, covering others: [Ruleset] = [], currency: String, horizon: Int64? = nil,
+        population: Population? = nil
     ) throws(Source.Failure) {
         let census = try Census(source, rules: rules)
-        let population = try Population(source, census, rules: rules, sampleSize: Population.sampleSize)
+        let population =
+            if let population { population } else {
+                try Population(source, census, rules: rules, sampleSize: Population.sampleSize)
+            }
         self.init(
             asOf: census.time, customers: Int64(population.customerCount), historyDays: population.historyDays,
             currency: currency, model: population.model(horizon: horizon), statistics: [:])

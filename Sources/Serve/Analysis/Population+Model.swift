@@ -33,7 +33,7 @@ extension Fit {
 }
 
 extension Population {
-    private static let derivedHorizons: ClosedRange<Int64> = 14...182
+    static let derivedHorizons: ClosedRange<Int64> = 14...182
     private static let daysBetweenCuts = 30
 
     /// The reason why no model can be fitted, in plain words, or nil if one can.

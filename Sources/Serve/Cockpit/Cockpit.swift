@@ -57,6 +57,7 @@ package final class Cockpit: Sendable {
     let shards: FollowedShards
     let options: Options
     let fitter: Fitter
+    let backtester = Backtester()
     let aggregatesCache: CustomerAggregatesCache
     private let historyHolder: HistoryHolder
     let followUpStore: FollowUpStore?

@@ -1,4 +1,5 @@
 // Parses the command line and runs the command that it names.
+import Cockpit
 import Engine
 import Glibc
 import Options
@@ -62,6 +63,8 @@ private func run(_ invocation: Invocation) -> Int32 {
     case "explain": return QueryCommand.explain(invocation)
     case "whatif": return QueryCommand.whatIf(invocation)
     case "fit": return FitCommand.run(invocation)
+    case "backtest": return BacktestCommand.run(invocation, .backtest)
+    case "suggest": return BacktestCommand.run(invocation, .suggest)
     case "bench": return BenchCommand.run(invocation)
     case "version":
         printOut("rfmd \(programVersion), engine \(Engine.revision)\n")

@@ -191,6 +191,17 @@ package final class CustomerReader {
         return orders.sorted { $0.at < $1.at }
     }
 
+    /// Returns true if one of the customer's retained orders has had a refund.
+    package func hasRefund(_ ordinal: Int) -> Bool {
+        var found = false
+        engine.store.forEach(of: engine.table.row(ordinal)) { entry in
+            if entry.kind == .order && entry.flags.contains(.refunded) { found = true }
+        }
+        return found
+    }
+
+    package func hasClicked(_ ordinal: Int) -> Bool { engine.table.row(ordinal).pointee.contents.contains(.activity) }
+
     /// Calls `body` for each of the customer's retained orders, unsorted. It receives the order's day, its net amount
     /// in minor units, and whether it counts as an order.
     package func forEachOrder(of ordinal: Int, _ body: (_ day: Int64, _ net: Int64, _ isCounted: Bool) -> Void) {

@@ -112,10 +112,11 @@ package final class RecordApplier {
     ///
     /// An event that is too far ahead of the wall clock is rejected, because one device with a wrong clock would
     /// otherwise advance the time for all customers. If `isKeyed` is true, the record's key must equal its customer id.
-    /// An event or an order update that is dated after `cutoff` is skipped.
+    /// An event or an order update that is dated after `cutoff` is skipped. If there is a `collector`, it gets the event
+    /// instead of the engine.
     package func applyStandalone(
         _ value: UnsafeRawBufferPointer?, _ context: RecordContext, isKeyed: Bool, cutoff: Int64? = nil,
-        mutesBackfill: Bool = false
+        mutesBackfill: Bool = false, collector: ((EngineInput) -> Void)? = nil
     ) -> Disposition {
         let decoder = decoders[context.input]
         switch decoder.decode(value, headers: context.attributes) {
@@ -133,7 +134,11 @@ package final class RecordApplier {
             }
             if isUpdated(decoder, after: latest) { return .rejected(RecordApplier.updatedInFuture) }
             let isMuted = mutesBackfill && (context.isBackfill || event.pointee.isBackfill)
-            return apply(decoder, at: event.pointee.occurredAt, mute: isMuted ? .backfill : .none, context)
+            guard let collector else {
+                return apply(decoder, at: event.pointee.occurredAt, mute: isMuted ? .backfill : .none, context)
+            }
+            collector(input(decoder, mute: .none, context))
+            return .accepted
         }
     }
 
@@ -150,12 +155,11 @@ package final class RecordApplier {
         return updated > latest
     }
 
-    /// Applies the event that `decoder` has just decoded.
-    private func apply(
-        _ decoder: RecordDecoder, at time: Int64, mute: Mute, _ context: RecordContext
-    ) -> Disposition {
+    /// Returns the event that `decoder` has just decoded.
+    @inline(__always)
+    private func input(_ decoder: RecordDecoder, mute: Mute, _ context: RecordContext) -> EngineInput {
         let event = decoder.event
-        let input = EngineInput(
+        return EngineInput(
             kind: RecordApplier.kind(event.pointee.kind), customer: event.pointee.customer,
             event: event.pointee.event, order: event.pointee.order, occurredAt: event.pointee.occurredAt,
             amount: event.pointee.amount, addsToOrder: decoder.mapping.addsToOrder || context.addsToOrder,
@@ -163,7 +167,13 @@ package final class RecordApplier {
             paid: event.pointee.isForeign ? decoder.paid : nil,
             orderState: event.pointee.kind == .order ? decoder.orderState : nil,
             isBackfill: context.isBackfill && !context.isReimported, isReimported: context.isReimported)
-        switch engine.apply(input, at: time) {
+    }
+
+    /// Applies the event that `decoder` has just decoded.
+    private func apply(
+        _ decoder: RecordDecoder, at time: Int64, mute: Mute, _ context: RecordContext
+    ) -> Disposition {
+        switch engine.apply(input(decoder, mute: mute, context), at: time) {
         case .accepted: return .accepted
         case .unmatchedRefund: return .unmatchedRefund
         case .duplicate: return .duplicate

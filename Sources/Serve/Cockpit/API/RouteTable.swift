@@ -103,6 +103,15 @@ extension Route {
         Route(.post, "/v1/fit", parameters: ["horizon", "rules", "as"], role: .viewer) {
             call throws(Problem) in try call.cockpit.fit(call.request)
         },
+        Route(.get, "/v1/backtest", parameters: ["cut", "horizon", "as"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.backtest(call.request)
+        },
+        Route(.post, "/v1/backtest", parameters: ["cut", "horizon", "as"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.backtest(call.request)
+        },
+        Route(.post, "/v1/suggest", parameters: ["cut", "horizon", "as"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.suggest(call.request)
+        },
 
         // Status and metadata.
         Route(.get, "/v1/operations", parameters: [], role: .viewer, compatibility: .legacy) {

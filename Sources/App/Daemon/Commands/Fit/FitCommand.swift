@@ -70,21 +70,8 @@ enum FitCommand {
         return FitReport(fit, [replayer.engine], version: configuration.version)
     }
 
-    /// A state file has its own rules, which apply unless --config names others.
     private static func fitState(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
-        let runner: CustomerQueryRunner
-        let configuration: Configuration?
-        if let state = invocation.value("state") {
-            configuration = try invocation.value("config").map { path throws(CommandExit) in
-                try Configuration.required(path, isForKafka: false)
-            }
-            runner = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
-                try CustomerQueryRunner(state: state)
-            }
-        } else {
-            let live = try Configuration.required(invocation.value("config") ?? OptionTable.defaultConfig)
-            (configuration, runner) = (live, CustomerQueryRunner(live))
-        }
+        let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
             try runner.fit(configuration, horizon: horizon)

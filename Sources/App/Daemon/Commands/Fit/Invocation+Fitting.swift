@@ -27,6 +27,22 @@ extension Invocation {
         return plan
     }
 
+    /// Opens the file of --state, or else the live state. A state file has its own rules, so it comes with a
+    /// configuration only if --config names one.
+    func stateRunner() throws(CommandExit) -> (CustomerQueryRunner, Configuration?) {
+        guard let state = value("state") else {
+            let live = try Configuration.required(value("config") ?? OptionTable.defaultConfig)
+            return (CustomerQueryRunner(live), live)
+        }
+        let configuration = try value("config").map { path throws(CommandExit) in
+            try Configuration.required(path, isForKafka: false)
+        }
+        let runner = try CommandExit.reporting(self) { () throws(CommandFailure) in
+            try CustomerQueryRunner(state: state)
+        }
+        return (runner, configuration)
+    }
+
     /// Returns the value of --horizon in days.
     func horizon() throws(CommandExit) -> Int64? {
         guard let text = value("horizon") else { return nil }

@@ -12,6 +12,8 @@ final class Replayer {
     let engine: Engine
     /// Receives each effect. It is valid only during the call.
     var onEffect: ((Effect) -> Void)?
+    /// If set, receives each event instead of the engine. The event is valid only during the call.
+    var collector: ((EngineInput) -> Void)?
     var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
     /// Is checked before each record. Reading ends when it returns true.
     var isCancelled: () -> Bool = { false }
@@ -74,7 +76,8 @@ final class Replayer {
             // the customer.
             let isKeyed = record.origin.file == nil
             let disposition = applier.applyStandalone(
-                record.value, context, isKeyed: isKeyed, cutoff: cutoff, mutesBackfill: mutesBackfill)
+                record.value, context, isKeyed: isKeyed, cutoff: cutoff, mutesBackfill: mutesBackfill,
+                collector: collector)
             if !isKeyed && record.hasKnownKey {
                 compareKey(of: record, disposition, applier.decoders[input.mappingIndex])
             }
@@ -85,7 +88,8 @@ final class Replayer {
             for event in mapper.mapper.events {
                 (context.addsToOrder, context.isBackfill) = (event.addsToOrder, event.isBackfill)
                 let disposition = applier.applyStandalone(
-                    event.json, context, isKeyed: false, cutoff: cutoff, mutesBackfill: mutesBackfill)
+                    event.json, context, isKeyed: false, cutoff: cutoff, mutesBackfill: mutesBackfill,
+                    collector: collector)
                 process(disposition, record)
             }
         case .skipped(let reason):

@@ -1,0 +1,88 @@
+// `rfmd backtest` and `rfmd suggest` study a shop's past, from event files, a state file or the live state.
+import Analysis
+import Cockpit
+import Codec
+import HTTPServer
+import Model
+import Options
+import Rules
+import Worker
+
+struct BacktestCommand {
+    private let invocation: Invocation
+    private let report: PastReport
+    private let cut: Int64?
+    private let horizon: Int64?
+    private var isJSON: Bool { invocation.flags.contains("json") }
+
+    static func run(_ invocation: Invocation, _ report: PastReport) -> Int32 {
+        do throws(CommandExit) {
+            let cut = try invocation.value("cut").map { text throws(CommandExit) in
+                if let day = CivilTime.day(text) { return day }
+                throw .usage(invocation, "--cut cannot be '\(text)': \(CivilTime.expectedDate)")
+            }
+            let command = BacktestCommand(
+                invocation: invocation, report: report, cut: cut, horizon: try invocation.horizon())
+            let readsFiles = !invocation.operands.isEmpty || invocation.value("input") != nil
+            if readsFiles && invocation.value("state") != nil {
+                throw .usage(invocation, "give either event files or --state")
+            }
+            let text = String(decoding: try readsFiles ? command.runOnFiles() : command.runOnState(), as: UTF8.self)
+            printOut(command.isJSON ? text + "\n" : layOut(text))
+            return ExitCode.success
+        } catch { return error.code }
+    }
+
+    private func runOnFiles() throws(CommandExit) -> [UInt8] {
+        let configuration = try invocation.configurationForFiles()
+        let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
+        var sample = EventSample(cut: cut.map(configuration.version.zone.end(of:)))
+        replayer.collector = { sample.add($0) }
+        return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+            try replayer.run(until: nil)
+            try replayer.requireUsableRecords()
+            if let summary = replayer.rejectionSummary { printError("rfmd \(invocation.command): \(summary)\n") }
+            let history = ShopHistory(sample, version: configuration.version, now: TrustedClock().now())
+            // The history has its own copy of the events.
+            sample = EventSample()
+            do throws(TimeSplit.Refusal) {
+                return try report.render(
+                    history, cut: cut, horizon: horizon ?? configuration.fitHorizon, asJSON: isJSON)
+            } catch { throw CommandFailure(message: error.message) }
+        }
+    }
+
+    private func runOnState() throws(CommandExit) -> [UInt8] {
+        let (runner, configuration) = try invocation.stateRunner()
+        defer { runner.printWarnings() }
+        var parameters = ["as": isJSON ? "json" : "text"]
+        parameters["cut"] = cut.map(CivilTime.text(day:))
+        parameters["horizon"] = (horizon ?? configuration?.fitHorizon).map { "\($0)d" }
+        let request = HTTPRequest("/v1/\(report.rawValue)", parameters, post: configuration?.version.encoded ?? [])
+        return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
+            let response: CockpitClient.Response
+            do throws(CockpitFailure) { response = try runner.send(request) } catch {
+                throw CommandFailure(message: error.text)
+            }
+            if response.status == 200 { return response.body }
+            throw CommandFailure(
+                message: response.status == 404
+                    ? "the cockpit runs another version of rfmd: restart it"
+                    : response.text.split(separator: "\n").joined(separator: "\n"))
+        }
+    }
+
+    /// Aligns the tables and wraps the paragraphs. Indented lines are configuration, and stay as they are.
+    private static func layOut(_ text: String) -> String {
+        var (rest, lines) = (text.split(separator: "\n", omittingEmptySubsequences: false)[...], [String]())
+        while let line = rest.first {
+            let rows = rest.prefix { $0.contains("\t") }.map { $0.split(separator: "\t").map(String.init) }
+            if rows.isEmpty {
+                lines.append(line.first == " " ? String(line) : TextTable.wrapped(String(line), indent: 0))
+            }
+            lines += TextTable.lines(rows).map { "  " + $0 }
+            rest.removeFirst(max(1, rows.count))
+        }
+        return lines.joined(separator: "\n")
+    }
+}

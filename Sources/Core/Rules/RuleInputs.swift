@@ -1,0 +1,38 @@
+// What a ladder or a warning needs to know about the past. A backtest uses it to say which results are estimates.
+
+package struct RuleInputs: Sendable, Equatable {
+    package private(set) var readsClicks = false
+    /// True if the rules read the model, a score or a statistic.
+    package private(set) var readsFit = false
+    /// The longest window plus the grace periods, in days. Of older orders, only the totals matter.
+    package private(set) var days: Int64 = 0
+
+    /// Collects the inputs of `compiled` and of the ladders that they refer to. `grace` is in ms.
+    fileprivate init(_ compiled: [CompiledRule], grace: Int64, _ rules: Ruleset) {
+        let clickFeatures = Feature.allCases.map(\.descriptor).filter(\.clickEffect.changesValue).map(\.name)
+        for rule in compiled {
+            let reads = rule.reads
+            let names = reads.statistics.flatMap { $0.expression.split { !$0.isLetter && $0 != "_" } }
+            if rule.nodes.contains(where: \.dependsOnClicks) { readsClicks = true }
+            if names.contains(where: { clickFeatures.contains(String($0)) }) { readsClicks = true }
+            if reads.model || reads.scores || !reads.statistics.isEmpty { readsFit = true }
+            for (index, window) in rules.windows.enumerated() where rule.windows & 1 << UInt32(index) != 0 {
+                days = max(days, Int64(window))
+            }
+            for ladder in rules.ladders.indices where reads.ladders & 1 << ladder != 0 {
+                let other = rules.inputs(of: rules.ladders[ladder])
+                (readsClicks, readsFit) = (readsClicks || other.readsClicks, readsFit || other.readsFit)
+                days = max(days, other.days)
+            }
+        }
+        days += (grace + 86_399_999) / 86_400_000
+    }
+}
+
+extension Ruleset {
+    package func inputs(of ladder: Ladder) -> RuleInputs {
+        RuleInputs(ladder.compiled, grace: ladder.source.grace, self)
+    }
+
+    package func inputs(of warning: Warning) -> RuleInputs { RuleInputs([warning.compiled], grace: 0, self) }
+}

@@ -1,0 +1,99 @@
+// Checks the churn model and the ladders as of a past day against the orders that followed it.
+import Codec
+import Engine
+import Model
+import Rules
+
+package struct Backtest: Sendable, Equatable {
+    package struct Ladder: Sendable, Equatable {
+        package var name: String
+        package var separation: Separation
+        package var gaps: [ShopHistory.Gap]
+    }
+
+    package let split: TimeSplit
+    /// The fit that was made at the cut.
+    package let fit: Fit
+    /// The number of sampled customers who had ordered by the cut, and of those who did not order within the horizon.
+    package let customers: Int
+    package let churned: Int
+    /// The AUC of `churn_risk`, of the days since the last order, and of having few purchase days. All are nil if
+    /// everyone or nobody churned, and the first also if there is no model.
+    package let riskAUC: Double?
+    package let recencyAUC: Double?
+    package let frequencyAUC: Double?
+    /// True if the model ranks customers better than recency does, by more than chance explains.
+    package let isBetterThanRecency: Bool?
+    package let calibration: Calibration?
+    /// What a state lacks for the figures above.
+    package let gaps: [ShopHistory.Gap]
+    /// The ladders. There are none if nobody had ordered by the cut.
+    package let ladders: [Ladder]
+    /// The warnings, or nil if there are none or the history is too short for any raise to be checked.
+    package let warnings: WarningPrecision?
+
+    /// What was known about one customer at the cut.
+    private struct Prediction {
+        var ordinal: Int
+        var risk: Double?
+        var recency: Int64
+        var purchaseDays: Int64
+        /// The rank of their rung on each ladder, starting at 0.
+        var ranks: [Int]
+    }
+
+    package init(_ history: ShopHistory, _ split: TimeSplit) {
+        self.split = split
+        fit = history.fit(on: split.cut, horizon: split.horizon)
+        let rules = history.version.ruleset(with: fit)
+        let playback = Playback(history, rules: rules, until: split.cut)
+        let predictions = Backtest.predictions(playback.reader())
+        playback.advance(to: split.cut + split.horizon)
+        let reader = playback.reader()
+        let outcomes = predictions.map {
+            Playback.outcome(of: $0.ordinal, reader, after: split.cut, days: split.horizon)
+        }
+
+        let (labels, risks) = (outcomes.map { $0.orders == 0 }, predictions.compactMap(\.risk))
+        (customers, churned) = (labels.count, labels.count { $0 })
+        let risk = AUC(scores: risks, churned: labels)
+        let recency = AUC(scores: predictions.map { Double($0.recency) }, churned: labels)
+        (riskAUC, recencyAUC) = (risk?.value, recency?.value)
+        frequencyAUC = AUC(scores: predictions.map { -Double($0.purchaseDays) }, churned: labels)?.value
+        isBetterThanRecency = recency.flatMap { risk?.isClearlyAbove($0) }
+        calibration = risks.isEmpty ? nil : Calibration(risks: risks, churned: labels)
+        gaps = history.gaps(on: split.cut)
+
+        let revenue = outcomes.map { Double($0.spend) }
+        ladders = (predictions.isEmpty ? [] : rules.ladders).enumerated().map { index, ladder in
+            let names = ladder.source.ranking.map { ladder.source.rungs[$0].name }
+            return Ladder(
+                name: ladder.source.name,
+                separation: Separation(names: names, placed: predictions.map { $0.ranks[index] }, revenue: revenue),
+                gaps: history.gaps(on: split.cut, rules.inputs(of: ladder)))
+        }
+        warnings = WarningPrecision(history, split, fitAtCut: fit)
+    }
+
+    /// The Brier score of giving every customer the share that churned in the end, or nil without customers.
+    package var constantBrier: Double? {
+        customers == 0 ? nil : Double(churned) * Double(customers - churned) / (Double(customers) * Double(customers))
+    }
+
+    private static func predictions(_ reader: CustomerReader) -> [Prediction] {
+        let rankedIDs = reader.query.rules.ladders.map { $0.source.ranking.map($0.code.stringID(ofRung:)) }
+        return (0..<reader.customerCount).compactMap { ordinal in
+            let features = reader.features(ordinal)
+            if features.ordersTotal == 0 { return nil }
+            let ranks = rankedIDs.enumerated().map { ladder, ids in
+                guard let rank = ids.firstIndex(of: features.rungStringIDs[ladder]) else {
+                    preconditionFailure("the engine left a customer without a rung")
+                }
+                return rank
+            }
+            return Prediction(
+                ordinal: ordinal, risk: features.score(.churnRisk).map { Double($0) / 1e6 }, recency: features.recency,
+                purchaseDays: reader.purchases(of: ordinal, features).days, ranks: ranks)
+        }
+    }
+}

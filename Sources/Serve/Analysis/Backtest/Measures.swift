@@ -1,0 +1,145 @@
+// The statistics that a backtest reports: AUC, Brier score, calibration, separation and the adjusted Rand index.
+
+/// The area under the ROC curve: the chance that a customer who churned has a higher score than one who did not. A tie
+/// counts half.
+struct AUC {
+    /// For each customer who churned, and for each who stayed, the share of the other group that the score ranks
+    /// correctly against them.
+    private let ofChurned: [Double]
+    private let ofStayed: [Double]
+
+    /// Returns nil unless some customers churned and some did not.
+    init?(scores: [Double], churned: [Bool]) {
+        let positive = zip(scores, churned).filter(\.1).map(\.0)
+        let negative = zip(scores, churned).filter { !$0.1 }.map(\.0)
+        if positive.isEmpty || negative.isEmpty { return nil }
+        ofChurned = AUC.shares(of: negative, below: positive)
+        ofStayed = AUC.shares(of: positive, below: negative).map { 1 - $0 }
+    }
+
+    var value: Double { ofChurned.mean }
+
+    /// Returns true if this AUC exceeds that of another score for the same customers by more than chance explains,
+    /// which is 1.96 standard errors of the difference.
+    ///
+    /// Source: DeLong, DeLong and Clarke-Pearson, "Comparing the areas under two or more correlated receiver operating
+    /// characteristic curves", 1988.
+    func isClearlyAbove(_ other: AUC) -> Bool {
+        let differences = [zip(ofChurned, other.ofChurned).map(-), zip(ofStayed, other.ofStayed).map(-)]
+        if differences.contains(where: { $0.count < 2 }) { return false }
+        let variance = differences.reduce(0) { $0 + $1.variance / Double($1.count - 1) }
+        return value - other.value > 1.96 * variance.squareRoot()
+    }
+
+    /// Returns, for each score, the share of `others` that are lower. Equal ones count half.
+    private static func shares(of others: [Double], below scores: [Double]) -> [Double] {
+        let others = others.sorted()
+        var shares = scores
+        var (lower, notHigher) = (0, 0)
+        for index in scores.indices.sorted(by: { scores[$0] < scores[$1] }) {
+            while lower < others.count && others[lower] < scores[index] { lower += 1 }
+            while notHigher < others.count && others[notHigher] <= scores[index] { notHigher += 1 }
+            shares[index] = Double(lower + notHigher) / Double(2 * others.count)
+        }
+        return shares
+    }
+}
+
+/// How closely predicted probabilities match what happened.
+package struct Calibration: Sendable, Equatable {
+    package struct Bin: Sendable, Equatable {
+        package private(set) var customers = 0
+        private var (riskSum, churned) = (0.0, 0)
+
+        /// The mean risk, and the share of customers who churned. They are nil if the bin is empty.
+        package var predicted: Double? { customers == 0 ? nil : riskSum / Double(customers) }
+        package var observed: Double? { customers == 0 ? nil : Double(churned) / Double(customers) }
+
+        fileprivate var gap: Double { (riskSum - Double(churned)).magnitude }
+
+        fileprivate mutating func add(_ risk: Double, hasChurned: Bool) {
+            (customers, riskSum, churned) = (customers + 1, riskSum + risk, churned + (hasChurned ? 1 : 0))
+        }
+    }
+
+    /// Ten bins of equal width. Each includes its lower bound, and the last also includes 1.
+    package private(set) var bins = [Bin](repeating: Bin(), count: 10)
+    /// The mean squared error of the risks.
+    package let brier: Double
+    /// The mean gap between the predicted and the observed share of the bins, weighted by their customers.
+    package let error: Double
+
+    /// `risks` must not be empty.
+    init(risks: [Double], churned: [Bool]) {
+        for (risk, hasChurned) in zip(risks, churned) { bins[min(Int(risk * 10), 9)].add(risk, hasChurned: hasChurned) }
+        brier = zip(risks, churned).map { $1 ? (1 - $0) * (1 - $0) : $0 * $0 }.mean
+        error = bins.reduce(0) { $0 + $1.gap } / Double(risks.count)
+    }
+}
+
+/// How the rungs of a ladder divide the customers and their later revenue.
+package struct Separation: Sendable, Equatable {
+    package struct Rung: Sendable, Equatable {
+        package var name: String
+        package var customers: Int
+        package var customerShare: Double
+        /// The share of the later revenue, or nil if there was none.
+        package var revenueShare: Double?
+    }
+
+    /// The rungs from best to worst.
+    package let rungs: [Rung]
+    /// The Gini coefficient of revenue over the rungs, as a share of that over single customers. It is nil if all
+    /// customers spent the same.
+    package let value: Double?
+
+    /// `placed` holds each customer's index in `names`, and must not be empty.
+    init(names: [String], placed: [Int], revenue: [Double]) {
+        var groups = names.map { _ in (customers: 0.0, revenue: 0.0) }
+        for (rung, amount) in zip(placed, revenue) {
+            groups[rung].customers += 1
+            groups[rung].revenue += amount
+        }
+        let total = revenue.reduce(0, +)
+        rungs = zip(names, groups).map { name, group in
+            Rung(
+                name: name, customers: Int(group.customers), customerShare: group.customers / Double(placed.count),
+                revenueShare: total > 0 ? group.revenue / total : nil)
+        }
+        value =
+            revenue.min() == revenue.max() ? nil : Separation.gini(groups) / Separation.gini(revenue.map { (1, $0) })
+    }
+
+    /// Returns one minus twice the area under the Lorenz curve.
+    private static func gini(_ groups: [(customers: Double, revenue: Double)]) -> Double {
+        let sorted = groups.filter { $0.customers > 0 }.sorted { $0.revenue / $0.customers < $1.revenue / $1.customers }
+        var (customers, revenue, area) = (0.0, 0.0, 0.0)
+        for group in sorted {
+            area += group.customers * (revenue + group.revenue / 2)
+            (customers, revenue) = (customers + group.customers, revenue + group.revenue)
+        }
+        return max(0, 1 - 2 * area / (customers * revenue))
+    }
+}
+
+/// Returns how alike two groupings of the same customers are: 1 if they are equal, and about 0 if they are unrelated.
+/// It is nil if that is undefined, as when both put everyone into one group.
+func adjustedRandIndex(_ groups: [(Int, Int)]) -> Double? {
+    func pairs(by key: ((Int, Int)) -> SIMD2<Int>) -> Double {
+        let sizes = Dictionary(groups.map { (key($0), 1) }, uniquingKeysWith: +).values
+        return Double(sizes.reduce(0) { $0 + $1 * ($1 - 1) / 2 })
+    }
+    if groups.count < 2 { return nil }
+    let (first, second) = (pairs { [$0.0, 0] }, pairs { [0, $0.1] })
+    let (expected, most) = (first * second / pairs { _ in .zero }, (first + second) / 2)
+    return most - expected < 1e-6 ? nil : (pairs { [$0.0, $0.1] } - expected) / (most - expected)
+}
+
+extension [Double] {
+    /// The mean and the population variance. The array must not be empty.
+    var mean: Double { reduce(0, +) / Double(count) }
+    var variance: Double {
+        let mean = mean
+        return map { ($0 - mean) * ($0 - mean) }.mean
+    }
+}

@@ -1,0 +1,55 @@
+// Plays a shop's history through a real engine, a day at a time. The engine has seen nothing after the day reached.
+import Codec
+import Engine
+import Model
+import Rules
+
+/// A customer keeps their ordinal as the playback advances.
+final class Playback {
+    let engine: Engine
+    /// Receives each effect. It is valid only during the call.
+    var onEffect: ((Effect) -> Void)?
+    private var remaining: ArraySlice<StoredEvent>
+    private var time: Int64
+
+    /// Plays the history up to the end of `day`. Without rules, it only collects the orders.
+    init(_ history: ShopHistory, rules: Ruleset? = nil, until day: Int64) {
+        engine = Engine(
+            rules: rules ?? history.plainRules, hashKey: Genesis.fixedHashKey, indexSeed: .random(in: 0 ... .max))
+        (remaining, time) = (history.events[...], .min)
+        advance(to: day)
+    }
+
+    /// Applies the events and fires the timers up to the end of `day`.
+    func advance(to day: Int64) {
+        time = engine.rules.zone.end(of: day)
+        while let event = remaining.first, event.knownAt <= time {
+            event.apply(to: engine)
+            remaining.removeFirst()
+            takeEffects()
+        }
+        repeat {
+            engine.finishSlice(advancingTo: time)
+            takeEffects()
+        } while !engine.isSettled
+    }
+
+    /// Returns a reader for the day reached. It uses the engine's rules unless others are given.
+    func reader(_ rules: Ruleset? = nil) -> CustomerReader {
+        CustomerReader(engine, Query(against: rules ?? engine.rules), at: time)
+    }
+
+    /// Returns the number and the net amount of a customer's orders in the `days` days after `day`.
+    static func outcome(
+        of ordinal: Int, _ reader: CustomerReader, after day: Int64, days: Int64
+    ) -> (orders: Int64, spend: Int64) {
+        CustomerOrders(ordinal, reader)?.totals(after: day, days: days) ?? (0, 0)
+    }
+
+    private func takeEffects() {
+        var reader = ByteReader(engine.effects.bytes)
+        while let onEffect, let effect = try? reader.readEffect() { onEffect(effect) }
+        engine.effects.removeAll()
+        engine.effectCount = 0
+    }
+}

@@ -1,0 +1,136 @@
+// A shop's past as events in time order. It comes from event files, or is rebuilt from the orders in a state.
+import Codec
+import Engine
+import Model
+import Rules
+
+package struct ShopHistory: Sendable {
+    /// Something that a state does not keep. A result that needs it is an estimate.
+    package enum Gap: String, Sendable {
+        case clicks
+        case refundDates = "refund_dates"
+        case rolledUpOrders = "rolled_up_orders"
+    }
+
+    /// What a state lacks, among the sampled customers.
+    private struct Losses {
+        var hasClicks = false
+        var hasRefunds = false
+        var lastRolledUpDay = Int64.min
+    }
+
+    /// The rules to test. Any fit that they have is ignored.
+    package let version: Version
+    /// The share of the shop's customers that the events cover.
+    package let sampledShare: Double
+    /// The last day with an order, or yesterday if that is earlier. It is nil if there is no order.
+    package let lastDay: Int64?
+    /// The same settings without any ladder or warning.
+    let plainRules: Ruleset
+    let events: [StoredEvent]
+    /// The state's own customers, or nil if the events come from files. The model learns from them, so that it never
+    /// takes the invented dates of rolled-up orders for real ones.
+    let statePopulation: Population?
+    private var losses = Losses()
+
+    /// `now` is the wall-clock time in ms.
+    package init(_ sample: EventSample, version: Version, now: Int64) {
+        self.init(sample.events, share: sample.share, lastOrderAt: sample.lastOrderAt, nil, version, now: now)
+    }
+
+    /// Rebuilds the past of a sample of the customers. Each known order becomes a purchase of its net amount.
+    package init<Source: CustomerSource>(_ source: Source, version: Version, now: Int64) throws(Source.Failure) {
+        let rules = version.ruleset(with: nil).withoutRules(fit: nil)
+        let census = try Census(source, rules: rules)
+        let (query, sample) = (Query(against: rules), Sample(Population.sampleSize, of: census.customers))
+        let parts = try source.scan { engine, _ in
+            ShopHistory.rebuild(CustomerReader(engine, query, at: census.time), sample)
+        }
+        // The order of the shards must not affect the result.
+        let events = parts.flatMap(\.events).sorted { $0.customer < $1.customer }
+        self.init(
+            events, share: min(1, Double(Population.sampleSize) / Double(max(1, census.customers))),
+            lastOrderAt: events.lazy.map(\.occurredAt).max(),
+            try Population(source, census, rules: rules, sampleSize: Population.sampleSize), version, now: now)
+        losses = Losses(
+            hasClicks: parts.contains(where: \.losses.hasClicks),
+            hasRefunds: parts.contains(where: \.losses.hasRefunds),
+            lastRolledUpDay: parts.map(\.losses.lastRolledUpDay).max() ?? .min)
+    }
+
+    private init(
+        _ events: [StoredEvent], share: Double, lastOrderAt: Int64?, _ population: Population?, _ version: Version,
+        now: Int64
+    ) {
+        let buyers = Set(events.lazy.filter(\.isOrder).map(\.customer))
+        self.events = events.filter { buyers.contains($0.customer) }.sorted { $0.knownAt < $1.knownAt }
+        (self.version, sampledShare, statePopulation) = (version, share, population)
+        plainRules = version.ruleset(with: nil).withoutRules(fit: nil)
+        lastDay = lastOrderAt.map { min(version.zone.day(of: $0), version.zone.day(of: now) - 1) }
+    }
+
+    private static func rebuild(_ reader: CustomerReader, _ sample: Sample) -> (events: [StoredEvent], losses: Losses) {
+        var (events, losses) = ([StoredEvent](), Losses())
+        let zone = reader.query.rules.zone
+        for ordinal in 0..<reader.customerCount where sample.contains(ordinal, reader) {
+            var orders = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { (at: $0.at, amount: $0.netAmount) }
+            if let rolledUp = reader.rolledUp(of: ordinal) {
+                orders = spread(rolledUp, zone) + orders
+                losses.lastRolledUpDay = max(losses.lastRolledUpDay, zone.day(of: rolledUp.last))
+            }
+            if reader.hasRefund(ordinal) { losses.hasRefunds = true }
+            if !orders.isEmpty && reader.hasClicked(ordinal) { losses.hasClicks = true }
+            let customer = reader.idHash(ordinal)
+            for (number, order) in orders.enumerated() {
+                events.append(StoredEvent(customer: customer, number: number, at: order.at, amount: order.amount))
+            }
+        }
+        return (events, losses)
+    }
+
+    /// Invents evenly spaced orders that have the given totals. Beyond what one customer can hold, they are fewer.
+    private static func spread(_ totals: CustomerReader.RolledUp, _ zone: ZoneTable) -> [(at: Int64, amount: Int64)] {
+        let (firstDay, count) = (zone.day(of: totals.first), min(totals.orders, Int64(Limits.entriesPerCustomer / 2)))
+        let span = zone.day(of: totals.last) - firstDay
+        let days = min(PurchaseHistory.possibleDays(totals.days, span: span), count)
+        return (0..<count).map { index in
+            let day = firstDay + index * days / count * span / max(1, days - 1)
+            let time = index == count - 1 ? totals.last : min(max(zone.start(of: day), totals.first), totals.last)
+            return (time, totals.netAmount / count + (index < totals.netAmount % count ? 1 : 0))
+        }
+    }
+
+    package var isFromState: Bool { statePopulation != nil }
+
+    /// Returns false if a state has rolled up too many of the orders around `day`.
+    func isKnown(on day: Int64) -> Bool { statePopulation?.isKnown(on: day) ?? true }
+
+    /// Returns the customers as they were known at the end of `day`.
+    func population(on day: Int64) -> Population {
+        statePopulation?.asOf(day) ?? Population([Playback(self, until: day).engine], rules: plainRules)
+    }
+
+    /// Returns the fit that would have been made at the end of `day`.
+    func fit(on day: Int64, horizon: Int64) -> Fit {
+        Fit(
+            [Playback(self, until: day).engine], rules: version.ruleset(with: nil), currency: version.money.currency,
+            horizon: horizon, population: statePopulation?.asOf(day))
+    }
+
+    /// Returns what is missing for a result on `day` that needs each order of the last `days` days.
+    func gaps(on day: Int64, days: Int64 = Int64(Limits.orderRetentionDays), readsClicks: Bool = false) -> [Gap] {
+        (readsClicks && losses.hasClicks ? [.clicks] : []) + (losses.hasRefunds ? [.refundDates] : [])
+            + (losses.lastRolledUpDay > day - days ? [.rolledUpOrders] : [])
+    }
+
+    func gaps(on day: Int64, _ inputs: RuleInputs) -> [Gap] {
+        let days = inputs.days + (inputs.readsFit ? Int64(Limits.orderRetentionDays) : 0)
+        return gaps(on: day, days: days, readsClicks: inputs.readsClicks)
+    }
+}
+
+extension ZoneTable {
+    /// Returns the first and the last millisecond of a local day.
+    func start(of day: Int64) -> Int64 { timestamp(ofLocal: day * CivilTime.millisecondsPerDay) }
+    package func end(of day: Int64) -> Int64 { start(of: day + 1) - 1 }
+}

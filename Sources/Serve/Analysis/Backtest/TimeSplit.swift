@@ -1,0 +1,75 @@
+// Divides a shop's history into the days to learn from and the days on which the predictions are checked.
+import Model
+import Rules
+
+package struct TimeSplit: Sendable, Equatable {
+    /// A cut that cannot be tested. The message says which one can.
+    package struct Refusal: Error, Equatable {
+        package var message: String
+    }
+
+    /// The last day to learn from, and the number of days after it that are checked.
+    package let cut: Int64
+    package let horizon: Int64
+    /// The first and the last day of the shop's orders.
+    package let firstDay: Int64
+    package let lastDay: Int64
+
+    /// Chooses what is not given. The default horizon is the one that a fit would derive at the cut, and the default
+    /// cut is the latest that leaves a whole horizon. That is before `firstDay` if the history is too short.
+    package init(_ history: ShopHistory, cut given: Int64?, horizon: Int64?) throws(Refusal) {
+        guard let lastDay = history.lastDay else { throw Refusal(message: "there is no order to learn from") }
+        let all = history.population(on: lastDay)
+        (firstDay, self.lastDay) = (all.firstDay, lastDay)
+        var latest: Int64 { lastDay - (horizon ?? TimeSplit.derivedHorizon(history, all)) }
+        let cut = given ?? latest
+        let days = horizon ?? history.population(on: cut).usualHorizon
+        (self.cut, self.horizon) = (cut, days)
+        if given != nil && (cut < firstDay || cut + days > lastDay) {
+            let latest = latest
+            let problem =
+                cut < firstDay
+                ? "is before the first order on \(CivilTime.text(day: firstDay))"
+                : "leaves \(max(0, lastDay - cut)) of the horizon's \(days) days, because the orders end on \(CivilTime.text(day: lastDay))"
+            let advice =
+                latest < firstDay
+                ? "the orders cover only \(max(0, lastDay - firstDay)) days, so choose a shorter horizon"
+                : "choose a cut from \(CivilTime.text(day: firstDay)) to \(CivilTime.text(day: latest))"
+                    + (cut < firstDay || cut >= lastDay ? "" : ", or a horizon of at most \(lastDay - cut)d")
+            throw Refusal(message: "the cut \(CivilTime.text(day: cut)) \(problem): \(advice)")
+        }
+        if !history.isKnown(on: cut) {
+            let known = (cut...lastDay - days).first(where: history.isKnown)
+            let advice = known.map { "a cut from \(CivilTime.text(day: $0)) on" } ?? "a shorter horizon"
+            throw Refusal(
+                message:
+                    "the state has rolled up the orders around \(CivilTime.text(day: cut)): use event files, or choose \(advice)"
+            )
+        }
+    }
+
+    /// Returns the fewest whole weeks before the end at which a fit would derive a horizon that is no longer.
+    private static func derivedHorizon(_ history: ShopHistory, _ all: Population) -> Int64 {
+        let range = Population.derivedHorizons
+        // `asOf` is fast but knows later refunds, so the exact population has the last word.
+        return stride(from: range.lowerBound, to: range.upperBound, by: 7).first { days in
+            all.asOf(all.today - days).usualHorizon <= days
+                && history.population(on: all.today - days).usualHorizon <= days
+        } ?? range.upperBound
+    }
+}
+
+extension CivilTime {
+    /// Returns a day since 1970 as a date such as 2026-11-23.
+    package static func text(day: Int64) -> String { String(text(day * millisecondsPerDay).prefix(10)) }
+
+    /// Parses a date such as 2026-11-23 into days since 1970.
+    package static func day(_ date: String) -> Int64? {
+        guard date.utf8.count == 10, let time = parse(date + "T00:00:00Z"),
+            (Limits.earliestTime..<Limits.latestTime).contains(time)
+        else { return nil }
+        return floorDivide(time, millisecondsPerDay)
+    }
+
+    package static let expectedDate = "expected a date such as 2026-11-23"
+}

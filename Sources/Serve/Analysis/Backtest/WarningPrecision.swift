@@ -1,0 +1,74 @@
+// Measures how often each warning was right: no order followed within the horizon after the day of its raise.
+import Codec
+import Engine
+import Model
+import Rules
+
+package struct WarningPrecision: Sendable, Equatable {
+    package struct Warning: Sendable, Equatable {
+        package var name: String
+        package var raised = 0
+        package var right = 0
+        package var gaps: [ShopHistory.Gap]
+
+        package var precision: Double? { raised == 0 ? nil : Double(right) / Double(raised) }
+    }
+
+    /// The days whose raises count. Each is followed by a whole horizon.
+    package let days: ClosedRange<Int64>
+    /// The fit that the engine used. It was made on the day before `days`, which is never after the cut.
+    package let fit: Fit
+    package private(set) var warnings: [Warning]
+
+    /// The lengths of the period in days, in order of preference.
+    private static let periods: [Int64] = [90, 60, 30, 14, 7]
+    /// The fewest days between the cut and the last checkable raise for which the period starts at the cut.
+    private static let minDaysAfterCut: Int64 = 30
+
+    /// Returns nil if there are no warnings, or no day whose raises can be checked.
+    init?(_ history: ShopHistory, _ split: TimeSplit, fitAtCut: Fit) {
+        guard !history.version.warnings.isEmpty,
+            let days = WarningPrecision.period(history, split, needsModel: fitAtCut.model != nil)
+        else { return nil }
+        let start = days.lowerBound - 1
+        self.days = days
+        fit = start == split.cut ? fitAtCut : history.fit(on: start, horizon: split.horizon)
+        let rules = history.version.ruleset(with: fit)
+        warnings = rules.warnings.map {
+            Warning(name: $0.source.name, gaps: history.gaps(on: start, rules.inputs(of: $0)))
+        }
+
+        let playback = Playback(history, rules: rules, until: start)
+        let reader = playback.reader()
+        var raises: [(warning: Int, ordinal: Int, day: Int64)] = []
+        playback.onEffect = { effect in
+            // A customer who has never ordered cannot churn.
+            guard effect.kind == .warningRaised, effect.recency != nil,
+                let warning = rules.warnings.firstIndex(where: { $0.source.name.utf8.elementsEqual(effect.name) }),
+                let ordinal = reader.ordinal(of: effect.customer)
+            else { return }
+            raises.append((warning, ordinal, rules.zone.day(of: effect.decidedAt)))
+        }
+        playback.advance(to: days.upperBound)
+        playback.onEffect = nil
+        playback.advance(to: days.upperBound + split.horizon)
+        for raise in raises {
+            warnings[raise.warning].raised += 1
+            let outcome = Playback.outcome(of: raise.ordinal, reader, after: raise.day, days: split.horizon)
+            if outcome.orders == 0 { warnings[raise.warning].right += 1 }
+        }
+    }
+
+    /// The period follows the cut if there is room for it. The default cut leaves none, so the period then ends at the
+    /// last day that a whole horizon follows. It is the longest before which a model could be fitted.
+    private static func period(_ history: ShopHistory, _ split: TimeSplit, needsModel: Bool) -> ClosedRange<Int64>? {
+        let last = split.lastDay - split.horizon
+        // The engine must still know the orders of the period's first day when the last horizon ends.
+        let longest = min(periods[0], Int64(Limits.orderRetentionDays) - 2 - split.horizon)
+        if last - split.cut >= minDaysAfterCut { return split.cut + 1...min(last, split.cut + longest) }
+        let starts = periods.map { min(split.cut, last - min($0, longest)) }
+            .filter { $0 >= split.firstDay && history.isKnown(on: $0) }
+        let fitted = needsModel ? starts.first { history.population(on: $0).missingModelReason == nil } : nil
+        return (fitted ?? starts.first).map { $0 + 1...last }
+    }
+}

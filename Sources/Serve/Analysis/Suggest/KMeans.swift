@@ -1,0 +1,80 @@
+// K-Means with four clusters on the standardised logarithms of recency, orders and spend. It uses no random numbers.
+import Glibc
+
+struct KMeans {
+    static let clusterCount = 4
+    private static let maxRounds = 100
+
+    private let minorUnits: Double
+    private var mean = SIMD3<Double>.zero
+    private var deviation = SIMD3<Double>.one
+    /// The centres, with the highest spend first. There are fewer than four if the customers are too alike.
+    private(set) var centres: [SIMD3<Double>] = []
+
+    /// Tries five starts and keeps the tightest result. Four are the quartiles by each value and by all three together.
+    /// The fifth finds small and distant groups. `customers` must not be empty.
+    init(_ customers: [RFM], minorUnits: Double) {
+        self.minorUnits = minorUnits
+        let logarithms = customers.map(point)
+        for feature in mean.indices {
+            let column = logarithms.map { $0[feature] }
+            (mean[feature], deviation[feature]) = (column.mean, max(column.variance.squareRoot(), 1e-6))
+        }
+        let points = customers.map(point)
+        let directions: [SIMD3<Double>] = [[-1, 1, 1], [1, 0, 0], [0, 1, 0], [0, 0, 1]]
+        var results = directions.map { direction in
+            let sorted = points.sorted { ($0 * direction).sum() < ($1 * direction).sum() }
+            return KMeans.refine(sorted, clusters: sorted.indices.map { $0 * KMeans.clusterCount / sorted.count })
+        }
+        results.append(KMeans.refine(points, clusters: KMeans.farthestFirst(points)))
+        centres = results.min { $0.error < $1.error }?.centres.sorted { $0.z > $1.z } ?? []
+    }
+
+    func cluster(of customer: RFM) -> Int { KMeans.nearest(to: point(customer), centres).index }
+
+    private func point(_ customer: RFM) -> SIMD3<Double> {
+        let values = SIMD3<Double>(customer)
+        return (SIMD3(log1p(values.x), log1p(values.y), log1p(values.z / minorUnits)) - mean) / deviation
+    }
+
+    /// Groups the points around the origin, which is their mean, and around the points that are farthest from all
+    /// earlier centres.
+    private static func farthestFirst(_ points: [SIMD3<Double>]) -> [Int] {
+        var centres = [SIMD3<Double>.zero]
+        for _ in 1..<clusterCount {
+            let distances = points.map { nearest(to: $0, centres).distance }
+            if let farthest = points.indices.max(by: { distances[$0] < distances[$1] }) {
+                centres.append(points[farthest])
+            }
+        }
+        return points.map { nearest(to: $0, centres).index }
+    }
+
+    /// Runs Lloyd's algorithm from the given cluster of each point.
+    private static func refine(_ points: [SIMD3<Double>], clusters: [Int]) -> (centres: [SIMD3<Double>], error: Double)
+    {
+        var (clusters, centres, error) = (clusters, [SIMD3<Double>](), 0.0)
+        for _ in 0..<maxRounds {
+            var totals = [(sum: SIMD3<Double>, count: Double)](repeating: (.zero, 0), count: clusterCount)
+            for (point, cluster) in zip(points, clusters) {
+                totals[cluster] = (totals[cluster].sum + point, totals[cluster].count + 1)
+            }
+            centres = totals.filter { $0.count > 0 }.map { $0.sum / $0.count }
+            let next = points.map { nearest(to: $0, centres) }
+            error = next.reduce(0) { $0 + $1.distance }
+            if next.lazy.map(\.index).elementsEqual(clusters) { break }
+            clusters = next.map(\.index)
+        }
+        return (centres, error)
+    }
+
+    /// Returns the first nearest centre and its squared distance.
+    private static func nearest(to point: SIMD3<Double>, _ centres: [SIMD3<Double>]) -> (index: Int, distance: Double) {
+        var best = (index: 0, distance: Double.infinity)
+        for (index, centre) in centres.enumerated() {
+            let distance = ((point - centre) * (point - centre)).sum()
+            if distance < best.distance { best = (index, distance) }
+        }
+        return best
+    }
+}

@@ -1,0 +1,79 @@
+// The three ways to propose a ladder, and how a proposal is written in the rule language.
+import Model
+import Rules
+
+/// A ladder with fixed thresholds. Its rungs are in order from best to worst, and their regions do not overlap.
+struct ProposedLadder {
+    private(set) var rungs: [(name: String, regions: [Region])]
+    /// For K-Means, the clusters and the one that each rung stands for.
+    private(set) var clusters: (model: KMeans, ofRung: [Int])?
+
+    private static let spend = 2
+
+    /// Cuts at the 95th, 80th and 50th percentile of spend. A rung that nobody would have is left out.
+    init(percentilesOf customers: [RFM]) {
+        let amounts = customers.map { $0[ProposedLadder.spend] }.sorted()
+        var rest = Region()
+        rungs = []
+        for percent: Int64 in [95, 80, 50] {
+            let threshold = amounts.percentile(Decimal(coefficient: percent, scale: 0))
+            guard threshold < min(rest.upper[ProposedLadder.spend], amounts[amounts.count - 1]) else { continue }
+            var region = rest
+            (region.lower[ProposedLadder.spend], rest.upper[ProposedLadder.spend]) = (threshold, threshold)
+            rungs.append(("top_\(100 - percent)", [region]))
+        }
+        rungs.append(("rest", [rest]))
+    }
+
+    /// The borders of clusters are curves, which a rule cannot state. A tree approximates them with thresholds.
+    init(clustersOf customers: [RFM], minorUnits: Double) {
+        let model = KMeans(customers, minorUnits: minorUnits)
+        let rows = customers.map { customer in
+            var row = DecisionTree.Row(values: customer, target: .zero)
+            row.target[model.cluster(of: customer)] = 1
+            return row
+        }
+        func majority(_ shares: SIMD4<Double>) -> Int { shares.indices.first { shares[$0] == shares.max() } ?? 0 }
+        let tree = DecisionTree(depth: 4, minLeafRows: max(1, rows.count / 200)) { majority($0) == majority($1) }
+        let groups = Dictionary(grouping: tree.leaves(rows)) { majority($0.mean) }.sorted { $0.key < $1.key }
+        rungs = groups.enumerated().map { ("cluster_\($0 + 1)", $1.value.map(\.region)) }
+        clusters = (model, groups.map(\.key))
+    }
+
+    /// Grows a tree of at most eight leaves that predicts revenue. Each leaf holds at least 2 % of the customers.
+    init(treeOf customers: [RFM], laterRevenue revenue: [Int64]) {
+        // Without a cap, a few very large orders would decide all splits.
+        let cap = revenue.filter { $0 > 0 }.sorted()
+        let most = cap.isEmpty ? 0 : cap.percentile(Decimal(coefficient: 95, scale: 0))
+        let rows = zip(customers, revenue).map {
+            DecisionTree.Row(values: $0, target: [Double(min($1, most)), 0, 0, 0])
+        }
+        let tree = DecisionTree(depth: 3, minLeafRows: max(Statistic.minCustomers, (rows.count + 49) / 50))
+        rungs = tree.leaves(rows).sorted { $0.mean.x > $1.mean.x }.enumerated().map { ("group_\($0 + 1)", [$1.region]) }
+    }
+
+    func source(name: String, currencyExponent: Int) -> LadderSource {
+        let rungs = rungs.enumerated().map { index, rung in
+            let rule = rung.regions.map { $0.rule(currencyExponent: currencyExponent) }.joined(separator: " || ")
+            return LadderSource.Rung(name: rung.name, rule: index == self.rungs.count - 1 ? nil : rule)
+        }
+        return LadderSource(name: name, rungs: rungs)
+    }
+}
+
+extension Region {
+    /// The expressions for the components of `RFM`.
+    static let features = ["recency", "orders(\(Statistic.populationDays)d)", "spend(\(Statistic.populationDays)d)"]
+
+    /// Returns the condition for this region. It never holds for a customer without an order.
+    func rule(currencyExponent: Int) -> String {
+        var comparisons: [String] = []
+        for (index, feature) in Region.features.enumerated() {
+            let text = { Decimal(coefficient: $0, scale: index == 2 ? currencyExponent : 0).text }
+            if lower[index] != .min { comparisons.append("\(feature) > \(text(lower[index]))") }
+            if upper[index] != .max { comparisons.append("\(feature) <= \(text(upper[index]))") }
+        }
+        if lower == Region().lower && upper.x == .max { comparisons.insert("orders_total > 0", at: 0) }
+        return comparisons.joined(separator: " && ")
+    }
+}

@@ -1,0 +1,137 @@
+// Proposes ladders at the cut, and measures them on later revenue and against the proposals of earlier months.
+import Codec
+import Engine
+import Model
+import Rules
+
+package struct Suggestions: Sendable, Equatable {
+    package enum Method: String, Sendable, CaseIterable { case percentiles, kmeans, tree }
+
+    package struct Proposal: Sendable, Equatable {
+        package var ladder: LadderSource
+        /// How the ladder divided the revenue in the horizon after the cut, which it did not learn from.
+        package var separation: Separation
+        /// The mean adjusted Rand index between the rungs that the method gave in consecutive months, or nil if there is
+        /// no earlier month.
+        package var stability: Double?
+        /// For K-Means, the share of the customers whose rung is their cluster.
+        package var agreement: Double?
+    }
+
+    package let split: TimeSplit
+    /// The number of sampled customers who had ordered by the cut.
+    package let customers: Int
+    /// A method is missing if it had too few customers to learn from, or found no difference between them.
+    package private(set) var proposals: [Method: Proposal] = [:]
+    package let gaps: [ShopHistory.Gap]
+
+    /// The fewest customers that a method learns from.
+    package static let minCustomers = 2 * Statistic.minCustomers
+    private static let earlierMonths: Int64 = 3
+    private static let daysPerMonth: Int64 = 30
+
+    /// A ladder, and the rung that its compiled rules gave each customer with an order, by ordinal.
+    private struct Placement {
+        var ladder: LadderSource
+        var rungs: [Int: Int] = [:]
+        var agreement: Double?
+    }
+
+    package init(_ history: ShopHistory, _ split: TimeSplit) {
+        self.split = split
+        let months = (0...Suggestions.earlierMonths).reversed().map { split.cut - $0 * Suggestions.daysPerMonth }
+        let days = Set(months + months.map { $0 - split.horizon }).sorted()
+        gaps = history.gaps(on: days[0], days: Int64(Statistic.populationDays))
+        let playback = Playback(history, until: days[0])
+        var values: [Int64: [(ordinal: Int, values: RFM)]] = [:]
+        var placements: [[Method: Placement]] = []
+        for day in days {
+            playback.advance(to: day)
+            values[day] = Suggestions.values(playback.reader(), on: day)
+            guard months.contains(day), let now = values[day], let earlier = values[day - split.horizon] else {
+                continue
+            }
+            let reader = playback.reader()
+            let revenue = earlier.map {
+                Playback.outcome(of: $0.ordinal, reader, after: day - split.horizon, days: split.horizon).spend
+            }
+            var placed: [Method: Placement] = [:]
+            for method in Method.allCases {
+                let ladder = Suggestions.propose(method, now.map(\.values), earlier.map(\.values), revenue, history)
+                placed[method] = ladder.map { Suggestions.place(now, on: $0, named: method, playback, history) }
+            }
+            placements.append(placed)
+        }
+
+        playback.advance(to: split.cut + split.horizon)
+        let (reader, ordinals) = (playback.reader(), values[split.cut]?.map(\.ordinal) ?? [])
+        customers = ordinals.count
+        let revenue = ordinals.map {
+            Double(Playback.outcome(of: $0, reader, after: split.cut, days: split.horizon).spend)
+        }
+        for (method, placement) in placements.last ?? [:] {
+            let indexes = zip(placements, placements.dropFirst()).compactMap { before, after -> Double? in
+                guard let before = before[method]?.rungs, let after = after[method]?.rungs else { return nil }
+                return adjustedRandIndex(before.compactMap { ordinal, rung in after[ordinal].map { (rung, $0) } })
+            }
+            let separation = Separation(
+                names: placement.ladder.rungs.map(\.name), placed: ordinals.compactMap { placement.rungs[$0] },
+                revenue: revenue)
+            proposals[method] = Proposal(
+                ladder: placement.ladder, separation: separation, stability: indexes.isEmpty ? nil : indexes.mean,
+                agreement: placement.agreement)
+        }
+    }
+
+    private static func values(_ reader: CustomerReader, on day: Int64) -> [(ordinal: Int, values: RFM)] {
+        let window = Int64(Statistic.populationDays)
+        return (0..<reader.customerCount).compactMap { ordinal in
+            guard let customer = CustomerOrders(ordinal, reader) else { return nil }
+            let year = customer.totals(after: day - window, days: window)
+            return (ordinal, [customer.recency(on: day), year.orders, year.spend])
+        }
+    }
+
+    /// Percentiles and clusters come from the customers who ordered in the last year. The tree learns how the values
+    /// of one horizon `earlier` led to the `revenue` since then.
+    private static func propose(
+        _ method: Method, _ now: [RFM], _ earlier: [RFM], _ revenue: [Int64], _ history: ShopHistory
+    ) -> ProposedLadder? {
+        let customers = method == .tree ? earlier : now.filter(hasRecentOrder)
+        if customers.count < minCustomers { return nil }
+        let minorUnits = (0..<history.plainRules.currencyExponent).reduce(1.0) { units, _ in units * 10 }
+        let ladder =
+            switch method {
+            case .percentiles: ProposedLadder(percentilesOf: customers)
+            case .kmeans: ProposedLadder(clustersOf: customers, minorUnits: minorUnits)
+            case .tree: ProposedLadder(treeOf: customers, laterRevenue: revenue)
+            }
+        return ladder.rungs.count > 1 ? ladder : nil
+    }
+
+    private static func hasRecentOrder(_ customer: RFM) -> Bool { customer.x < Statistic.populationDays }
+
+    /// Compiles the ladder's text and evaluates it, so that what is measured is exactly what a user would paste.
+    private static func place(
+        _ customers: [(ordinal: Int, values: RFM)], on ladder: ProposedLadder, named method: Method,
+        _ playback: Playback, _ history: ShopHistory
+    ) -> Placement {
+        var version = history.version
+        let source = ladder.source(name: "by_\(method.rawValue)", currencyExponent: version.money.exponent)
+        (version.ladders, version.warnings, version.scores) = ([source], [], nil)
+        let rules = version.ruleset(with: nil)
+        let reader = playback.reader(rules)
+        var placement = Placement(ladder: source)
+        for (ordinal, _) in customers {
+            placement.rungs[ordinal] =
+                rules.ladders[0].code.decide(reader.features(ordinal), reader.query.constants).rung
+        }
+        if let (model, ofRung) = ladder.clusters {
+            let matches = customers.filter { hasRecentOrder($0.values) }.map { ordinal, values in
+                placement.rungs[ordinal].map { ofRung[$0] } == model.cluster(of: values) ? 1.0 : 0
+            }
+            placement.agreement = matches.mean
+        }
+        return placement
+    }
+}

@@ -1,0 +1,127 @@
+// The two reports on a shop's past, and the parts of their JSON and text that they share.
+import Analysis
+import Model
+import Rules
+
+package enum PastReport: String, Sendable {
+    case backtest, suggest
+
+    /// Computes the report. In its text, each line is a paragraph, and tabs separate the cells of a table.
+    package func render(
+        _ history: ShopHistory, cut: Int64?, horizon: Int64?, asJSON: Bool
+    ) throws(TimeSplit.Refusal) -> [UInt8] {
+        let split = try TimeSplit(history, cut: cut, horizon: horizon)
+        let content: any PastReportContent = self == .backtest ? Backtest(history, split) : Suggestions(history, split)
+        return asJSON ? json(content, history) : Array((lines(content, history).joined(separator: "\n") + "\n").utf8)
+    }
+
+    private func json(_ content: any PastReportContent, _ history: ShopHistory) -> [UInt8] {
+        let (json, split) = (JSONWriter(), content.split)
+        json.object {
+            json.string("source", history.isFromState ? "state" : "files")
+            json.string("first_day", CivilTime.text(day: split.firstDay))
+            json.string("last_day", CivilTime.text(day: split.lastDay))
+            json.string("cut", CivilTime.text(day: split.cut))
+            json.number("horizon", split.horizon)
+            json.number("customers", Int64(content.customers))
+            json.ratio("sampled_share", history.sampledShare)
+            json.gaps(content.gaps)
+            content.write(to: json)
+        }
+        return json.out.array
+    }
+
+    private func lines(_ content: any PastReportContent, _ history: ShopHistory) -> [String] {
+        let split = content.split
+        if content.customers == 0 {
+            return [
+                "There is nothing to test yet: the orders cover \(max(0, split.lastDay - split.firstDay)) days, and no customer had one \(split.horizon) days before their end. Wait for more orders, or choose a shorter horizon."
+            ]
+        }
+        let sample =
+            history.sampledShare < 1 ? ", which is a sample of \(ReportText.percent(history.sampledShare))" : ""
+        let heading =
+            "Cut: \(CivilTime.text(day: split.cut)). Horizon: \(split.horizon) days, to \(CivilTime.text(day: split.cut + split.horizon)). Customers with an order by the cut: \(content.customers)\(sample)."
+        let notes = [ShopHistory.Gap.clicks, .refundDates, .rolledUpOrders].filter(content.allGaps.contains).map(\.note)
+        let footer = notes.isEmpty ? [] : ["", (notes + ["Event files give exact results."]).joined(separator: " ")]
+        return [heading, ""] + content.lines + footer
+    }
+}
+
+protocol PastReportContent {
+    var split: TimeSplit { get }
+    var customers: Int { get }
+    /// What a state lacks for the main figures, and for any figure.
+    var gaps: [ShopHistory.Gap] { get }
+    var allGaps: [ShopHistory.Gap] { get }
+    var lines: [String] { get }
+    func write(to json: JSONWriter)
+}
+
+enum ReportText {
+    /// Formats a measure with three decimal places, or a dash if there is none.
+    static func number(_ value: Double?) -> String { value.map { fixed($0, places: 3) } ?? "-" }
+
+    static func percent(_ share: Double?) -> String { share.map { fixed($0 * 100, places: 1) + " %" } ?? "-" }
+
+    /// Returns the mark for a result that is an estimate, or nothing.
+    static func mark(_ gaps: [ShopHistory.Gap]) -> String {
+        gaps.isEmpty ? "" : " (estimate: \(gaps.map(\.words).joined(separator: ", ")))"
+    }
+
+    static func table(_ separation: Separation) -> [String] {
+        ["rung\tcustomers\tshare\tlater revenue"]
+            + separation.rungs.map {
+                "\($0.name)\t\($0.customers)\t\(percent($0.customerShare))\t\(percent($0.revenueShare))"
+            }
+    }
+
+    static let separationNote =
+        "Separation is 0 if the rungs say nothing about later revenue, and 1 if they say everything."
+
+    private static func fixed(_ value: Double, places: Int) -> String {
+        let scaled = (0..<places).reduce(value) { value, _ in value * 10 }
+        return Decimal(coefficient: Int64(scaled.rounded()), scale: places).text
+    }
+}
+
+extension ShopHistory.Gap {
+    fileprivate var words: String {
+        switch self {
+        case .clicks: "past clicks"
+        case .refundDates: "refund dates"
+        case .rolledUpOrders: "rolled-up orders"
+        }
+    }
+
+    fileprivate var note: String {
+        switch self {
+        case .clicks: "The state keeps no past clicks, so the rules ran without them."
+        case .refundDates: "The state keeps no refund dates, so each refund counted from the day of its order."
+        case .rolledUpOrders: "The state keeps only the totals of old orders, so rules saw them evenly spread."
+        }
+    }
+}
+
+extension JSONWriter {
+    /// Writes a share or a measure with at most six decimal places.
+    func ratio(_ key: String, _ value: Double?) {
+        decimal(key, value.flatMap { Int128(exactly: ($0 * 1e6).rounded()) }, digits: 6)
+    }
+
+    func gaps(_ gaps: [ShopHistory.Gap]) { array("estimated") { for gap in gaps { string(nil, gap.rawValue) } } }
+
+    func separation(_ separation: Separation) {
+        ratio("separation", separation.value)
+        array("rungs") {
+            for rung in separation.rungs {
+                object {
+                    string("name", rung.name)
+                    number("customers", Int64(rung.customers))
+                    ratio("customer_share", rung.customerShare)
+                    ratio("revenue_share", rung.revenueShare)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,77 @@
+// Proposed ladders as JSON and in plain words, each with its configuration.
+import Analysis
+import Model
+import Rules
+
+extension Suggestions: PastReportContent {
+    var allGaps: [ShopHistory.Gap] { gaps }
+
+    func write(to json: JSONWriter) {
+        json.array("proposals") {
+            for method in Method.allCases {
+                json.object {
+                    json.string("method", method.rawValue)
+                    json.string("no_proposal_reason", proposals[method] == nil ? method.need : nil)
+                    guard let proposal = proposals[method] else { return }
+                    json.string("configuration", proposal.configuration.joined(separator: "\n") + "\n")
+                    json.ratio("stability", proposal.stability)
+                    json.ratio("agreement", proposal.agreement)
+                    json.separation(proposal.separation)
+                }
+            }
+        }
+    }
+
+    var lines: [String] {
+        let sections = Method.allCases.flatMap { method in
+            guard let proposal = proposals[method] else {
+                return ["\(method.title): none, because \(method.need).", ""]
+            }
+            let approximation = proposal.agreement.map {
+                " Rules can only approximate clusters: these give \(ReportText.percent($0)) of the customers the rung of their cluster. The figures are those of the rules."
+            }
+            let heading =
+                "\(method.title). Separation: \(ReportText.number(proposal.separation.value)). Stability: \(ReportText.number(proposal.stability))\(ReportText.mark(gaps)).\(approximation ?? "")"
+            return [heading] + ReportText.table(proposal.separation) + [""] + proposal.configuration + [""]
+        }
+        if proposals.isEmpty { return sections.dropLast() }
+        return sections + [
+            ReportText.separationNote
+                + " Stability is 1 if every customer stays with the same others when the ladder is proposed again a month later, and about 0 if the groups are unrelated. Preview a ladder with 'rfmd whatif' before you use it."
+        ]
+    }
+}
+
+extension Suggestions.Method {
+    fileprivate var title: String {
+        switch self {
+        case .percentiles: "By spend percentiles"
+        case .kmeans: "By K-Means"
+        case .tree: "By a decision tree"
+        }
+    }
+
+    /// What the method needs in order to propose a ladder.
+    fileprivate var need: String {
+        let customers = "it needs \(Suggestions.minCustomers) customers with an order"
+        return switch self {
+        case .percentiles: "\(customers) in the year before the cut, some of whom spent more than the median"
+        case .kmeans: "\(customers) in the year before the cut, who are not all alike"
+        case .tree: "\(customers) one horizon before the cut, whose revenue since then differs"
+        }
+    }
+}
+
+extension Suggestions.Proposal {
+    /// The ladder as lines of YAML. Each alternative of a rule has a line of its own.
+    fileprivate var configuration: [String] {
+        ["ladders:", "  - name: \(ladder.name)", "    rungs:"]
+            + ladder.rungs.flatMap { rung in
+                let name = "      - name: \(rung.name)"
+                guard let parts = rung.rule?.split(separator: " || ") else { return [name] }
+                if parts.count == 1 { return [name, "        when: \(parts[0])"] }
+                return [name, "        when: >-", "          \(parts[0])"]
+                    + parts.dropFirst().map { "          || \($0)" }
+            }
+    }
+}
