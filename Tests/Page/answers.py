@@ -3,6 +3,7 @@
 import functools
 import typing
 
+from backtest import backtest
 from customers import LADDERS, NOW, WARNINGS, day_of, instant
 from drafts import preview, rules
 from past import BEGINS, Past
@@ -126,6 +127,7 @@ ANSWERS: dict[str, typing.Callable[[Query, str], Answer]] = {
     "trend": lambda query, state: past(state).trend(query),
     "changes": lambda query, state: past(state).changes(query),
     "operations": lambda query, state: operations(shop(state), state),
+    "backtest": backtest,
     "rules": lambda query, state: rules(shop(state)),
     "tiers": lambda query, state: past(state).tiers(query),
 }

@@ -11,6 +11,9 @@ static const rfmd_asset assets[] = {
     {"Page/api.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/api.js"
     , 0}},
+    {"Page/backtest.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/backtest.js"
+    , 0}},
     {"Page/changes.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/changes.js"
     , 0}},

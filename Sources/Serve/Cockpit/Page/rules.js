@@ -23,6 +23,7 @@ import {
 } from './ui.js';
 import { fault, meaning, numbers } from './meaning.js';
 import { caution, fitCard } from './fit.js';
+import { backtestCard } from './backtest.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -367,6 +368,7 @@ export default {
             : null,
         ),
       ),
+      backtestCard(x.rules_version),
     );
     show();
     return view;
